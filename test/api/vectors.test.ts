@@ -32,13 +32,13 @@ const elements = (values: readonly unknown[]): unknown =>
   values.length === 0 ? 'empty' : ['of', ...new Set(values.map((value) => JSON.stringify(shape(value))))]
 /**
  * Reduces a JSON value to its keys and types. Objects that are used as maps are treated as lists. Null and empty values
- * get the same shape, because clients treat them alike. `error_code` is an addition that Go clients ignore.
+ * get the same shape, because clients treat them alike.
  */
 function shape (value: unknown): unknown {
   if (Array.isArray(value)) return elements(value)
   if (value === null) return 'empty'
   if (typeof value !== 'object') return typeof value
-  const entries = Object.entries(value).filter(([key]) => key !== 'error_code')
+  const entries = Object.entries(value)
   const isMap = entries.every(([key]) => /^12D3|^Qm|^\/|^$|^[ab]$|^color$/.test(key))
   return isMap
     ? elements(entries.map(([, item]) => item))

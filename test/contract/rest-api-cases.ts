@@ -161,7 +161,7 @@ const pinsetCases: readonly Case[] = [
   }),
   get(`/allocations/${cid}`, 200, { value: { cid, name: 'here', replication_factor_min: -1, origins: [] } }),
   get(`/allocations/${unknown}`, 404, {
-    text: '{"code":404,"message":"pin is not part of the pinset","error_code":"pin_not_found"}\n'
+    text: '{"code":404,"message":"pin is not part of the pinset"}\n'
   }),
   get('/allocations/x', 400, { message: 'error decoding Cid: invalid cid: cid too short' }),
   get('/allocations/%ff', 400, { message: /^invalid URL escape/ }),

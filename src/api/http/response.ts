@@ -111,11 +111,19 @@ export const empty = (status: number): ApiResponse => new ApiResponse({ status }
 /** The codes of refusals that have no more specific one. Go's API does not use these statuses. */
 const generalCodes: Readonly<Record<number, ErrorCode>> = { 403: 'forbidden', 409: 'conflict' }
 
+/** The errors that Go also has keep its exact JSON, which has no code. */
+const goCodes = new Set<ErrorCode | undefined>(['pin_not_found', 'invalid_pin', 'follower_mode', 'unpin_disabled'])
+
 /** Returns the JSON form of an error. */
 export function errorToJson (error: unknown): JsonObject {
   const code = statusOf(error)
   const errorCode = errorCodeOf(error) ?? generalCodes[code]
-  return { code, message: errorText(error), error_code: errorCode, candidates: candidatesIn(error) }
+  return {
+    code,
+    message: errorText(error),
+    error_code: goCodes.has(errorCode) ? undefined : errorCode,
+    candidates: candidatesIn(error)
+  }
 }
 
 export const failure = (error: unknown, headers: HeaderList = []): ApiResponse =>
