@@ -1,7 +1,6 @@
 /** The requests and results of editing pins and of restoring removed pins. Times are in Unix ms. */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
-import type { Block } from '../ipfs/ipfs.ts'
 import type { Pin } from './pin.ts'
 import type { PinConditions, PinSelection } from './selection.ts'
 
@@ -116,7 +115,7 @@ export interface PinImport {
   /** The size of the blocks in bytes, by which holders are chosen. */
   readonly size: number
   /** All blocks of the pin, root first. A `meta-pin` has none, and must be imported after its parts. */
-  readonly blocks: AsyncIterable<Block>
+  readonly blocks: AsyncIterable<{ readonly cid: CID, readonly bytes: Uint8Array }>
 }
 
 export interface ImportResult {

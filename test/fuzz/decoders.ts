@@ -5,6 +5,10 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { UnixFS } from 'ipfs-unixfs'
 import { fromHex } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { gzipSync } from 'node:zlib'
+import { decodeIndex } from '../../node/backup/car-index.ts'
 import { readInvitation } from '../../node/commands/service/join/invitation-text.ts'
 import { readManifest } from '../../node/store/level-manifest.ts'
 import { readTable as readLevelTable } from '../../node/store/level-table.ts'
@@ -22,9 +26,11 @@ import { encodeSentEvent, sentEvents } from '../../src/api/http/sse.ts'
 import { entryOf } from '../../src/api/multipart/entries.ts'
 import { parseMultipart } from '../../src/api/multipart/parser.ts'
 import { multipartChunks } from '../../src/api/multipart/writer.ts'
+import { decodeImport, encodeImport } from '../../src/api/pin-import.ts'
 import { readPin } from '../../src/api/pinsvc/body.ts'
 import { parseCreated } from '../../src/api/pinsvc/created.ts'
 import { parseTarget } from '../../src/api/proxy/target.ts'
+import { decodeFile, encodeFile } from '../../src/backup/archive.ts'
 import { decodeRemoval, encodeRemoval } from '../../src/cluster/editing/removal-log.ts'
 import { decodeMember, encodeMember } from '../../src/cluster/members/member-records.ts'
 import { decodeScrubProgress, encodeScrubProgress, newPass } from '../../src/cluster/tasks/scrub-progress.ts'
@@ -68,6 +74,7 @@ import { decodeMetric, encodeMetric } from '../../src/monitor/metric-codec.ts'
 import { decodePingValue, encodePingValue } from '../../src/monitor/ping-value.ts'
 import { encodePinLine, parseLines, pinFromJson, summaryOfPinJson } from '../../src/pin/pin-json.ts'
 import { decodePin, encodePin } from '../../src/pin/pin-proto.ts'
+import { pinWith } from '../../src/pin/pin.ts'
 import { hasSameOptions, isMarked, withMark } from '../../src/pin/reconciled.ts'
 import { decodeRecord, encodeRecord } from '../../src/records/record.ts'
 import { measurementOf } from '../../src/replication/file-sizes.ts'
@@ -446,6 +453,23 @@ const files: readonly Decoder[] = [
       await readAll((await readCar(pieces(bytes))).blocks)
     }
   },
+  {
+    name: 'pin-import',
+    errors: [...decodeError, ...invalidValue],
+    seeds: async () => [await buffer(encodeImport({ pin: pinWith(cid), size: 1, blocks: Readable.from([]) }))],
+    decode: async (bytes) => {
+      await readAll((await decodeImport(pieces(bytes))).blocks)
+    }
+  },
+  // The input is compressed after it is mutated, because gzip's checksum would reject every mutation.
+  ofText('backup-index', [], ['01550000 12 0 1\n01550000 3 1 0\n'], (text) => decodeIndex(gzipSync(text))),
+  ofText(
+    'backup-file',
+    [...decodeError, ...invalidValue],
+    [encodeFile({ pin: pinWith(cid), parts: [pinWith(cid)] })],
+    decodeFile,
+    encodeFile
+  ),
   {
     name: 'git-raw',
     errors: decodeError,

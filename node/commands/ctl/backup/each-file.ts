@@ -62,29 +62,36 @@ export async function forEachFile (
   const total = plural(snapshot.reduce((sum, { count }) => sum + count, 0), 'file')
   const tasks = new TaskGroup()
   const [unlink, job] = [abortWith(tasks, context.signal), createJob(tasks.signal)]
-  await withStatus(
-    context,
-    () => `${formatCount(tally.done + tally.failed)} of ${total}, ${progress()}`,
-    async (report) => {
-      const files = filesOf(snapshot, ({ path }) => {
-        if (!tally.hasDamagedList) report(`${path} is damaged, so files may be missing or have wrong options`)
-        tally.hasDamagedList = true
-      })
-      for await (
-        const outcome of mapConcurrently(files, concurrency, async (file) => await tasks.track(job(file)), 'completion')
-      ) {
-        tasks.signal.throwIfAborted()
-        if (!('error' in outcome)) tally.done++
-        else if (outcome.error instanceof IncompleteFileError) {
-          const { name, cid } = outcome.item.pin
-          report(`${name || cid.toString()}: ${outcome.error.message}`)
-          tally.failed++
-        } else throw outcome.error
+  try {
+    await withStatus(
+      context,
+      () => `${formatCount(tally.done + tally.failed)} of ${total}, ${progress()}`,
+      async (report) => {
+        const files = filesOf(snapshot, ({ path }) => {
+          if (!tally.hasDamagedList) report(`${path} is damaged, so files may be missing or have wrong options`)
+          tally.hasDamagedList = true
+        })
+        for await (
+          const outcome of mapConcurrently(
+            files,
+            concurrency,
+            async (file) => await tasks.track(job(file)),
+            'completion'
+          )
+        ) {
+          tasks.signal.throwIfAborted()
+          if (!('error' in outcome)) tally.done++
+          else if (outcome.error instanceof IncompleteFileError) {
+            const { name, cid } = outcome.item.pin
+            report(`${name || cid.toString()}: ${outcome.error.message}`)
+            tally.failed++
+          } else throw outcome.error
+        }
       }
-    }
-  ).finally(async () => {
+    )
+  } finally {
     unlink()
     await tasks.stop(new Error('the run has ended'))
-  })
+  }
   return tally
 }
