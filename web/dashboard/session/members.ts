@@ -37,7 +37,7 @@ export class Members {
   readonly #listeners = new Set<() => void>()
   #byId: ReadonlyMap<string, Member> = new Map()
   #fetching: Promise<void> | undefined
-  #checking: Promise<void> | undefined
+  #isChecking = false
   #isStale = false
   #calls = new AbortController()
   /**
@@ -112,11 +112,13 @@ export class Members {
 
   /** Refetches the list if the connected peer was renamed, which emits no event on that peer. */
   readonly checkOwnName = (): void => {
+    if (this.#isChecking) return
+    this.#isChecking = true
     // After a failure, the next check tries again.
-    this.#checking ??= this.#session.client.id({ signal: this.#calls.signal }).then(({ id, peerName }) => {
+    void this.#session.client.id({ signal: this.#calls.signal }).then(({ id, peerName }) => {
       if (peerName !== this.nameOf(id.toString())) this.refresh()
     }, () => {}).finally(() => {
-      this.#checking = undefined
+      this.#isChecking = false
     })
   }
 
