@@ -22,6 +22,7 @@ if (['ctl', 'service', 'follow'].includes(name)) {
   const isClient = isClientCommand(args)
   // The `state` commands may process millions of pins, so limit their heap growth to 25 %.
   if (!isClient) leanHeap(args.includes('state') ? 25 : undefined)
+  else if (args.includes('backup') || args.includes('restore')) leanHeap()
   enableCompileCache()
   const { runStart: run, finish, processStreams } = isClient
     ? { runStart: runClient, ...await import('./streams.ts') }
