@@ -19,6 +19,8 @@ import { waitForIpfs } from './readiness.ts'
  * one ping.
  */
 const connectPingDelay = 1_000
+/** In a cluster of up to this many peers, an allocation may need every peer, so the extra ping includes the metrics. */
+const smallCluster = 10
 
 export interface BackgroundComponents {
   readonly context: PeerContext
@@ -283,6 +285,9 @@ export class Background implements Startable {
       await this.#components.context.clock.sleep(connectPingDelay, abort)
       this.#isPingScheduled = false
       await this.#components.metrics.publishPing(abort)
+      if (this.#components.context.monitor.latestValid('ping').length <= smallCluster) {
+        await this.publishInformers(abort)
+      }
     })
   }
 }

@@ -288,3 +288,14 @@ describe('trust', () => {
     }
   })
 })
+
+it('can allocate to a peer soon after connecting to it, before its next regular metrics', async () => {
+  const cluster = await runningCluster(2, { replicationFactorMin: 2, replicationFactorMax: 2 })
+  cluster.network.partition([cluster.at(1).id])
+  await cluster.clock.advance(61_000)
+  await expect(cluster.at(0).peer.pin(testCid(1))).rejects.toMatchObject({ errorCode: 'not_enough_peers' })
+  cluster.network.heal()
+  await cluster.at(0).transport.connect(cluster.at(1).id)
+  await cluster.clock.advance(2000)
+  expect((await cluster.at(0).peer.pin(testCid(1))).allocations).toHaveLength(2)
+})
