@@ -1,4 +1,5 @@
 /** Tests what is derived from a route's definition: validation, decoding and the client method. */
+import { PatternRouter } from 'hono/router/pattern-router'
 import { expect, test } from 'vitest'
 import { createApi } from '../../src/api/api.ts'
 import { JsonClient, localTransport, webTransport } from '../../src/api/client.ts'
@@ -9,6 +10,7 @@ import { editingRoutes } from '../../src/api/routes/editing.ts'
 import { handle } from '../../src/api/routes/handle.ts'
 import { choice, integer, listOf, object, optional, struct, text, time } from '../../src/encoding/json-codec.ts'
 import { beta, MemoryCluster } from './memory-cluster.ts'
+import { serverEndpoints } from './server-endpoints.ts'
 
 // The names are those of real routes, because `handle` accepts no others.
 const api = define({
@@ -78,4 +80,12 @@ test('refuses to erase pins if the options ask for a dry run', async () => {
   const client = new JsonClient({ transport: localTransport(createApi(cluster, { routes: editingRoutes })) })
   const options = { dryRun: true, signal: undefined }
   await expect(client.pinErase(['bafkqaaa'], options).next()).rejects.toThrow('takes no parameters')
+})
+
+test('no route is hidden by an earlier one', () => {
+  const router = new PatternRouter<string>()
+  for (const [method, pattern] of serverEndpoints) {
+    expect(router.match(method, pattern.replaceAll(/\{.*?\}/g, ''))[0].map(([earlier]) => earlier), pattern).toEqual([])
+    router.add(method, pattern, pattern)
+  }
 })

@@ -27,7 +27,11 @@ function operationOf (route: Definition): Operation {
     parameters: [...doc.parameters ?? [], ...parameters],
     body: content && { description: doc.body ?? 'the request', content },
     answers: { ...successOf(route), ...doc.answers },
-    failures: { ...invalid && { 400: invalid }, ...doc.failures }
+    failures: {
+      ...(parameters.length > 0 || body !== undefined) && { 400: 'invalid request' },
+      ...invalid && { 400: invalid },
+      ...doc.failures
+    }
   }
 }
 

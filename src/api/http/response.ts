@@ -112,7 +112,13 @@ export const empty = (status: number): ApiResponse => new ApiResponse({ status }
 const generalCodes: Readonly<Record<number, ErrorCode>> = { 403: 'forbidden', 409: 'conflict' }
 
 /** The errors that Go also has keep its exact JSON, which has no code. */
-const goCodes = new Set<ErrorCode | undefined>(['pin_not_found', 'invalid_pin', 'follower_mode', 'unpin_disabled'])
+const goCodes = new Set<ErrorCode | undefined>([
+  'pin_not_found',
+  'invalid_pin',
+  'follower_mode',
+  'not_enough_peers',
+  'unpin_disabled'
+])
 
 /** Returns the JSON form of an error. */
 export function errorToJson (error: unknown): JsonObject {
