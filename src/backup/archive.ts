@@ -74,3 +74,8 @@ export async function walkArchived (
   })
   return size
 }
+
+/** Rejects with IncompleteFileError unless the archive has every block of a file. Hashes only the blocks with links. */
+export async function requireComplete (file: BackupFile, archive: BlockArchive, options: AbortOptions): Promise<void> {
+  for (const pin of contentPins(file)) await walkArchived(pin, archive, options)
+}

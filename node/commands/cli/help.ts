@@ -17,7 +17,7 @@ export interface Help {
   readonly notes: string
 }
 
-/** The widest left cell that shares its line with the right cell. */
+/** The maximum width of a label. A longer one has its description on the next line. */
 const maxLeft = 32
 
 /** Formats rows as two columns. If the left cell is too wide, the right cell starts on the next line. */

@@ -3,9 +3,11 @@
  * tag is the end of the CID, so it keeps its meaning when other files are added or removed.
  */
 import { absent } from '../../../src/api/client/many.ts'
+import { toArray } from '../../../src/async/to-array.ts'
 import { readContentName } from '../../../src/encoding/content-name.ts'
 import { formatCount } from '../../../src/encoding/counts.ts'
 import { asText, type JsonObject } from '../../../src/encoding/go/json.ts'
+import { printable } from '../../../src/encoding/printable.ts'
 import { isPinswarm } from '../cli/command.ts'
 import { quoted } from '../invocation.ts'
 import { type CtlContext, UsageError } from './command.ts'
@@ -75,9 +77,11 @@ export const pinOf = async ({ client, signal }: NameContext, cid: string): Promi
 /** Returns true if a name alone could mean a folder, a CID or nothing. The pattern only avoids the slow parsing of most names. */
 const needsTag = (name: string): boolean => name === '' || name.endsWith('/') || (/\w{40}/.test(name) && !isName(name))
 
+export const withTag = ({ name, cid }: Pick<NamedPin, 'name' | 'cid'>, length = tagLength): string =>
+  `${name}@${cid.slice(-length)}`
+
 /** Returns a function that gives the shortest argument that selects one of these pins. */
 export function selectorsOf (pins: readonly Named[]): (pin: Named) => string {
-  const withTag = ({ name, cid }: Named, length = tagLength): string => `${name}@${cid.slice(-length)}`
   const uses = new Map<string, number>()
   for (const pin of pins) {
     for (const text of [pin.name.normalize(), withTag(pin).normalize()]) uses.set(text, (uses.get(text) ?? 0) + 1)
@@ -184,4 +188,13 @@ export async function resolveCids (
       }. This command applies only to a whole file or folder, as \`${context.program} ls\` lists it`
     )
   })
+}
+
+/** Returns a note if a file that was just added has the name of other files. Scans the pinset on the peer. */
+export async function sameNameNote (context: NameContext, name: string, cid: string): Promise<string> {
+  const pins = name === '' ? [] : await toArray(namedPins(context, { name }))
+  if (!pins.some((pin) => pin.cid !== cid) || !pins.some((pin) => pin.cid === cid)) return ''
+  return `Stored as ${
+    printable(withTag({ name, cid }))
+  }, because other content has the same name.\nEach has its own options. To compare them, run: ${context.program} ls\n`
 }

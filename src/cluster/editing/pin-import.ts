@@ -4,8 +4,7 @@ import type { AdderComponents, ChoosePeers } from '../../adder/components.ts'
 import { streamTo } from '../../adder/sinks/sink.ts'
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
-import { errorCodeOf } from '../../error-codes.ts'
-import { FollowerModeError, PinRefusedError } from '../../errors.ts'
+import { FollowerModeError, InsufficientAllocationsError, PinRefusedError } from '../../errors.ts'
 import { hasPbLinks } from '../../ipfs/block.ts'
 import type { Block } from '../../ipfs/ipfs.ts'
 import type { ImportResult, PinImport } from '../../pin/editing.ts'
@@ -71,7 +70,7 @@ const chooser = (upload: AdderComponents, pin: Pin): ChoosePeers => (fitOf) => {
   try {
     return upload.allocate(pin, fitOf)
   } catch (error) {
-    if (errorCodeOf(error) !== 'not_enough_peers') throw error
+    if (!(error instanceof InsufficientAllocationsError)) throw error
     return upload.allocate({ ...pin, replicationFactorMin: 1 }, fitOf)
   }
 }

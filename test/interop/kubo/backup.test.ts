@@ -13,7 +13,7 @@ import { eventually, started, startPeer } from './daemons.ts'
 
 async function pinswarm (...args: string[]): Promise<Buffer> {
   const { code, stdout, stderr } = await run('pinswarm', args)
-  expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
+  expect(code, stderr).toBe(0)
   return stdout
 }
 

@@ -23,7 +23,10 @@ async function start (peers = 1) {
 async function backedUp () {
   const source = await start()
   const [a, b] = [await source.cluster.add('a', { name: 'a' }), await source.cluster.add('b', { name: 'b' })]
-  expect(await source.ctl('backup', source.folder)).toMatchObject({ code: 0, error: '' })
+  expect(await source.ctl('backup', source.folder)).toMatchObject({
+    code: 0,
+    error: `Starting a new backup in ${source.folder}\n`
+  })
   return { ...source, a, b }
 }
 
@@ -44,7 +47,7 @@ it('keeps earlier snapshots, adds a selection to them, and saves none of an empt
   expect(await target.ctl('restore', folder, 'b', 'a')).toMatchObject({ code: 1, out: '' })
   expect((await target.ctl('restore', folder)).out).toBe('Restored 2 files from snapshot 3.\n')
   expect(await target.names()).toEqual(['b', 'c'])
-  await target.ctl('restore', folder, '--snapshot', '1', 'a')
+  await target.ctl('restore', folder, '--snapshot', '1', `a@${String(a).slice(-6)}`)
   expect(await target.names()).toEqual(['a', 'b', 'c'])
 })
 
@@ -80,14 +83,15 @@ it('names a file that the cluster cannot supply, and never restores its pin', as
     await ctl('backup', '--verify', folder),
     await target.ctl('restore', folder)
   ]
-  expect(results.map(({ code, error }) => [code, error.split(':')[0]])).toEqual([[1, 'lost'], [4, 'lost'], [1, 'lost']])
+  expect(results.map(({ code, error }) => [code, error.split('@')[0]])).toEqual([[1, 'lost'], [4, 'lost'], [1, 'lost']])
   expect(await target.names()).toEqual(['a', 'b'])
+  expect((await ctl('restore', '--list', folder)).out.match(/\w+(?=@.*incomplete)/g)).toEqual(['lost'])
 })
 
 it('does not pin a file with a damaged block, until --verify and a backup have replaced it', async () => {
   const [{ ctl, folder }, target] = [await backedUp(), await start()]
   await replaceIn(join(folder, 'blocks/000001.car'), 'a 4   ', 'a 5   ')
-  expect((await target.ctl('restore', folder)).error).toMatch(/^a: block \w+ is missing or damaged in the backup/)
+  expect((await target.ctl('restore', folder)).error).toMatch(/^a@\w+: block \w+ is missing or damaged in the backup/)
   expect(await target.names()).toEqual(['b'])
   const results = [
     await ctl('backup', '--verify', folder),

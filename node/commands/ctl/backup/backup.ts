@@ -1,7 +1,8 @@
 /** `pinswarm backup`. */
+import { resolve } from 'node:path'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
-import { type BackupFile, contentPins, walkArchived } from '../../../../src/backup/archive.ts'
+import { type BackupFile, requireComplete } from '../../../../src/backup/archive.ts'
 import { backUpFile, backupFileOf } from '../../../../src/backup/back-up.ts'
 import { systemClock } from '../../../../src/component.ts'
 import { plural } from '../../../../src/encoding/counts.ts'
@@ -55,6 +56,7 @@ async function write (context: Context, folder: string, names: readonly string[]
   }
   const result = await withArchive(folder, 'write', context, async (archive) => {
     const lists = await listFolderOf(folder)
+    if ((await listsIn(lists)).length === 0) context.err(`Starting a new backup in ${printable(resolve(folder))}\n`)
     // A list that may lack files must not hide those of the earlier snapshots.
     const list = await withStatus(
       context,
@@ -116,16 +118,16 @@ async function verify (context: Context, folder: string): Promise<void> {
     const damaged = await withStatus(context, progress, async () => await archive.verify())
     const bytes = archive.bytes.read
     for (const { path, lost } of damaged) {
-      const state = lost === 0 ? 'but no block is lost' : `and ${plural(lost, 'block is', 'blocks are')} lost`
+      const state = lost === 0
+        ? 'but the backup has all of its blocks intact'
+        : `and ${plural(lost, 'block is', 'blocks are')} lost`
       err(`${printable(path)} is damaged or missing, ${state}\n`)
     }
     const { done, failed, hasDamagedList } = await forEachFile(
       context,
       snapshot,
       progress,
-      (signal) => async (file) => {
-        for (const pin of contentPins(file)) await walkArchived(pin, archive, { signal })
-      }
+      (signal) => async (file) => await requireComplete(file, archive, { signal })
     )
     const [number = 0, lost] = [snapshot[0]?.number, damaged.reduce((sum, car) => sum + car.lost, 0)]
     await out.value(

@@ -5,14 +5,20 @@ import { TaskGroup } from '../../../../src/async/task-group.ts'
 import { type BackupFile, IncompleteFileError } from '../../../../src/backup/archive.ts'
 import { formatCount, plural } from '../../../../src/encoding/counts.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
+import { type Pin } from '../../../../src/pin/pin.ts'
 import { listFolderOf } from '../../../backup/backup-folder.ts'
 import { type FileList, filesOf, listsIn, snapshotAt } from '../../../backup/file-lists.ts'
 import { type CtlContext, integer, UsageError } from '../command.ts'
+import { withTag } from '../names.ts'
 import { isInteractive, statusLine } from '../progress.ts'
 
 const concurrency = 16
 
 export const snapshotFlag = integer('the number of an earlier snapshot to use instead of the latest')
+
+/** Returns an argument that selects this file, even if others have its name. */
+export const labelOf = ({ name, cid }: Pin): string =>
+  name === '' ? cid.toString() : withTag({ name, cid: cid.toString() })
 
 /** Returns the lists of a snapshot, or of the latest one for the number 0. */
 export async function chooseSnapshot (folder: string, number: number): Promise<readonly FileList[]> {
@@ -82,8 +88,7 @@ export async function forEachFile (
           tasks.signal.throwIfAborted()
           if (!('error' in outcome)) tally.done++
           else if (outcome.error instanceof IncompleteFileError) {
-            const { name, cid } = outcome.item.pin
-            report(`${name || cid.toString()}: ${outcome.error.message}`)
+            report(`${labelOf(outcome.item.pin)}: ${outcome.error.message}`)
             tally.failed++
           } else throw outcome.error
         }

@@ -19,7 +19,6 @@ import { UsageError } from '../command.ts'
 const fatalCodes = new Set<ErrorCode | undefined>([
   'conflict',
   'follower_mode',
-  'ipfs_unreachable',
   'no_leader',
   'stopping',
   'untrusted_peer'

@@ -1,8 +1,10 @@
 /** `pinswarm restore`. */
 import { selectionQuery } from '../../../../src/api/client/query.ts'
 import { pinSelection } from '../../../../src/api/query.ts'
+import { IncompleteFileError, requireComplete } from '../../../../src/backup/archive.ts'
 import { restoreFile } from '../../../../src/backup/restore.ts'
 import { plural } from '../../../../src/encoding/counts.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
 import { pinToJson } from '../../../../src/pin/pin-json.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import { meets } from '../../../../src/pin/selection.ts'
@@ -15,7 +17,7 @@ import { formatDate } from '../format/table.ts'
 import { parseCid } from '../ids.ts'
 import { isName } from '../names.ts'
 import { filterFlags, filterOf } from '../selection.ts'
-import { chooseSnapshot, forEachFile, snapshotFlag } from './each-file.ts'
+import { chooseSnapshot, forEachFile, labelOf, snapshotFlag } from './each-file.ts'
 import { remoteCluster } from './remote-cluster.ts'
 
 const restoreFlags = {
@@ -34,9 +36,10 @@ async function selectorOf ({ args: [, ...names], flags }: Context, snapshot: rea
   if (names.length === 0 && filter === undefined) return () => true
   const conditions = pinSelection(selectionQuery(filter ?? {})) ?? {}
   const wanted = new Set(names.map((text) => isName(text) ? text.normalize() : parseCid(text)))
-  const keysOf = ({ name, cid }: Pin): string[] => [
-    cid.toString(),
-    ...wanted.has(name) && !isName(name) ? [] : [name.normalize()]
+  // A name that looks like a CID never selects a file.
+  const keysOf = (pin: Pin): string[] => [
+    pin.cid.toString(),
+    ...[pin.name, labelOf(pin)].map((text) => text.normalize()).filter((text) => wanted.has(text) && isName(text))
   ]
   const selects: Selector = (pin) =>
     meets(conditions, pin) && (wanted.size === 0 || keysOf(pin).some((key) => wanted.has(key)))
@@ -50,7 +53,9 @@ async function selectorOf ({ args: [, ...names], flags }: Context, snapshot: rea
   throw new UsageError(
     `snapshot ${snapshot[0]?.number} has no file ${
       name === undefined ? 'that matches the filter' : JSON.stringify(name)
-    }. See its files with --list, and the earlier snapshots with --snapshots`
+    }. ${
+      name?.includes('/') === true ? 'A folder is restored only as a whole. ' : ''
+    }See its files with --list, and the earlier snapshots with --snapshots`
   )
 }
 
@@ -66,15 +71,30 @@ async function listSnapshots ({ out }: Context, folder: string): Promise<void> {
 
 const damagedList = (): DamageError => new DamageError('the file list is damaged. Try an earlier one with --snapshot')
 
-async function listFiles ({ out }: Context, snapshot: readonly FileList[], selects: Selector): Promise<void> {
+async function listFiles (
+  context: Context,
+  folder: string,
+  snapshot: readonly FileList[],
+  selects: Selector
+): Promise<void> {
   const damaged = new Set<FileList>()
-  for await (const { pin } of filesOf(snapshot, (list) => damaged.add(list))) {
-    if (!selects(pin)) continue
-    await out.value(
-      { ...pinToJson(pin) },
-      ({ name, cid }) => `${formatDate(pin.timestamp ?? 0, 'seconds')}  ${name || cid}\n`
-    )
-  }
+  await withArchive(folder, 'read', context, async (archive) => {
+    for await (const file of filesOf(snapshot, (list) => damaged.add(list))) {
+      const { pin } = file
+      if (!selects(pin)) continue
+      const complete = await requireComplete(file, archive, context).then(() => true, (error: unknown) => {
+        if (error instanceof IncompleteFileError) return false
+        throw error
+      })
+      await context.out.value(
+        { ...pinToJson(pin), complete },
+        () =>
+          `${formatDate(pin.timestamp ?? 0, 'seconds')}  ${printable(labelOf(pin))}${
+            complete ? '' : '  (incomplete)'
+          }\n`
+      )
+    }
+  })
   if (damaged.size > 0) throw damagedList()
 }
 
@@ -121,14 +141,14 @@ async function restoreFiles (
     + line(counts.expired, 'expired file was', 'expired files were', 'skipped. See --include-expired.'))
   err(line(unshared, 'shared file is', 'shared files are', `private now. To share again, use "${program} share".`))
   if (failed > 0) {
-    throw new Error(`${plural(failed, 'file was', 'files were')} not restored. Another run tries only what is missing`)
+    throw new Error(`${plural(failed, 'file was', 'files were')} not restored, for the reasons above`)
   }
   if (hasDamagedList) throw damagedList()
   if (counts.too_few_copies > 0) {
     throw new DamageError(
       `${
         plural(counts.too_few_copies, 'restored file has', 'restored files have')
-      } too few copies, because too few machines are online and have space. Add a machine with "${program} invite", or lower the number with "${program} pin set"`
+      } too few copies, because too few machines are online and have space. Add machines with "${program} invite". Repair then adds the copies, which can take 20 minutes to start`
     )
   }
 }
@@ -137,7 +157,7 @@ export const restore = command({
   usage: '<folder> [name|CID]…',
   description:
     `Brings back the files of a backup, with their names, numbers of copies and metadata, into a new or a running cluster.
-A name selects every file that has it. An interrupted run continues when you repeat it.
+A name selects every file or whole folder that has it, and NAME@TAG one of them. An interrupted run continues when you repeat it.
 
 Files that the cluster has keep their options, and get their content back if no copy is left. Restored files are not
 shared. With too few machines, files are restored with fewer copies, and the exit code is 4.
@@ -156,6 +176,8 @@ To undo a recent removal without a backup, use "pin restore".`,
     if (flags.snapshots) return await listSnapshots(context, folder)
     const snapshot = await chooseSnapshot(folder, flags.snapshot)
     const selects = await selectorOf(context, snapshot)
-    await (flags.list ? listFiles(context, snapshot, selects) : restoreFiles(context, folder, snapshot, selects))
+    await (flags.list
+      ? listFiles(context, folder, snapshot, selects)
+      : restoreFiles(context, folder, snapshot, selects))
   }
 })

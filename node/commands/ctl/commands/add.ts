@@ -13,6 +13,7 @@ import { namesTogether } from '../../../../src/pin/names.ts'
 import { isShared } from '../../../../src/pin/sharing.ts'
 import type { CommandContext, Values } from '../command.ts'
 import { command, integer, text, toggle, UsageError } from '../command.ts'
+import { sameNameNote } from '../names.ts'
 import { prettyJson } from '../output.ts'
 import { duration, pinFlags, pinRequest } from '../pin-options.ts'
 import { isInteractive, progressBar } from '../progress.ts'
@@ -227,6 +228,10 @@ them. Without --expire-in, it no longer expires. The \`ctl\` program replaces al
       ? [...Array.from(existing.values(), (pin) => alreadyStored(pin, given.name)), skipped.hiddenText]
       : []
     err([...notes, skipped.unreadableText].join(''))
+    if (out.isPlain && existing.size === 0 && sources.length === 1) {
+      // The note is optional: a token may lack the scope to list pins.
+      err(await sameNameNote(context, pinName, asText(last['cid'], 'cid')).catch(() => ''))
+    }
     // Print the CIDs before waiting for the pin, because the content is added even if the wait times out.
     if (given.wait && !given.noPin) {
       for (const cid of new Set([...roots.values(), asText(last['cid'], 'cid')])) {

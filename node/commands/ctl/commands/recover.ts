@@ -1,8 +1,8 @@
 /** `ipfs-cluster-ctl recover`. */
 import { command, toggle } from '../command.ts'
 import { formatStatus } from '../format/pin.ts'
-import { parseCid } from '../ids.ts'
 import { printEach } from '../many.ts'
+import { resolveCids } from '../names.ts'
 
 export const recover = command({
   usage: '[CID]…',
@@ -15,8 +15,9 @@ those.`,
     ['recover --local', 'retry only on the contacted peer']
   ],
   flags: { local: toggle('retry only on the contacted peer') },
-  run: async ({ client, args, flags, out, signal, err }) => {
-    const cids = args.map((each) => parseCid(each))
+  run: async (context) => {
+    const { client, args, flags, out, signal, err } = context
+    const cids = await resolveCids(context, args)
     if (cids.length > 0) {
       await printEach(
         { out, err, signal },

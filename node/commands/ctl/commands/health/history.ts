@@ -21,13 +21,15 @@ export const healthHistory = command({
 
 export const healthProblems = command({
   description:
-    'Lists the alerts whose problem still exists, such as an offline server, a full disk or pins without a reachable copy. Exits with 4 if there are any.',
+    'Lists the alerts whose problem still exists, such as an offline server, a full disk or pins without a reachable copy. Exits with 4 if there are any. A problem becomes an alert only after it has lasted for some minutes.',
   examples: [['health problems', 'check whether anything needs attention']],
   run: async ({ client, out, signal }) => {
     const alerts = await clientOf(historyApi, client, { signal }).activeAlerts()
     await out.value(
       alerts,
-      (list) => list.map(({ since, text }) => `since ${timeText(since)}  ${text}\n`).join('') || 'No active alerts.\n'
+      (list, isPlain) =>
+        list.map(({ since, text }) => `since ${timeText(since)}  ${text}\n`).join('')
+        || `No active alerts.${isPlain ? ' For the problems of the last minutes, see "pinswarm status".' : ''}\n`
     )
     if (alerts.length > 0) throw new DamageError(`active alerts: ${alerts.length}`)
   }
