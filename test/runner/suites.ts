@@ -80,6 +80,7 @@ const slow = [
   'node/project/{bench,container,docs-shell,raft-builds,replication-builds}',
   'node/{raft,rewards/cheats,rewards/rewards}',
   'e2e/servers/{faults,full-disk,repair,safety,space,store-disk}',
+  'interop/kubo/removals',
   'chaos/processes/*'
 ]
 
@@ -121,6 +122,7 @@ export const suites: readonly Suite[] = [
       'interop/{kubo/*,reverse-proxies}',
       'e2e/servers/{scrub,three-peers}'
     ],
+    exclude: slow,
     sharesModules: true
   },
   { ...vitest, name: 'mocks', tier: 'ci', include: withModuleMocks },
