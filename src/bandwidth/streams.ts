@@ -66,7 +66,7 @@ export function pacedCall (stream: ByteStream, upload: Throttle): ByteStream {
   }
 }
 
-/** Limits an incoming RPC call if it sends blocks. They are not requested, so only slow reading can delay them. */
+/** Limits an incoming RPC call if it sends blocks. The sender pushes them, so the limit works by reading slowly. */
 export function pacedIncomingCall (stream: ByteStream, download: Throttle): ByteStream {
   const hasBlocks = blockStreamDetector()
   async function* read (): AsyncGenerator<Uint8Array> {

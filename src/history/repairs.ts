@@ -8,7 +8,7 @@ import type { HistoryEntry } from './types.ts'
 /** Repairs share an entry for this many ms. */
 const mergeTime = 3_600_000
 
-/** Returns a function to call with each report. */
+/** Returns a function that records the repairs since the previous report. */
 export function repairRecorder (
   { history, clock }: { readonly history: History, readonly clock: Clock }
 ): (report: Pick<ReplicationReport, 'reconciler' | 'repaired'>) => void {
