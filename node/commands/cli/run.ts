@@ -38,7 +38,7 @@ function checkInput (program: Program, { usage = '', minArguments = 0, flags = {
   if (missing !== undefined) throw new UsageError(`Required flag "${dashed(missing)}" not set`)
   if (parsed.args.length < minArguments) throw new UsageError(`missing argument ${usage}`)
   if (usage === '' ? program.ignoresArguments === true : usage.includes('…')) return
-  const unexpected = parsed.args[usage.match(/[<[]/g)?.length ?? 0]
+  const unexpected = parsed.args[usage.match(/(?:^| )[<[]/g)?.length ?? 0]
   if (unexpected !== undefined) throw new UsageError(`unexpected argument ${JSON.stringify(unexpected)}`)
 }
 

@@ -149,7 +149,7 @@ async function verify (context: Context, folder: string): Promise<void> {
 }
 
 export const backup = command({
-  usage: '<folder> [name|CID]…',
+  usage: '<folder> [NAME|CID]…',
   description:
     `Copies all files of the cluster, or the selected ones, into a folder, with their names, numbers of copies and metadata.
 "restore" brings them back. The content is stored in standard CAR files, without encryption.

@@ -154,7 +154,7 @@ async function restoreFiles (
 }
 
 export const restore = command({
-  usage: '<folder> [name|CID]…',
+  usage: '<folder> [NAME|CID]…',
   description:
     `Brings back the files of a backup, with their names, numbers of copies and metadata, into a new or a running cluster.
 A name selects every file or whole folder that has it, and NAME@TAG one of them. An interrupted run continues when you repeat it.

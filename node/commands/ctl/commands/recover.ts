@@ -5,7 +5,7 @@ import { printEach } from '../many.ts'
 import { resolveCids } from '../names.ts'
 
 export const recover = command({
-  usage: '[CID]…',
+  usage: '[NAME|CID]…',
   description:
     `Retries pins that are in an error state or unexpectedly unpinned. Without a CID, retries all such pins and lists only
 those.`,

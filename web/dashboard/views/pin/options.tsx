@@ -16,6 +16,7 @@ import {
   formatTime,
   MiddleText,
   Panel,
+  plural,
   toast,
   useMembers
 } from '../../ui/index.ts'
@@ -25,7 +26,7 @@ import { draftOf, OptionsFields, requestFrom } from '../pin-options.tsx'
 function replicationText (pin: Pin): string {
   if (isEverywhere(pin)) return 'On all machines'
   const { replicationFactorMin: min, replicationFactorMax: max } = pin
-  return min === max ? `${min} ${min === 1 ? 'copy' : 'copies'}` : `${min} to ${max} copies`
+  return min === max ? plural(min, 'copy', 'copies') : `${min} to ${max} copies`
 }
 
 /** An ordinary pin shows its type only if it is direct. */

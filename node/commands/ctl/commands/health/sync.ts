@@ -1,4 +1,5 @@
 /** `ipfs-cluster-ctl health sync`. */
+import { plural } from '../../../../../src/encoding/counts.ts'
 import { command, toggle } from '../../command.ts'
 import { formatSync } from '../../format/health.ts'
 
@@ -20,7 +21,7 @@ missing changes added or removed keep their earlier state.`,
     if (flags.giveUp) {
       const changes = Number((await client.giveUpMissing({ signal }))['changes'])
       if (changes === 0) throw new Error('nothing was given up, because no change has been missing for half a minute')
-      err(`Gave up ${changes} missing ${changes === 1 ? 'change' : 'changes'}.\n`)
+      err(`Gave up ${plural(changes, 'missing change')}.\n`)
     }
     await out.value(await client.sync({ signal }), formatSync)
   }
