@@ -32,18 +32,18 @@ const poolSize = 'UV_THREADPOOL_SIZE'
 /**
  * Re-executes this process with V8 memory limits, keeping its process ID. `percent` is how far the old generation may
  * grow beyond the live data between collections. Does nothing if the user has set the size of the young generation, or
- * if the system lacks `execve`.
+ * if the system lacks `execve`. `isSmall` suits a command with little live data, for which full collections are cheap.
  */
-export function leanHeap (percent = 100): void {
+export function leanHeap (percent = 100, { isSmall = false } = {}): void {
   // On Windows, `execve` exists, but prints a warning and throws.
   if (process.platform === 'win32') return
   const chosen = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ')
   if (/--(?:max|min)[-_]semi[-_]space[-_]size/.test(chosen)) return
   const flags = [
-    `${youngLimit}=16`,
+    `${youngLimit}=${isSmall ? 8 : 16}`,
     `--heap-growing-percent=${percent}`,
     ...startupFlags,
-    ...process.versions.node.startsWith('24.') ? [countBuffers, ...collectBuffers] : []
+    ...!isSmall && process.versions.node.startsWith('24.') ? [countBuffers, ...collectBuffers] : []
   ]
   try {
     process.execve?.(process.execPath, [process.execPath, ...flags, ...process.execArgv, ...process.argv.slice(1)], {

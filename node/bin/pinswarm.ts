@@ -22,7 +22,7 @@ if (['ctl', 'service', 'follow'].includes(name)) {
   const isClient = isClientCommand(args)
   // The `state` commands may process millions of pins, so limit their heap growth to 25 %.
   if (!isClient) leanHeap(args.includes('state') ? 25 : undefined)
-  else if (args.includes('backup') || args.includes('restore')) leanHeap()
+  else if (args.includes('backup') || args.includes('restore')) leanHeap(100, { isSmall: true })
   enableCompileCache()
   const { runStart: run, finish, processStreams } = isClient
     ? { runStart: runClient, ...await import('./streams.ts') }

@@ -1,36 +1,26 @@
 /**
- * Measures backup and restore with one daemon and its embedded store. Needs Linux.
+ * Measures backup and restore with daemons that use the embedded store. Needs Linux.
  *
  * node test/bench/components/backup.ts [SMALL PINS] [MB OF ONE LARGE FILE]
  */
-import { CID } from 'multiformats/cid'
-import { sha256 } from 'multiformats/hashes/sha2'
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { appendFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { listFolderOf, withArchive } from '../../../node/backup/backup-folder.ts'
-import { saveList } from '../../../node/backup/file-lists.ts'
-import type { BackupFile, BlockArchive } from '../../../src/backup/archive.ts'
-import { pinWith } from '../../../src/pin/pin.ts'
-import { createPeerProcess, programPath } from '../../processes.ts'
+import { ClusterClient } from '../../../src/api/client.ts'
+import { toArray } from '../../../src/async/to-array.ts'
+import { createPeerProcess, type PeerProcess, programPath } from '../../processes.ts'
 import { cpuTime, peakMemory, residentMemory, untilIdle } from '../process/proc.ts'
 
 const [pins = 100_000, megabytes = 2000] = process.argv.slice(2).map(Number)
-const peer = await createPeerProcess({ name: 'bench', secret: randomBytes(32).toString('hex'), ipfs: 'helia' })
-const [seed, folder, large] = [join(peer.folder, 'seed'), join(peer.folder, 'backup'), join(peer.folder, 'large')]
+const batchSize = 1000
+const createPeer = async (name: string) =>
+  await createPeerProcess({ name, secret: randomBytes(32).toString('hex'), ipfs: 'helia' })
+const [source, target] = [await createPeer('source'), await createPeer('target')]
+const [folder, large] = [join(source.folder, 'backup'), join(source.folder, 'large')]
 
-async function* smallFiles (archive: BlockArchive): AsyncGenerator<BackupFile> {
-  for (let at = 0; at < pins; at++) {
-    const bytes = randomBytes(1000)
-    const cid = CID.createV1(0x55, await sha256.digest(bytes))
-    await archive.put({ cid, bytes })
-    yield { pin: pinWith(cid, { name: `file ${at}` }), parts: [] }
-  }
-}
-
-async function measure (title: string, ...args: string[]): Promise<void> {
+async function measure (peer: PeerProcess, title: string, ...args: string[]): Promise<void> {
   await untilIdle(peer.pid())
   const [began, before] = [performance.now(), cpuTime(peer.pid())]
   const child = spawn(process.execPath, [programPath('pinswarm'), '--host', peer.host, ...args], {
@@ -52,20 +42,26 @@ async function measure (title: string, ...args: string[]): Promise<void> {
 }
 
 try {
-  await withArchive(
-    seed,
-    'write',
-    {},
-    async (archive) => await saveList(await listFolderOf(seed), smallFiles(archive), 'all')
-  )
+  await source.start()
   for (let at = 0; at < megabytes; at++) await appendFile(large, randomBytes(1e6))
-  await peer.start()
-  await measure('restore the small pins', 'restore', seed)
-  await measure('add the large file', 'add', '--wait', large)
-  await measure('first backup', 'backup', folder)
-  await measure('second backup', 'backup', folder)
-  await measure('verify', 'backup', '--verify', folder)
+  await measure(source, 'add the large file', 'add', '--wait', large)
+  const client = new ClusterClient({ url: source.base })
+  for (let batch = 0; batch < pins / batchSize; batch++) {
+    const files = Array.from(
+      { length: batchSize },
+      (_, at) => ({ kind: 'file', path: `${at}`, content: randomBytes(1000) } as const)
+    )
+    await toArray(client.add(files, { name: `batch ${batch}` }))
+  }
+  process.stdout.write(`${(await client.sync()).pins} pins\n`)
+  await measure(source, 'first backup', 'backup', folder)
+  await measure(source, 'second backup', 'backup', folder)
+  await measure(source, 'verify', 'backup', '--verify', folder)
+  await target.start()
+  await measure(target, `restore the large file and ${batchSize} small ones`, 'restore', folder, 'large', 'batch 0')
 } finally {
-  await peer.stop()
-  await peer.remove()
+  for (const peer of [source, target]) {
+    await peer.stop()
+    await peer.remove()
+  }
 }
