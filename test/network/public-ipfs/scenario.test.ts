@@ -49,8 +49,8 @@ async function addFile (daemon: Daemon): Promise<{ readonly cid: string, readonl
 }
 
 const share = async (daemon: Daemon, cid: string): Promise<string> =>
-  await daemon.run(documented('public-ipfs', 'pinswarm share bafy…', { 'bafy…': cid }))
-const status = async (daemon: Daemon): Promise<string> => await daemon.run(documented('public-ipfs', 'share --status'))
+  await daemon.run(documented('sharing', 'pinswarm share bafy…', { 'bafy…': cid }))
+const status = async (daemon: Daemon): Promise<string> => await daemon.run(documented('sharing', 'share --status'))
 
 async function announced (daemon: Daemon, expected: Partial<SharingInfo['announce']>): Promise<void> {
   await eventually(async () =>
@@ -138,9 +138,9 @@ describe.runIf(has('network', 'kubo'))(`the public IPFS network${needs('network'
     await once(peer.host.spawn([process.execPath, program, JSON.stringify(zone)]).stdout, 'data')
 
     // The path comes first, so that the peer must fetch the directory to resolve it.
-    expect(await peer.run([...documented('public-ipfs', '/ipns/docs.example.org'), ...wait]))
+    expect(await peer.run([...documented('sharing', '/ipns/docs.example.org'), ...wait]))
       .toContain(await publisher.shell('echo hello | ipfs add -Qn'))
-    expect(await peer.run([...documented('public-ipfs', '/ipns/k51…', { 'k51…': name }), ...wait])).toContain(folder)
+    expect(await peer.run([...documented('sharing', '/ipns/k51…', { 'k51…': name }), ...wait])).toContain(folder)
     await expect(peer.ctl('pin', 'add', '/ipns/other.example.org')).rejects.toThrow(/404[^]*no DNSLink record/)
   })
 

@@ -27,6 +27,7 @@ const expectedErrors = [
   /^pin\.ExpireAt set before current time$/,
   /^not enough peers to allocate CID\./,
   /^cannot repin /,
+  /^context deadline exceeded$/,
   /^crdt consensus component cannot remove peers$/,
   /^could not dial \S+: /,
   /^\/ip(?:fs|ld)\/[^]* was not found$/
@@ -35,6 +36,9 @@ const expectedErrors = [
 /** Returns true if the daemon would send a query to the machine's DNS server. */
 const hasDomainName = (path: string): boolean =>
   dnsName(unescape(/^\/pins\/ipns\/([^/?]*)/.exec(path)?.[1] ?? '').split('/')[0] ?? '') !== undefined
+
+/** A request for a random block would wait for a minute. The first `timeout` parameter applies. */
+const withShortSearch = (path: string): string => path.replace(/^\/pinset\/blocks\/[^?]*\?/, '$&timeout=20&')
 
 let peer: PeerProcess
 const roots: string[] = []
@@ -67,7 +71,7 @@ describe('requests generated from the OpenAPI document, sent to a daemon', () =>
     await fc.assert(
       fc.asyncProperty(requestsTo(template, method, operation, fc.constantFrom(...roots)), async (request) => {
         fc.pre(!hasDomainName(request.path))
-        const response = await sendRequest(target, false, request)
+        const response = await sendRequest(target, false, { ...request, path: withShortSearch(request.path) })
         expect(validator.violation(request.method, request.path, response), response.text.slice(0, 300)).toBeUndefined()
         if (response.status >= 500) {
           expect(

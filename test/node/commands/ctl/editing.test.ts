@@ -49,7 +49,7 @@ it('rejects ambiguous commands without changing anything', async () => {
       ['pin set --all -y --expire-in 0', 'at least 1s'],
       [`pin set --name b ${one.toString()}`, 'use --set-name'],
       ['pin restore', 'give a CID or --since'],
-      ['get', 'get needs a CID or path']
+      ['get', 'get needs a name, CID or path']
     ] as const
   ) {
     expect(await ctl(...command.split(' '))).toMatchObject({

@@ -110,7 +110,7 @@ test('--debug logs requests and responses without credentials', async () => {
   for (const credentials of [basicAuth, 'ana:wrong']) {
     const { stdout, stderr } = await ctl(['--debug', '--host', host, '-f', '--basic-auth', credentials, 'version'])
     expect(stderr).toMatch(
-      /^GET: http:\/\/127\.0\.0\.1:\d+\/version\n(200\n\{"version":"1\.1\.6"\}|401\n\{"code":401,"message":"unauthorized: access denied"\})\n$/
+      /^GET: http:\/\/127\.0\.0\.1:\d+\/version\n(200\n\{"version":"1\.1\.6"\}|401\n\{"code":401,"message":"unauthorized: access denied"\}\nAn error occurred:\n {2}Code: 401\n {2}Message: unauthorized: access denied)\n$/
     )
     for (const secret of [credentials.slice(4), Buffer.from(credentials).toString('base64')]) {
       expect(`${stdout.toString()}${stderr}`).not.toContain(secret)
