@@ -43,16 +43,18 @@ it('applies the first matching rule to paths that do not exist', async () => {
 })
 
 it.each([
-  ['/a', 'line 1: expected "from to [status]"'],
-  ['\n/a /b 301!', 'line 2: the status must be one of'],
+  ['/a', 'line 1: the target is missing'],
+  ['\n/a /b 301!', 'line 2: forced rules are not supported'],
+  ['/a /b 302 Country=de', 'conditions and query matches are not supported'],
+  ['/a /b 418', 'the status must be one of'],
   ['a /b', '"from" must be a path'],
   ['/*/a /b', '* must be the last segment'],
   ['/:a/:a /b', 'a placeholder is repeated'],
   ['/a https://example.org 200', '"to" must be a path'],
-  ['#'.repeat(65_537), 'larger than 64 KiB']
+  ['#'.repeat(65_537), 'cannot exceed 64 KiB']
 ])('reports invalid rules (%#), and still serves existing files', async (rules, message) => {
   const { visit } = await siteWith(rules)
-  expect(await visit('/a')).toMatch(/^500 _redirects/)
+  expect(await visit('/a')).toMatch(/^500 could not parse _redirects/)
   expect(await visit('/a')).toContain(message)
   expect(await visit('/')).toBe('200 app')
 })

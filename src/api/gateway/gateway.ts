@@ -3,48 +3,31 @@
  * root links to. The gateway has no access to the cluster's API or to the public IPFS network.
  */
 import { setMaxListeners } from '@libp2p/interface'
-import type { CID } from 'multiformats/cid'
-import { abortWith, TimeoutError, withTimeout } from '../../async/signals.ts'
+import { abortWith } from '../../async/signals.ts'
 import type { Throttle } from '../../bandwidth/throttle.ts'
-import type { AbortOptions, Clock, Logger } from '../../component.ts'
-import { errorText, timeSince } from '../../component.ts'
+import type { Logger } from '../../component.ts'
+import { errorText } from '../../component.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
-import { plainCid } from '../../encoding/content-name.ts'
-import { inlineBlock } from '../../ipfs/block.ts'
-import type { MemberBlocks } from '../../ipfs/embedded/remote-blocks.ts'
-import type { IpfsConnector } from '../../ipfs/ipfs.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
-import type { Access, PublicContent } from '../../sharing/public-content.ts'
-import { ApiError, badRequest, orBadRequest, statusOf } from '../errors.ts'
+import { statusOf } from '../errors.ts'
 import type { Problem } from '../http/problem.ts'
-import { followedBy, sandboxHeader, started } from '../http/representation.ts'
+import { followedBy, started } from '../http/representation.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
 import { ApiResponse, isStream } from '../http/response.ts'
 import type { Api } from '../service.ts'
-import { splitUrl } from '../service.ts'
 import { clientOf, Limits } from './limits.ts'
-import { segmentsOf } from './redirects.ts'
-import type { Exchange } from './responses.ts'
-import { contentResponse } from './responses.ts'
-import { redirectResponse } from './site.ts'
-import type { Read } from './target.ts'
-import { findTarget } from './target.ts'
+import { visitOf } from './mount.ts'
+import type { ReaderComponents } from './reader.ts'
+import { authorize } from './reader.ts'
+import type { RouterComponents } from './router.ts'
+import { Router } from './router.ts'
+import { serveMount } from './serve-mount.ts'
 
-export interface GatewayComponents {
-  readonly content: Pick<PublicContent, 'access'>
-  readonly connector: Pick<IpfsConnector, 'blockGetLocal'>
-  /** Supplies the blocks that this peer lacks. They are not stored. */
-  readonly members: Pick<MemberBlocks, 'fetchNow'>
+export interface GatewayComponents extends RouterComponents, ReaderComponents {
   /** @default no upload limit */
   readonly upload?: Throttle | undefined
-  readonly clock: Clock
-  readonly log: Logger
 }
 
-/** The longest time without progress while reading one block, in ms. */
-const blockTimeout = 30_000
-/** How often a running download checks that its content is still public, in ms. */
-const recheckInterval = 1000
 /** The number of bytes that are read before the status is sent, so that it can report an early failure. */
 const leadingBytes = 16_384
 
@@ -61,18 +44,6 @@ const commonHeaders: HeaderList = [
   ['Vary', 'Accept']
 ]
 
-/**
- * The headers of content on the host that all CIDs share. Without `allow-same-origin`, each page has an origin of its
- * own, and no cookies, storage or service workers. The URL is the only secret of a share link, so it is not passed on.
- */
-const sharedHostHeaders = ({ headers }: ApiResponse): HeaderList => [
-  ['Referrer-Policy', 'no-referrer'],
-  ...sandboxHeader(
-    headers.find(([name]) => name === 'Content-Type')?.[1],
-    'sandbox allow-scripts allow-forms allow-modals allow-popups allow-popups-to-escape-sandbox allow-downloads'
-  )
-]
-
 /** Builds an error response. It must not be cached, because the content may be shared later. */
 export const gatewayProblem: Problem = (status, message, headers = []) =>
   new ApiResponse({
@@ -86,21 +57,16 @@ export const gatewayProblem: Problem = (status, message, headers = []) =>
     body: `${message}\n`
   })
 
-/** The same error for unknown, private and removed content, so that it reveals nothing about the pinset. */
-const notFound = (): ApiError => new ApiError(404, 'not found: this content does not exist or is not shared')
-const notCached = (): ApiError => new ApiError(412, 'this content is not stored on the gateway')
-const isCacheOnly = ({ headers }: ApiRequest): boolean => /\bonly-if-cached\b/.test(headers.get('cache-control') ?? '')
-
 export class Gateway implements Api {
   readonly #components: GatewayComponents
-  readonly #config: () => GatewayConfig
+  readonly #router: Router
   readonly #limits: Limits
   readonly #log: Logger
 
-  /** `config` returns the current settings. Only `sites` may change. */
+  /** `config` returns the current settings. The limits are read only once. */
   constructor (components: GatewayComponents, config: () => GatewayConfig) {
     this.#components = components
-    this.#config = config
+    this.#router = new Router(components, config)
     this.#limits = new Limits(components.clock, config())
     this.#log = limitedLog(components.log, components.clock.now)
   }
@@ -143,77 +109,10 @@ export class Gateway implements Api {
   async #respond (request: ApiRequest, signal: AbortSignal): Promise<ApiResponse> {
     const client = clientOf(request)
     this.#limits.admitRequest(client, signal)
-    const { path, search } = splitUrl(request.url)
-    const segments = segmentsOf(path)
-    if (segments === undefined) throw badRequest('the path has an invalid percent escape')
-    const site = this.#siteOf(request)
-    const [namespace, name = ''] = segments
-    if (site === undefined && namespace === 'ipns') throw new ApiError(501, 'this gateway does not resolve IPNS names')
-    if (site === undefined && namespace !== 'ipfs') throw new ApiError(404, 'not found: use /ipfs/<CID>')
-    const root = site ?? orBadRequest(() => plainCid(name), () => 'the path does not begin with a valid CID')
-
-    const read = await this.#authorize(root, request, signal)
-    const exchange: Exchange = {
-      headers: request.headers,
-      query: new URLSearchParams(search),
-      segments,
-      hasTrailingSlash: path.endsWith('/'),
-      isSite: site !== undefined,
-      read,
-      admitWalk: () => this.#limits.admitWalk(client, signal)
-    }
-    const target = await findTarget(root, site === undefined ? segments.slice(2) : segments, read)
-    const response = target === undefined
-      ? site && await redirectResponse(site, exchange)
-      : await contentResponse(target, exchange)
-    if (response === undefined) throw notFound()
-    return response.with([
-      ['X-Ipfs-Path', site === undefined ? path : `/ipfs/${site}${path}`],
-      ['X-Ipfs-Roots', (target?.roots ?? [root]).join(',')],
-      ...site === undefined ? sharedHostHeaders(response) : []
-    ])
-  }
-
-  #siteOf ({ headers }: ApiRequest): CID | undefined {
-    const { sites } = this.#config()
-    const host = (headers.get('host') ?? '').toLowerCase().replace(/\.?(?::\d*)?$/, '')
-    return Object.hasOwn(sites, host) ? plainCid(sites[host] ?? '') : undefined
-  }
-
-  /** Throws ApiError unless the root is public. Returns the only function through which the request reads blocks. */
-  async #authorize (root: CID, request: ApiRequest, signal: AbortSignal): Promise<Read> {
-    const { content, clock } = this.#components
-    const check = async (): Promise<Access> => {
-      const access = await content.access(root, this.#config().serve, { signal })
-      if (access === undefined) throw isCacheOnly(request) ? notCached() : notFound()
-      return access
-    }
-    let [checked, checkedAt] = [check(), clock.now()]
-    await checked
-    return async (cid) => {
-      if (timeSince(clock, checkedAt) >= recheckInterval) [checked, checkedAt] = [check(), clock.now()]
-      const { pin, followsLinks } = await checked
-      if (!followsLinks && !cid.equals(root)) throw notFound()
-      signal.throwIfAborted()
-      return inlineBlock(cid) ?? await withTimeout(clock, blockTimeout, { signal }, async (options, onBytes) => {
-        const local = await this.#localBlock(cid, { ...options, root })
-        if (local === undefined && isCacheOnly(request)) throw notCached()
-        const bytes = local
-          ?? await this.#components.members.fetchNow(cid, { ...options, onBytes, from: pin.allocations })
-        if (bytes === undefined) throw new ApiError(502, 'no reachable peer has this content. Try again later')
-        return bytes
-      }).catch((error: unknown) => {
-        throw error instanceof TimeoutError ? new ApiError(504, 'reading this content took too long') : error
-      })
-    }
-  }
-
-  /** Treats a failure as a missing block, so that other peers stand in for a corrupt block or a stopped kubo. */
-  async #localBlock (cid: CID, options: AbortOptions & { readonly root: CID }): Promise<Uint8Array | undefined> {
-    return await this.#components.connector.blockGetLocal(cid, options).catch((error: unknown) => {
-      options.signal?.throwIfAborted()
-      this.#log.warn(`failed to read block ${cid}:`, errorText(error))
-      return undefined
-    })
+    const visit = visitOf(request, signal)
+    const mount = await this.#router.route(visit)
+    if (mount instanceof ApiResponse) return mount
+    const read = await authorize({ ...this.#components, log: this.#log }, mount, visit)
+    return await serveMount({ ...visit, mount, read, admitWalk: () => this.#limits.admitWalk(client, signal) })
   }
 }

@@ -7,24 +7,18 @@ import { disposition } from '../http/disposition.ts'
 import { contentTypeOf, symlinkType } from '../http/media-types.ts'
 import type { Representation, Seekable } from '../http/representation.ts'
 import { respondWith, seekable } from '../http/representation.ts'
-import type { ApiRequest } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
 import { carFile, carRequest } from './car.ts'
 import { formatFor, formatTypes } from './formats.ts'
+import type { Mount, Visit } from './mount.ts'
 import { blockPage, directoryPage, pagesVersion } from './pages.ts'
 import { sniffLength, sniffType } from './sniff.ts'
 import { tarFile } from './tar.ts'
 import type { Read, Target } from './target.ts'
 import { findTarget, urlPath } from './target.ts'
 
-export interface Exchange {
-  readonly headers: ApiRequest['headers']
-  readonly query: URLSearchParams
-  /** The decoded segments of the URL path. */
-  readonly segments: readonly string[]
-  readonly hasTrailingSlash: boolean
-  /** True on the host of a website. There, a URL has no CID, so its content can change. */
-  readonly isSite: boolean
+export interface Exchange extends Visit {
+  readonly mount: Mount
   readonly read: Read
   /** Throws if the client has too many archives and listings in progress. */
   readonly admitWalk: () => void
@@ -38,11 +32,11 @@ interface Content extends Representation {
 const htmlType = 'text/html; charset=utf-8'
 
 /** Serves content with the gateway's caching rules. */
-function serve (content: Content, { headers, isSite }: Exchange): ApiResponse {
+function serve (content: Content, { headers, mount }: Exchange): ApiResponse {
   const lifetime = content.isGenerated === true
     ? 'max-age=604800, stale-while-revalidate=2678400'
     : 'max-age=29030400, immutable'
-  const cacheControl = isSite ? 'no-cache' : `public, ${lifetime}`
+  const cacheControl = mount.cacheControl === 'immutable' ? `public, ${lifetime}` : mount.cacheControl
   // Of several ranges, only the first is served.
   return respondWith({ ...content, cacheControl }, headers, headers.get('range')?.split(',')[0])
 }
@@ -81,7 +75,7 @@ async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiR
     return serve({ type, etag, saveAs, body: node }, exchange)
   }
   // Relative links need the slash.
-  if (!exchange.hasTrailingSlash) {
+  if (!exchange.path.endsWith('/')) {
     const location = urlPath([...segments, '']) + (query.size === 0 ? '' : `?${query.toString()}`)
     return new ApiResponse({ status: 301, headers: [['Location', location], ['Cache-Control', 'no-cache']] })
   }
@@ -94,7 +88,7 @@ async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiR
     isGenerated: true,
     body: () => {
       exchange.admitWalk()
-      return { body: directoryPage(node, segments, exchange.isSite ? 0 : 2) }
+      return { body: directoryPage(node, segments, exchange.mount.prefixLength) }
     }
   }, exchange)
 }

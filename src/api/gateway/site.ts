@@ -1,11 +1,17 @@
 /** Handles requests for paths that do not exist in a website. */
 import type { CID } from 'multiformats/cid'
-import { DecodeError } from '../../errors.ts'
+import {
+  applyRedirects,
+  isRedirect,
+  maxRedirectsSize,
+  parseRedirects,
+  segmentsOf,
+  withQuery
+} from '../../sharing/redirects.ts'
 import { ApiResponse } from '../http/response.ts'
-import { applyRedirects, isRedirect, maxRedirectsSize, parseRedirects, segmentsOf, withQuery } from './redirects.ts'
 import type { Exchange } from './responses.ts'
 import { contentResponse, nodeOf, startOf } from './responses.ts'
-import { findTarget } from './target.ts'
+import { findTarget, urlPath } from './target.ts'
 
 /** Applies the `_redirects` file of a site. Returns undefined if no rule matches, or if its target is missing. */
 export async function redirectResponse (root: CID, exchange: Exchange): Promise<ApiResponse | undefined> {
@@ -13,8 +19,7 @@ export async function redirectResponse (root: CID, exchange: Exchange): Promise<
   const found = await findTarget(root, ['_redirects'], read)
   const file = found && await nodeOf(found, read)
   if (file?.kind !== 'file') return undefined
-  if (file.size > maxRedirectsSize) throw new DecodeError('_redirects is larger than 64 KiB')
-  const rule = applyRedirects(parseRedirects(await startOf(file, Number(file.size))), exchange.segments)
+  const rule = applyRedirects(parseRedirects(await startOf(file, maxRedirectsSize + 1)), exchange.segments)
   if (rule === undefined) return undefined
   const { to, status } = rule
   if (isRedirect(status)) {
@@ -23,7 +28,7 @@ export async function redirectResponse (root: CID, exchange: Exchange): Promise<
   const segments = segmentsOf(to.replace(/[?#].*/, ''))
   const target = segments && await findTarget(root, segments, read)
   if (segments === undefined || target === undefined) return undefined
-  const rewritten = { ...exchange, segments, hasTrailingSlash: true }
+  const rewritten = { ...exchange, segments, path: urlPath([...segments, '']) }
   if (status === 200) return await contentResponse(target, rewritten)
   // An error page is always sent in full.
   const { headers, body } = await contentResponse(target, { ...rewritten, headers: new Headers() })

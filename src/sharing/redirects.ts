@@ -1,6 +1,6 @@
 /** Parses and applies the `_redirects` file of a website (https://specs.ipfs.tech/http-gateways/web-redirects-file/). */
-import { percentDecode, percentEncode } from '../../encoding/file-names.ts'
-import { DecodeError } from '../../errors.ts'
+import { percentDecode, percentEncode } from '../encoding/file-names.ts'
+import { DecodeError } from '../errors.ts'
 
 /** The size limit of the file in bytes, from the specification. */
 export const maxRedirectsSize = 65_536
@@ -25,30 +25,40 @@ export function segmentsOf (path: string): readonly string[] | undefined {
   return segments.every((segment) => segment !== undefined) ? segments : undefined
 }
 
+const unparsable = (reason: string): DecodeError => new DecodeError(`could not parse _redirects: ${reason}`)
+
 function parseRule (line: string, number: number): RedirectRule {
-  const invalid = (reason: string): DecodeError => new DecodeError(`_redirects, line ${number}: ${reason}`)
+  const invalid = (reason: string): DecodeError => unparsable(`line ${number}: ${reason}`)
   const [path = '', to = '', code = '301', ...rest] = line.split(/\s+/)
   const [from, status] = [segmentsOf(path), Number(code)]
-  if (to === '' || rest.length > 0) throw invalid('expected "from to [status]"')
-  if (!statuses.includes(status)) throw invalid(`the status must be one of ${statuses.join(', ')}, without "!"`)
+  if (to === '') throw invalid('the target is missing. Write the rule as "from to [status]"')
+  if (rest.length > 0) {
+    throw invalid('conditions and query matches are not supported. Write the rule as "from to [status]"')
+  }
+  if (code.endsWith('!')) throw invalid('forced rules are not supported. Remove the "!", and any file at that path')
+  if (!statuses.includes(status)) throw invalid(`the status must be one of ${statuses.join(', ')}`)
   if (!path.startsWith('/') || from === undefined) throw invalid('"from" must be a path that begins with /')
   if (path.includes('*') && (!path.endsWith('/*') || path.indexOf('*') < path.length - 1)) {
-    throw invalid('* must be the last segment')
+    throw invalid('* must be the last segment, as in /blog/*')
   }
   const names = from.filter((segment) => segment.startsWith(':'))
-  if (new Set(names).size < names.length) throw invalid('a placeholder is repeated')
+  if (new Set(names).size < names.length) throw invalid('a placeholder is repeated. Give each a different name')
   if (!to.startsWith('/') && !(isExternal(to) && isRedirect(status))) {
     throw invalid('"to" must be a path that begins with /, or a URL with a 3xx status')
   }
   return { from, to, status }
 }
 
-/** Throws DecodeError with the number of the first invalid line. */
-export const parseRedirects = (bytes: Uint8Array): readonly RedirectRule[] =>
-  new TextDecoder().decode(bytes).split('\n').flatMap((text, at) => {
+/** Throws DecodeError for an oversized file or the first invalid line. Pass up to `maxRedirectsSize + 1` bytes. */
+export function parseRedirects (bytes: Uint8Array): readonly RedirectRule[] {
+  if (bytes.length > maxRedirectsSize) {
+    throw unparsable('the redirects file size cannot exceed 64 KiB. Combine rules with placeholders, or remove some')
+  }
+  return new TextDecoder().decode(bytes).split('\n').flatMap((text, at) => {
     const line = text.trim()
     return line === '' || line.startsWith('#') ? [] : parseRule(line, at + 1)
   })
+}
 
 /** Returns the percent-encoded values of the placeholders, or undefined if the path does not match. */
 function placeholders (from: readonly string[], segments: readonly string[]): ReadonlyMap<string, string> | undefined {

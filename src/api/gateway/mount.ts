@@ -1,0 +1,51 @@
+/** A mount is the content that a host name or the start of a URL path stands for, with the rules for serving it. */
+import type { CID } from 'multiformats/cid'
+import type { Access } from '../../sharing/public-content.ts'
+import { segmentsOf } from '../../sharing/redirects.ts'
+import { ApiError, badRequest } from '../errors.ts'
+import type { ApiRequest, HeaderList } from '../http/response.ts'
+import { splitUrl } from '../service.ts'
+
+/** A parsed request. */
+export interface Visit {
+  readonly headers: ApiRequest['headers']
+  /** The host name in lowercase, without a port. */
+  readonly host: string
+  /** The URL path as it was sent. */
+  readonly path: string
+  /** The decoded segments of the URL path. */
+  readonly segments: readonly string[]
+  readonly query: URLSearchParams
+  /** Aborts when the response has ended. */
+  readonly signal: AbortSignal
+}
+
+export interface Mount {
+  readonly root: CID
+  /** The path from the root to the mounted file or directory. The blocks above it are never sent. */
+  readonly base?: readonly string[]
+  /**
+   * The number of URL segments that select the mount. With 0, the mount has a host of its own, and is served as a
+   * website. All other mounts share a host, so their pages are sandboxed.
+   */
+  readonly prefixLength: number
+  /** Returns the permission to read the root, or undefined. It is called again while a download runs. */
+  readonly access: () => Promise<Access | undefined>
+  /** The Cache-Control header, or `immutable` if the URL contains the CID. */
+  readonly cacheControl: 'immutable' | 'no-cache' | `${'public' | 'private'}, ${string}`
+  /** The IPFS path of the mount. Without it, responses have no X-Ipfs-Path and X-Ipfs-Roots. */
+  readonly ipfsPath?: string
+  /** Additional response headers. */
+  readonly headers?: HeaderList
+}
+
+/** The same error for unknown, private and removed content, so that it reveals nothing about the pinset. */
+export const notFound = (): ApiError => new ApiError(404, 'not found: this content does not exist or is not shared')
+
+export function visitOf ({ url, headers }: ApiRequest, signal: AbortSignal): Visit {
+  const { path, search } = splitUrl(url)
+  const segments = segmentsOf(path)
+  if (segments === undefined) throw badRequest('the path has an invalid percent escape')
+  const host = (headers.get('host') ?? '').toLowerCase().replace(/\.?(?::\d*)?$/, '')
+  return { headers, host, path, segments, query: new URLSearchParams(search), signal }
+}

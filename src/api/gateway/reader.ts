@@ -1,0 +1,73 @@
+/** Authorizes a request, and reads its blocks from this peer or from other members of the cluster. */
+import type { CID } from 'multiformats/cid'
+import { TimeoutError, withTimeout } from '../../async/signals.ts'
+import type { AbortOptions, Clock, Logger } from '../../component.ts'
+import { errorText, timeSince } from '../../component.ts'
+import { inlineBlock } from '../../ipfs/block.ts'
+import type { MemberBlocks } from '../../ipfs/embedded/remote-blocks.ts'
+import type { IpfsConnector } from '../../ipfs/ipfs.ts'
+import type { Access } from '../../sharing/public-content.ts'
+import { ApiError } from '../errors.ts'
+import type { Mount, Visit } from './mount.ts'
+import { notFound } from './mount.ts'
+import type { Read } from './target.ts'
+
+export interface ReaderComponents {
+  readonly connector: Pick<IpfsConnector, 'blockGetLocal'>
+  /** Supplies the blocks that this peer lacks. They are not stored. */
+  readonly members: Pick<MemberBlocks, 'fetchNow'>
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+/** The longest time without progress while reading one block, in ms. */
+const blockTimeout = 30_000
+/** How often a running download checks that its content is still public, in ms. */
+const recheckInterval = 1000
+
+const notCached = (): ApiError => new ApiError(412, 'this content is not stored on the gateway')
+
+/** Treats a failure as a missing block, so that other peers stand in for a corrupt block or a stopped kubo. */
+async function localBlock (
+  { connector, log }: ReaderComponents,
+  cid: CID,
+  options: AbortOptions & { readonly root: CID }
+): Promise<Uint8Array | undefined> {
+  return await connector.blockGetLocal(cid, options).catch((error: unknown) => {
+    options.signal?.throwIfAborted()
+    log.warn(`failed to read block ${cid}:`, errorText(error))
+    return undefined
+  })
+}
+
+/** Throws ApiError unless the mount may be served. Returns the only function through which the request reads blocks. */
+export async function authorize (
+  components: ReaderComponents,
+  { root, access }: Mount,
+  { headers, signal }: Visit
+): Promise<Read> {
+  const { members, clock } = components
+  const isCacheOnly = /\bonly-if-cached\b/.test(headers.get('cache-control') ?? '')
+  const check = async (): Promise<Access> => {
+    const granted = await access()
+    if (granted === undefined) throw isCacheOnly ? notCached() : notFound()
+    return granted
+  }
+  let [checked, checkedAt] = [check(), clock.now()]
+  await checked
+  return async (cid) => {
+    if (timeSince(clock, checkedAt) >= recheckInterval) [checked, checkedAt] = [check(), clock.now()]
+    const { pin, followsLinks } = await checked
+    if (!followsLinks && !cid.equals(root)) throw notFound()
+    signal.throwIfAborted()
+    return inlineBlock(cid) ?? await withTimeout(clock, blockTimeout, { signal }, async (options, onBytes) => {
+      const local = await localBlock(components, cid, { ...options, root })
+      if (local === undefined && isCacheOnly) throw notCached()
+      const bytes = local ?? await members.fetchNow(cid, { ...options, onBytes, from: pin.allocations })
+      if (bytes === undefined) throw new ApiError(502, 'no reachable peer has this content. Try again later')
+      return bytes
+    }).catch((error: unknown) => {
+      throw error instanceof TimeoutError ? new ApiError(504, 'reading this content took too long') : error
+    })
+  }
+}

@@ -1,0 +1,38 @@
+/** Finds the requested path in an authorized mount, and adds the mount's headers to the response. */
+import { sandboxHeader } from '../http/representation.ts'
+import type { ApiResponse, HeaderList } from '../http/response.ts'
+import { notFound } from './mount.ts'
+import type { Exchange } from './responses.ts'
+import { contentResponse } from './responses.ts'
+import { redirectResponse } from './site.ts'
+import { findTarget } from './target.ts'
+
+/**
+ * The headers of content on the host that all CIDs share. Without `allow-same-origin`, each page has an origin of its
+ * own, and no cookies, storage or service workers. The URL is the only secret of a share link, so it is not passed on.
+ */
+const sharedHostHeaders = ({ headers }: ApiResponse): HeaderList => [
+  ['Referrer-Policy', 'no-referrer'],
+  ...sandboxHeader(
+    headers.find(([name]) => name === 'Content-Type')?.[1],
+    'sandbox allow-scripts allow-forms allow-modals allow-popups allow-popups-to-escape-sandbox allow-downloads'
+  )
+]
+
+export async function serveMount (exchange: Exchange): Promise<ApiResponse> {
+  const { mount, path, segments, read } = exchange
+  const { base = [], prefixLength, ipfsPath } = mount
+  const isSite = prefixLength === 0
+  const top = base.length === 0 ? mount.root : (await findTarget(mount.root, base, read))?.cid
+  if (top === undefined) throw notFound()
+  const target = await findTarget(top, segments.slice(prefixLength), read)
+  if (target === undefined && !isSite) throw notFound()
+  const response = target === undefined
+    ? await redirectResponse(top, exchange)
+    : await contentResponse({ ...target, name: target.name || (base.at(-1) ?? '') }, exchange)
+  if (response === undefined) throw notFound()
+  const ipfsHeaders: HeaderList = ipfsPath === undefined
+    ? []
+    : [['X-Ipfs-Path', isSite ? ipfsPath + path : path], ['X-Ipfs-Roots', (target?.roots ?? [top]).join(',')]]
+  return response.with([...ipfsHeaders, ...mount.headers ?? [], ...isSite ? [] : sharedHostHeaders(response)])
+}
