@@ -1,6 +1,5 @@
 /** Assembles a Node.js peer: creates its components and starts them in order. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { CID } from 'multiformats/cid'
 import { createAdder } from '../src/adder/unixfs.ts'
 import type { Allocator } from '../src/allocator/allocator.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
@@ -158,7 +157,6 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // 4. Open the IPFS connector. Content pinned for a previous cluster is protected until the user keeps or drops
     // those pins.
     let sharing: Sharing | undefined
-    const isPublic = async (cid: CID): Promise<boolean> => await sharing?.isPublic(cid) ?? false
     const { connector, services, publicNode, setStorageMax } = await openConnector(
       {
         folder,
@@ -167,7 +165,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         store,
         members,
         limits,
-        isPublic,
+        publicBlocks: { get: async (cid, abort) => await sharing?.publicBlocks?.get(cid, abort) },
         sources: () => ipfsSources(monitor, transport.peerId)
       },
       config.ipfsConnector

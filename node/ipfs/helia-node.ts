@@ -2,12 +2,12 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { CID } from 'multiformats/cid'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { BandwidthLimits } from '../../src/bandwidth/limits.ts'
 import type { AbortOptions, ComponentLogger } from '../../src/component.ts'
 import type { HeliaConfig } from '../../src/config/sections/helia.ts'
+import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
 import type { BlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
 import type { HeliaComponents } from '../../src/ipfs/embedded/helia.ts'
 import type { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
@@ -39,8 +39,8 @@ export interface HeliaNodeOptions extends ServerStoreOptions {
   readonly sync?: boolean | undefined
   /** The settings of the node on the public IPFS network. @default content is exchanged only within the cluster */
   readonly publicNetwork?: HeliaConfig | undefined
-  /** With `publicNetwork`, returns true if anyone may fetch a block. @default no block is public */
-  readonly isPublic?: ((cid: CID) => Promise<boolean>) | undefined
+  /** With `publicNetwork`, the blocks that anyone may fetch. @default no block is public */
+  readonly publicBlocks?: LocalBlocks | undefined
   /** Returns the IPFS addresses that cluster peers announce. @default no addresses */
   readonly sources?: (() => readonly Multiaddr[]) | undefined
 }
@@ -86,12 +86,12 @@ async function startPublicNode (
 async function openPublicNetwork (
   node: PublicNode,
   { storage, ...shared }: Omit<ContentNodeComponents, 'key'>,
-  { sources, isPublic = async () => false }: HeliaNodeOptions
+  { sources, publicBlocks = { get: async () => undefined } }: HeliaNodeOptions
 ): Promise<ContentNetwork> {
   const { publicNetwork } = await import('./public/public-network.ts')
   // Kubo sends its wants only to a node without a public address, so the content node needs an identity of its own.
   const cluster = contentNode({ key: await generateKeyPair('Ed25519'), storage, ...shared }, { sources })
-  return await publicNetwork({ node, cluster, blocks: storage, isPublic, ...shared })
+  return await publicNetwork({ node, cluster, blocks: publicBlocks, ...shared })
 }
 
 /**

@@ -1,10 +1,10 @@
 /** Opens the IPFS connector that the configuration selects. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { CID } from 'multiformats/cid'
 import type { BandwidthLimits } from '../../src/bandwidth/limits.ts'
 import { onStop } from '../../src/cluster/assembly/stop-stack.ts'
 import type { ComponentLogger, Startable } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
+import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
 import type { MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
 import type { IpfsConnector } from '../../src/ipfs/ipfs.ts'
 import { KuboConnector } from '../../src/ipfs/kubo/kubo.ts'
@@ -27,7 +27,8 @@ interface ConnectorComponents {
   readonly limits: BandwidthLimits
   /** Returns the IPFS addresses that other peers announce. */
   readonly sources: () => readonly Multiaddr[]
-  readonly isPublic: (cid: CID) => Promise<boolean>
+  /** The blocks that the embedded store serves on the public IPFS network. */
+  readonly publicBlocks: LocalBlocks
 }
 
 interface OpenedConnector {
@@ -41,13 +42,21 @@ interface OpenedConnector {
 
 /** Opens the embedded store or the connection to kubo. The peer must run the returned `services`. */
 export async function openConnector (
-  { folder, logger, measures, store, members, limits, sources, isPublic }: ConnectorComponents,
+  { folder, logger, measures, store, members, limits, sources, publicBlocks }: ConnectorComponents,
   ipfs: Config['ipfsConnector']
 ): Promise<OpenedConnector> {
   if (ipfs.kind === 'helia') {
     const { storageMax, network, pinTimeout, gcInterval, sync } = ipfs.helia
     const publicNetwork = network === 'public' ? ipfs.helia : undefined
-    const options = { storageMax: BigInt(storageMax), publicNetwork, pinTimeout, gcInterval, sync, sources, isPublic }
+    const options = {
+      storageMax: BigInt(storageMax),
+      publicNetwork,
+      pinTimeout,
+      gcInterval,
+      sync,
+      sources,
+      publicBlocks
+    }
     let limit = { storageMax: options.storageMax }
     const onOpen = (storage: typeof limit): void => void (limit = storage)
     let publicNode: PublicNode | undefined

@@ -1,5 +1,4 @@
 /** Creates the services of a peer that has a public listener. Other peers never load this module. */
-import type { CID } from 'multiformats/cid'
 import { Gateway, gatewayProblem } from '../../src/api/gateway/gateway.ts'
 import type { Throttle } from '../../src/bandwidth/throttle.ts'
 import type { ClusterEvents } from '../../src/cluster/cluster.ts'
@@ -8,7 +7,9 @@ import type { ComponentLogger, Startable } from '../../src/component.ts'
 import { startAll, stopAll, systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
+import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
 import type { MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
+import { publicBlocks } from '../../src/sharing/public-blocks.ts'
 import { PublicContent } from '../../src/sharing/public-content.ts'
 import type { Store } from '../../src/store/store.ts'
 import type { HttpServer } from '../http/server.ts'
@@ -29,8 +30,8 @@ export interface SharingComponents {
 }
 
 export interface Sharing extends Startable, SharingState {
-  /** Returns true if the embedded store may serve a block on the public IPFS network. */
-  readonly isPublic: (cid: CID) => Promise<boolean>
+  /** The blocks that the embedded store serves on the public IPFS network. */
+  readonly publicBlocks: LocalBlocks | undefined
 }
 
 function gatewayServer (
@@ -61,7 +62,7 @@ function gatewayServer (
 }
 
 export function openSharing (components: SharingComponents, listeners: PublicListeners): Sharing {
-  const { peer, publicNode, store, logger } = components
+  const { peer, members, publicNode, store, logger } = components
   const { self, connector, consensus: { log: { pinset } }, clock } = peer.context
   const log = logger.forComponent('gateway')
   const content = new PublicContent(
@@ -78,8 +79,7 @@ export function openSharing (components: SharingComponents, listeners: PublicLis
     if (detail.status === 'pinned') content.changed(detail)
   }
   return {
-    isPublic: async (cid) =>
-      listeners.network !== undefined && await content.access(cid, listeners.network) !== undefined,
+    publicBlocks: listeners.network && publicBlocks({ content, connector, members, clock }, listeners.network),
     addresses: () => gateway?.addresses() ?? [],
     announceInfo: async () => await announcing?.info(),
     start: async (options) => {

@@ -7,19 +7,21 @@ import type { AbortOptions } from '../component.ts'
 import { blockKey, inlineBlock, mayHaveLinks } from '../ipfs/block.ts'
 import { walkDag } from '../ipfs/dag/dag-walk.ts'
 import { BlockNotFoundError } from '../ipfs/errors.ts'
-import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import type { Block, IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { Store, StoreOperation } from '../store/store.ts'
 import { prefixRange } from '../store/store.ts'
 
 /** `<prefix><multihash>/<codec>/<CID of the pin>`, with an empty value. */
 const blockPrefix = '/public/block/'
-/** `<prefix><CID of the pin>`, written after all of the pin's blocks. The value is the indexed depth. */
+/** `<prefix><CID of the pin>`, written after the pin's blocks. The value is the indexed depth, or empty if incomplete. */
 const pinPrefix = '/public/pin/'
 
 const empty = new Uint8Array()
 const batchSize = 1000
 const lastPart = (key: string): string => key.slice(key.lastIndexOf('/') + 1)
+const keyOf = (cid: CID, pin: CID): string => `${blockPrefix}${blockKey(cid)}/${cid.code}/${pin}`
+const insertion = (key: string): StoreOperation => ({ type: 'put', key, value: empty })
 const deletion = (key: string): StoreOperation => ({ type: 'del', key })
 
 export interface IndexEntry {
@@ -55,7 +57,7 @@ export class BlockIndex {
     await walkDag(root, async (cid, options, followsLinks) => {
       const inline = inlineBlock(cid)
       if (inline !== undefined) return inline
-      operations.push({ type: 'put', key: `${blockPrefix}${blockKey(cid)}/${cid.code}/${root}`, value: empty })
+      operations.push(insertion(keyOf(cid, root)))
       if (operations.length >= batchSize) await this.#store.batch(operations.splice(0))
       if (!followsLinks || !mayHaveLinks(cid)) return undefined
       const bytes = await this.#connector.blockGetLocal(cid, options)
@@ -64,6 +66,19 @@ export class BlockIndex {
     }, { maxDepth, concurrency: 4, ignoreBroken: true, signal })
     const value = new TextEncoder().encode(String(maxDepth))
     await this.#store.batch([...operations, { type: 'put', key: `${pinPrefix}${root}`, value }])
+  }
+
+  /** Indexes the blocks to which one block of a pin links. */
+  async addLinks (pin: CID, block: Block): Promise<void> {
+    if (!mayHaveLinks(block.cid)) return
+    const keys: string[] = []
+    await walkDag(block.cid, async (cid) => {
+      const bytes = cid.equals(block.cid) ? block.bytes : inlineBlock(cid)
+      if (bytes === undefined) keys.push(keyOf(cid, pin))
+      return bytes
+    }, { maxDepth: -1, ignoreBroken: true })
+    if ((await this.#store.hasMany(keys)).every(Boolean)) return
+    await this.#store.batch([...keys, `${pinPrefix}${pin}`].map(insertion))
   }
 
   /** Removes the entries of all pins for which `keeps` returns false. Must not run at the same time as `add`. */

@@ -9,7 +9,7 @@ import { Wakeable } from '../async/wakeable-sleep.ts'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
 import { errorText, timeSince } from '../component.ts'
 import { blockKey, mayHaveLinks, versionsOf } from '../ipfs/block.ts'
-import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import type { Block, IpfsConnector } from '../ipfs/ipfs.ts'
 import { limitedLog } from '../observations/rate-limited-log.ts'
 import type { Pin } from '../pin/pin.ts'
 import { isAllocatedTo } from '../pin/pin.ts'
@@ -47,6 +47,7 @@ const maxQueued = 10_000
 
 /** The root of sharded content is public as a whole, although its pin has no depth. */
 const isRecursive = ({ type, maxDepth }: Pin): boolean => maxDepth < 0 || type === 'meta-pin'
+const isDirect = (pin: Pin): boolean => pin.maxDepth === 0 && !isRecursive(pin)
 
 export class PublicContent implements Startable {
   readonly #components: PublicContentComponents
@@ -92,7 +93,7 @@ export class PublicContent implements Startable {
     for await (const entry of this.#index.entries(cid, options)) {
       const pin = await this.#publicPin(entry.pin, serve, options)
       // The CID may have been pinned again without its links since it was indexed.
-      if (pin === undefined || (pin.maxDepth === 0 && blockKey(pin.cid) !== blockKey(cid))) continue
+      if (pin === undefined || (isDirect(pin) && blockKey(pin.cid) !== blockKey(cid))) continue
       // With another codec, the same bytes can link to blocks that are not part of the pin.
       found = { pin, followsLinks: isRecursive(pin) && entry.codec === cid.code }
       if (found.followsLinks || !mayHaveLinks(cid)) break
@@ -107,10 +108,18 @@ export class PublicContent implements Startable {
     }
   }
 
-  /** Returns true if the CID is the root of a public pin, and this peer holds all of its content. */
+  /** Returns true if the CID is the root of a public pin, and this peer holds its content or the pin is sharded. */
   async holds (cid: CID, serve: Serve, options: AbortOptions): Promise<boolean> {
     const pin = await this.#publicPin(cid, serve, options)
-    return pin !== undefined && await this.#holds(pin, options)
+    return pin !== undefined && (pin.type === 'meta-pin' || await this.#holds(pin, options))
+  }
+
+  /**
+   * Indexes the links of a block that is being served. Sharded content is indexed in this way, because walking it in
+   * advance would download all of its shards.
+   */
+  async indexLinks ({ pin, followsLinks }: Access, block: Block): Promise<void> {
+    if (followsLinks) await this.#index.addLinks(pin.cid, block)
   }
 
   /** Indexes a pin if necessary. Call it when a pin is added or changed, and when this peer has fetched its content. */

@@ -20,8 +20,8 @@ export interface PublicNetworkComponents extends Pick<BitswapLinkComponents, 'wr
   readonly node: PublicNode
   /** Exchanges blocks with the kubo nodes of cluster peers, on a libp2p node that strangers cannot connect to. */
   readonly cluster: ContentNetwork
+  /** The blocks that anyone may fetch. */
   readonly blocks: LocalBlocks
-  readonly isPublic: (cid: CID) => Promise<boolean>
   readonly logger: ComponentLogger
 }
 
@@ -59,11 +59,11 @@ const remedy = (cid: CID): string =>
   `It was not pinned by CID on a public peer, so the public IPFS network is not asked. To ask it, run: pinswarm pin set --set-metadata ${externalKey}=${cid} ${cid}`
 
 export async function publicNetwork (
-  { node, cluster, blocks, isPublic, logger, wrapStream }: PublicNetworkComponents
+  { node, cluster, blocks, logger, wrapStream }: PublicNetworkComponents
 ): Promise<ContentNetwork> {
   const { libp2p, settings: { delegatedRouters: routers, fallbackGateways: gateways, fetch: scope } } = node
   const log = logger.forComponent('ipfs-network')
-  const link = await bitswapLink(libp2p, { logger, blocks, wrapStream, serves: async (_, cid) => await isPublic(cid) })
+  const link = await bitswapLink(libp2p, { logger, blocks, wrapStream })
   const http = new HttpClient([...routers, ...gateways])
   // The target of a path is often not announced, so the pin that follows also tries the providers of the path's root.
   let ofPaths: ReadonlyArray<{ readonly provider: Provider, readonly foundAt: number }> = []
