@@ -1,6 +1,7 @@
 /**
  * Compresses listings and dashboard files for browsers, which may be on a slow link. Other clients are left out even
  * though Go's and Node's offer gzip: they usually run on the same machine, where compression only costs time.
+ * A response that declares `Vary: Accept-Encoding`, as the files of websites do, is compressed for every client.
  */
 import { promisify } from 'node:util'
 import { brotliCompress, constants, createGzip, gzip } from 'node:zlib'
@@ -9,11 +10,18 @@ import { ApiResponse, isStream } from '../../src/api/http/response.ts'
 import { drained } from './request.ts'
 
 const compressible = /^(?:application\/(?:json|x-ndjson)|text\/(?:html|css|javascript)|image\/svg\+xml)\b/
+const compressibleFile = /^(?:text\/|application\/(?:json|xml|wasm)$|[^;]+\+(?:json|xml)$)/
+/** A larger file is sent as it is, so that its download shows progress and can be resumed. */
+const maxFileSize = 16 * 1024 * 1024
+/** While this many streams are being compressed, others are sent as they are. Each needs about 400 kB. */
+const maxStreams = 32
 /** Bodies below this many bytes fit in one packet anyway. */
 const minSize = 1024
 /** A stream is compressed in batches of this many bytes, or of whatever arrives within `batchDelay` ms. */
 const batchSize = 65_536
 const batchDelay = 20
+
+let runningStreams = 0
 
 const offers = ({ headers }: ApiRequest, encoding: string): boolean =>
   (headers.get('accept-encoding') ?? '').split(',').some((item) => {
@@ -21,14 +29,19 @@ const offers = ({ headers }: ApiRequest, encoding: string): boolean =>
     return name === encoding && Number(quality) > 0
   })
 
-const isBrowserWithGzip = (request: ApiRequest): boolean =>
-  request.headers.get('user-agent')?.startsWith('Mozilla/') === true && offers(request, 'gzip')
+const variesByEncoding = ([name, value]: HeaderList[number]): boolean => name === 'Vary' && value === 'Accept-Encoding'
 
-function isCompressible ({ status, headers }: ApiResponse): boolean {
+function isCompressible (request: ApiRequest, { status, headers }: ApiResponse): boolean {
   const valueOf = (name: string): string | undefined => headers.find(([known]) => known === name)?.[1]
-  return status === 200 && compressible.test(valueOf('Content-Type') ?? '')
+  const type = valueOf('Content-Type') ?? ''
+  if (status !== 200 || valueOf('Content-Encoding') !== undefined) return false
+  if (headers.some(variesByEncoding)) {
+    const size = Number(valueOf('Content-Length') ?? minSize)
+    return compressibleFile.test(type) && size >= minSize && size <= maxFileSize
+  }
+  return request.headers.get('user-agent')?.startsWith('Mozilla/') === true && compressible.test(type)
     // Pinned files declare their length, which ranges and progress bars rely on.
-    && valueOf('Content-Length') === undefined && valueOf('Content-Encoding') === undefined
+    && valueOf('Content-Length') === undefined
     // Responses with secrets are marked no-store. Their compressed size could reveal parts of the secret.
     && valueOf('Cache-Control') !== 'no-store'
 }
@@ -57,9 +70,11 @@ async function* gzipped (body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
     stream.end()
   }
   const pumping = pump().catch((error: unknown) => stream.destroy(error as Error))
+  runningStreams++
   try {
     yield* stream
   } finally {
+    runningStreams--
     stream.destroy()
     await pumping
   }
@@ -68,13 +83,15 @@ async function* gzipped (body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
 /** Returns the response with a compressed body if that is worthwhile, and otherwise unchanged. */
 export async function compressed (request: ApiRequest, response: ApiResponse): Promise<ApiResponse> {
   const { status, body, trailers } = response
-  if (request.method !== 'GET' || body === undefined || !isBrowserWithGzip(request)) return response
-  if (!isCompressible(response) || (!isStream(body) && body.length < minSize)) return response
+  if (request.method !== 'GET' || body === undefined || !offers(request, 'gzip')) return response
+  if (!isCompressible(request, response)) return response
+  if (isStream(body) ? runningStreams >= maxStreams : body.length < minSize) return response
   // Browsers offer Brotli only over HTTPS and on localhost. Its highest qualities are too slow to run for each request.
   const isBrotli = !isStream(body) && offers(request, 'br')
+  const kept = response.headers.filter((header) => header[0] !== 'Content-Length' && !variesByEncoding(header))
   const headers: HeaderList = [
     // A strong ETag would promise the same bytes as the uncompressed response.
-    ...response.headers.map(([name, value]) => [name, /^etag$/i.test(name) ? `W/${value}` : value] as const),
+    ...kept.map(([name, value]) => [name, /^etag$/i.test(name) ? value.replace(/^"/, 'W/"') : value] as const),
     ['Content-Encoding', isBrotli ? 'br' : 'gzip'],
     ['Vary', 'Accept-Encoding']
   ]

@@ -34,10 +34,11 @@ export interface Format {
 /** Returns the format in which to serve a block. Throws ApiError if that would need a conversion between codecs. */
 export function formatFor ({ code }: CID, query: URLSearchParams, accept: string | null): Format {
   const ranges = mediaRanges(accept ?? '')
-  const given = query.get('format') ?? ''
+  if (query.get('format') === 'ipns-record') throw badRequest('format=ipns-record needs a path of the form /ipns/<key>')
+  // An unknown value is ignored, as in kubo, because websites have URLs such as photo.jpg?format=webp.
+  const given = names.find((name) => name === query.get('format'))
   const accepted = ranges.flatMap(({ type }) => names.find((name) => formatTypes[name] === type) ?? [])
-  const wanted = given === '' ? accepted : names.filter((name) => name === given)
-  if (given !== '' && wanted.length === 0) throw badRequest(`format must be one of ${names.join(', ')}`)
+  const wanted = given === undefined ? accepted : [given]
 
   const isUnixFs = unixFsCodecs.includes(code)
   const own = codecFormats.get(code) ?? []
@@ -48,7 +49,7 @@ export function formatFor ({ code }: CID, query: URLSearchParams, accept: string
   if (name !== undefined) return { name, parameters }
   // Many clients accept JSON by default. They get the file, whatever it contains.
   if (isUnixFs && wanted.every((each) => each === 'json' || each === 'cbor')) return { name: 'unixfs', parameters }
-  const acceptsAny = wanted.length === 0 || (given === '' && ranges.some(({ type }) => type === '*/*'))
+  const acceptsAny = wanted.length === 0 || (given === undefined && ranges.some(({ type }) => type === '*/*'))
   const fallback = isUnixFs ? 'unixfs' : own[0]
   if (!acceptsAny || fallback === undefined) {
     throw new ApiError(406, `this block is available only with format=${possible.join(', format=')}`)

@@ -4,6 +4,7 @@ import type { Access } from '../../sharing/public-content.ts'
 import { segmentsOf } from '../../sharing/redirects.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
+import { ApiResponse } from '../http/response.ts'
 import { splitUrl } from '../service.ts'
 
 /** A parsed request. */
@@ -41,6 +42,10 @@ export interface Mount {
 
 /** The same error for unknown, private and removed content, so that it reveals nothing about the pinset. */
 export const notFound = (): ApiError => new ApiError(404, 'not found: this content does not exist or is not shared')
+
+/** Builds a redirect. Without `no-cache`, browsers would keep a 301 forever. */
+export const redirect = (status: number, location: string): ApiResponse =>
+  new ApiResponse({ status, headers: [['Location', location], ['Cache-Control', 'no-cache']] })
 
 export function visitOf ({ url, headers }: ApiRequest, signal: AbortSignal): Visit {
   const { path, search } = splitUrl(url)

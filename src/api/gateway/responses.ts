@@ -3,16 +3,18 @@ import { concat } from '../../encoding/bytes.ts'
 import { bytesOfName } from '../../encoding/file-names.ts'
 import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
 import { readContent } from '../../ipfs/dag/content-reader.ts'
+import { withQuery } from '../../sharing/redirects.ts'
 import { disposition } from '../http/disposition.ts'
-import { contentTypeOf, symlinkType } from '../http/media-types.ts'
+import { symlinkType } from '../http/media-types.ts'
 import type { Representation, Seekable } from '../http/representation.ts'
 import { respondWith, seekable } from '../http/representation.ts'
-import { ApiResponse } from '../http/response.ts'
+import type { ApiResponse } from '../http/response.ts'
 import { carFile, carRequest } from './car.ts'
+import { fileType } from './content-type.ts'
 import { formatFor, formatTypes } from './formats.ts'
 import type { Mount, Visit } from './mount.ts'
+import { redirect } from './mount.ts'
 import { blockPage, directoryPage, pagesVersion } from './pages.ts'
-import { sniffLength, sniffType } from './sniff.ts'
 import { tarFile } from './tar.ts'
 import type { Read, Target } from './target.ts'
 import { findTarget, urlPath } from './target.ts'
@@ -48,10 +50,8 @@ export async function startOf (file: Seekable, limit: number): Promise<Uint8Arra
   return concat(chunks)
 }
 
-async function typeOf (name: string, file: Seekable): Promise<string> {
-  const type = contentTypeOf(name)
-  return type === 'application/octet-stream' ? sniffType(await startOf(file, sniffLength)) : type
-}
+const typeOf = async (name: string, file: Seekable): Promise<string> =>
+  await fileType(name, async (length) => await startOf(file, length))
 
 /** Returns the UnixFS node of a target, without reading its block again. */
 export const nodeOf = async ({ cid, bytes }: Target, read: Read): Promise<ContentNode> =>
@@ -75,13 +75,10 @@ async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiR
     return serve({ type, etag, saveAs, body: node }, exchange)
   }
   // Relative links need the slash.
-  if (!exchange.path.endsWith('/')) {
-    const location = urlPath([...segments, '']) + (query.size === 0 ? '' : `?${query.toString()}`)
-    return new ApiResponse({ status: 301, headers: [['Location', location], ['Cache-Control', 'no-cache']] })
-  }
+  if (!exchange.path.endsWith('/')) return redirect(301, withQuery(urlPath([...segments, '']), query))
   const index = await findTarget(target.cid, ['index.html'], read)
   const page = index && await nodeOf(index, read)
-  if (page?.kind === 'file') return serve({ type: htmlType, etag, body: page }, exchange)
+  if (page?.kind === 'file') return serve({ type: await typeOf('index.html', page), etag, body: page }, exchange)
   return serve({
     type: htmlType,
     etag: `"DirIndex-${pagesVersion}_CID-${target.cid}"`,

@@ -4,7 +4,7 @@ import type { ApiResponse, HeaderList } from '../http/response.ts'
 import { notFound } from './mount.ts'
 import type { Exchange } from './responses.ts'
 import { contentResponse } from './responses.ts'
-import { redirectResponse } from './site.ts'
+import { findPage, missingPageResponse } from './site.ts'
 import { findTarget } from './target.ts'
 
 /**
@@ -19,20 +19,24 @@ const sharedHostHeaders = ({ headers }: ApiResponse): HeaderList => [
   )
 ]
 
+/** This header also allows the HTTP server to compress text files. */
+const siteHeaders: HeaderList = [['Vary', 'Accept-Encoding']]
+
 export async function serveMount (exchange: Exchange): Promise<ApiResponse> {
   const { mount, path, segments, read } = exchange
   const { base = [], prefixLength, ipfsPath } = mount
   const isSite = prefixLength === 0
   const top = base.length === 0 ? mount.root : (await findTarget(mount.root, base, read))?.cid
   if (top === undefined) throw notFound()
-  const target = await findTarget(top, segments.slice(prefixLength), read)
+  const find = isSite && !path.endsWith('/') ? findPage : findTarget
+  const target = await find(top, segments.slice(prefixLength), read)
   if (target === undefined && !isSite) throw notFound()
   const response = target === undefined
-    ? await redirectResponse(top, exchange)
+    ? await missingPageResponse(top, exchange)
     : await contentResponse({ ...target, name: target.name || (base.at(-1) ?? '') }, exchange)
   if (response === undefined) throw notFound()
   const ipfsHeaders: HeaderList = ipfsPath === undefined
     ? []
     : [['X-Ipfs-Path', isSite ? ipfsPath + path : path], ['X-Ipfs-Roots', (target?.roots ?? [top]).join(',')]]
-  return response.with([...ipfsHeaders, ...mount.headers ?? [], ...isSite ? [] : sharedHostHeaders(response)])
+  return response.with([...ipfsHeaders, ...mount.headers ?? [], ...isSite ? siteHeaders : sharedHostHeaders(response)])
 }

@@ -5,6 +5,7 @@ import { get } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { createBrotliDecompress, createGunzip } from 'node:zlib'
 import { expect, test } from 'vitest'
+import { respondWith, type Seekable, seekable } from '../../../src/api/http/representation.ts'
 import type { ApiRequest } from '../../../src/api/http/response.ts'
 import { ApiResponse, jsonText } from '../../../src/api/http/response.ts'
 import { linesOf, streamed } from '../../../src/api/http/stream.ts'
@@ -89,4 +90,33 @@ test('breaks the connection if a body fails', async () => {
   await expect(fetchFrom(() => new ApiResponse({ status: 200, headers, body: body() })).then(text)).rejects.toThrow(
     /aborted|hang up/
   )
+})
+
+const siteFile = (type: string, body: Seekable) => (request: ApiRequest): ApiResponse =>
+  respondWith({ type, etag: '"a"', body }, request.headers).with([['Vary', 'Accept-Encoding']])
+
+test('compresses the text files of a website for any client, but not ranges or images', async () => {
+  const [body, curl] = [seekable(Buffer.from(long)), { 'Accept-Encoding': 'gzip' }]
+  const response = await fetchFrom(siteFile('application/rss+xml', body), curl)
+  expect(response.headers).toMatchObject({ vary: 'Accept-Encoding', etag: 'W/"a"' })
+  expect(await text(response.pipe(createGunzip()))).toBe(long)
+  expect(await text(await fetchFrom(siteFile('text/css', body), { ...curl, Range: 'bytes=1-' }))).toBe(long.slice(1))
+  expect(await text(await fetchFrom(siteFile('image/png', body), curl))).toBe(long)
+})
+
+test('compresses at most 32 streams at a time', async () => {
+  const resume = Promise.withResolvers<void>()
+  const respond = siteFile('text/css', {
+    size: 65_537n,
+    async *content () {
+      yield new Uint8Array(65_536)
+      await resume.promise
+      yield new Uint8Array(1)
+    }
+  })
+  const responses = await Promise.all(Array.from({ length: 34 }, async () => await fetchFrom(respond)))
+  expect(responses.filter(({ headers }) => headers['content-encoding'] === 'gzip')).toHaveLength(32)
+  resume.resolve()
+  await Promise.all(responses.map(text))
+  expect(await text((await fetchFrom(respond)).pipe(createGunzip()))).toHaveLength(65_537)
 })
