@@ -1,6 +1,5 @@
 /** The embedded IPFS node of a Node.js peer. Its blocks, pins and identity are stored in one folder. */
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import type { PrivateKey } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -16,7 +15,7 @@ import { ServerConnector, type ServerStoreOptions } from '../../src/ipfs/space/s
 import type { Measures } from '../../src/observations/measures.ts'
 import { contentNode, type ContentNodeComponents } from './content-node.ts'
 import { ipfsIdentity } from './ipfs-identity.ts'
-import type { PublicNode } from './public/public-node.ts'
+import type { PublicNode, PublicNodeComponents } from './public/public-node.ts'
 import { StoreDisk } from './store-disk.ts'
 
 export interface HeliaNodeComponents {
@@ -67,8 +66,7 @@ class DiskConnector extends ServerConnector {
 async function startPublicNode (
   folder: string,
   storage: BlockStorage,
-  key: PrivateKey,
-  logger: ComponentLogger,
+  components: Omit<PublicNodeComponents, 'saved'>,
   settings: HeliaConfig
 ): Promise<PublicNode> {
   const { openPublicNode } = await import('./public/public-node.ts')
@@ -80,7 +78,7 @@ async function startPublicNode (
       await writeFile(path, text)
     }
   }
-  return await openPublicNode({ key, saved, logger }, settings)
+  return await openPublicNode({ ...components, saved }, settings)
 }
 
 async function openPublicNetwork (
@@ -115,7 +113,12 @@ export async function openHelia (
     const key = disk.isOpen ? await ipfsIdentity(join(folder, 'identity.json')) : await generateKeyPair('Ed25519')
     onOpen?.(storage)
     const publicNode = options.publicNetwork
-      && await startPublicNode(folder, storage, key, logger, options.publicNetwork)
+      && await startPublicNode(
+        folder,
+        storage,
+        { key, logger, sources: options.sources ?? (() => []) },
+        options.publicNetwork
+      )
     if (publicNode !== undefined) onPublicNode?.(publicNode)
     const shared = { storage, logger, wrapStream: limits?.wrapStream }
     const unlimited = publicNode === undefined

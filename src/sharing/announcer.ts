@@ -23,6 +23,8 @@ export interface Region {
   readonly servers: readonly PeerId[]
   /** Keys at less than this distance from the one that was looked up belong on the same servers. */
   readonly radius: bigint
+  /** Describes why these servers are not enough. They get the records, but the announcement must be repeated. */
+  readonly shortfall?: string | undefined
 }
 
 export interface ProviderNetwork {
@@ -274,12 +276,13 @@ export class Announcer implements Startable {
     return { region, inside, outside: [before, after] }
   }
 
-  async #provide ({ servers }: Region, roots: readonly Root[], round: Round): Promise<void> {
+  async #provide ({ servers, shortfall }: Region, roots: readonly Root[], round: Round): Promise<void> {
     const { network, addresses } = this.#components
     const held = await this.#held(roots)
     if (held.length === 0) return
     const keys = held.map(({ cid }) => cid.multihash.bytes)
     const confirmed = await network.provide(servers, keys, addresses(), this.#tasks)
+    if (shortfall !== undefined) throw new Error(shortfall)
     if (confirmed * 2 < servers.length) {
       throw new Error(`only ${confirmed} of ${servers.length} DHT servers stored the records`)
     }

@@ -31,7 +31,12 @@ export const dhtDecoders: readonly Decoder[] = [
   },
   { name: 'dht-value', errors, seeds: () => [field(3, field(2, bytes))], decode: decodeValue },
   { name: 'dht-providers', errors, seeds: () => [encodeAddProvider(bytes, field(1, bytes))], decode: decodeProviders },
-  { name: 'routed-providers', errors, seeds: () => [Buffer.from(JSON.stringify(routed))], decode: decodeRouted },
+  {
+    name: 'routed-providers',
+    errors,
+    seeds: () => [routed, ...routed.Providers].map((json) => Buffer.from(JSON.stringify(json))),
+    decode: (input) => decodeRouted(new TextDecoder().decode(input))
+  },
   {
     name: 'autonat-response',
     errors,

@@ -24,6 +24,7 @@ class SimulatedDht implements ProviderNetwork {
   readonly lookups: string[] = []
   sent = 0
   confirmations = replication
+  shortfall: string | undefined
   onLookup = (): void => {}
 
   closest (position: string): ReadonlyArray<{ id: PeerId, distance: bigint }> {
@@ -35,7 +36,11 @@ class SimulatedDht implements ProviderNetwork {
     this.lookups.push(positionOf(key))
     this.onLookup()
     const closest = this.closest(positionOf(key))
-    return { servers: closest.map(({ id }) => id), radius: sharedRadius(closest.map((each) => each.distance)) }
+    return {
+      servers: closest.map(({ id }) => id),
+      radius: sharedRadius(closest.map((each) => each.distance)),
+      shortfall: this.shortfall
+    }
   }
 
   provide: ProviderNetwork['provide'] = async (servers, keys) => {
@@ -114,6 +119,21 @@ it('sends each root to its closest servers, with one lookup for many roots', asy
     dht.closest(position).slice(0, 10).some(({ id }) => !servers.includes(id))
   )
   expect(misplaced).toEqual([])
+})
+
+it('sends a record even if few of its closest servers respond, but repeats it', async () => {
+  const peer = await started(0)
+  peer.dht.shortfall = 'too few'
+  peer.hold(1)
+  await peer.idle()
+  expect([peer.dht.records.size, await peer.announcer.counts()]).toEqual([1, {
+    roots: 1,
+    announced: 0,
+    error: 'too few'
+  }])
+  peer.dht.shortfall = undefined
+  await peer.skip(hour)
+  expect(await peer.announcer.counts()).toEqual({ roots: 1, announced: 1, error: '' })
 })
 
 it('announces a root once it is shared and held, and never a private one', async () => {

@@ -2,11 +2,16 @@
  * Keeps strangers from directing this peer to hosts on its own machine or local network. Provider records, DHT
  * responses and identify messages can name any address.
  */
+import type { Address, Connection, Libp2p, MultiaddrResolver, Transport } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { lookup } from 'node:dns/promises'
 import { isIPv6 } from 'node:net'
-import { hiddenBy, isLocal, isNamed } from '../../../src/transport/addresses.ts'
+import { Semaphore } from '../../../src/async/semaphore.ts'
+import { raceSignal } from '../../../src/async/signals.ts'
+import { replacing } from '../../../src/collections/override-methods.ts'
+import { hiddenBy, isLocal, isNamed, isRelayed } from '../../../src/transport/addresses.ts'
+import { isDnsaddr, resolveNames } from '../../../src/transport/dial/dns-addresses.ts'
 
 /** Ranges that are not local, but reserved or translated to IPv4 addresses that may be. */
 const isReserved = hiddenBy([
@@ -33,27 +38,80 @@ export const mayBePublic = (address: Multiaddr): boolean =>
 export const isPublicIp = (ip: string): boolean =>
   !ip.includes('%') && mayBePublic(multiaddr(`/${isIPv6(ip) ? 'ip6' : 'ip4'}/${ip}`))
 
-async function isPublicName (name: string): Promise<boolean> {
-  const found = await lookup(name, { all: true }).catch(() => [])
+/** Returns the names that a dial resolves. A WebSocket connects to the SNI name if there is one. */
+const namesIn = (address: Multiaddr): string[] =>
+  firstHop(address).getComponents().flatMap(({ name, value = '' }) => /^(?:dns[46]?|sni)$/.test(name) ? [value] : [])
+
+const dialCost = ({ multiaddr: address }: Address): number =>
+  isRelayed(address) ? 2 : Math.min(1, namesIn(address).length)
+
+/** Sorts the addresses of a peer for dialing: IP addresses, then names, then relays. */
+export const dialOrder = (one: Address, other: Address): -1 | 0 | 1 => {
+  const difference = dialCost(one) - dialCost(other)
+  return difference === 0 ? 0 : difference < 0 ? -1 : 1
+}
+
+/** Dials a node whose addresses end in its ID. Resolves `/dnsaddr` names only if the other addresses fail. */
+export async function dialNode (
+  node: Pick<Libp2p, 'dial'>,
+  addresses: Multiaddr[],
+  signal: AbortSignal
+): Promise<Connection> {
+  return await node.dial(addresses, { signal }).catch(async (error: unknown) => {
+    const resolved = await resolveNames(addresses.filter(isDnsaddr), undefined, { signal })
+    if (resolved.length === 0) throw error
+    return await node.dial([...resolved], { signal })
+  })
+}
+
+/** Node.js runs two lookups at a time, and cannot cancel those that wait. They wait here instead, until their dial ends. */
+const lookups = new Semaphore(2)
+
+async function isPublicName (name: string, signal: AbortSignal): Promise<boolean> {
+  if (!await lookups.acquire(signal)) return false
+  const found = await raceSignal(lookup(name, { all: true }).catch(() => []).finally(() => lookups.release()), signal)
   return found.length > 0 && found.every(({ address }) => isPublicIp(address))
 }
 
-/** Returns true if the libp2p node may dial an address. */
-export type AddressGuard = (address: Multiaddr) => Promise<boolean>
+/**
+ * A libp2p node needs all three parts. libp2p resolves and filters all addresses of a peer before it dials the first,
+ * so any DNS query at that stage would make IP addresses wait for DNS.
+ */
+export interface AddressGuard {
+  /** Returns true if the node may try an address. Resolves no names. */
+  readonly allows: (address: Multiaddr) => boolean
+  /** Resolves the configured `/dnsaddr` names, and drops all others. `dialNode` resolves those when they are needed. */
+  readonly dnsaddr: MultiaddrResolver
+  /** Makes a transport refuse to dial a name that has a private address. */
+  readonly checkingNames: <C>(create: (components: C) => Transport) => (components: C) => Transport
+}
 
 /** Creates a guard that allows public addresses and the `configured` ones. */
 export function addressGuard (configured: readonly Multiaddr[]): AddressGuard {
   const trusted = new Set(configured.map((address) => firstHop(address).toString()))
-  return async (address) => {
-    const hop = firstHop(address)
-    if (trusted.has(hop.toString())) return true
-    if (!mayBePublic(address)) return false
-    const components = hop.getComponents()
-    const has = (protocol: string): boolean => components.some(({ name }) => name === protocol)
-    // A WebSocket connects to the SNI name if there is one.
-    const names = components.flatMap(({ name, value = '' }) => /^(?:dns[46]?|sni)$/.test(name) ? [value] : [])
-    // The name may resolve differently when it is dialed. Without TLS, a WebSocket would then send an HTTP request.
-    if (names.length > 0 && has('ws') && !has('tls')) return false
-    return (await Promise.all(names.map(isPublicName))).every(Boolean)
+  const isTrusted = (address: Multiaddr): boolean => trusted.has(firstHop(address).toString())
+  return {
+    allows: (address) => {
+      if (isTrusted(address)) return true
+      const has = (protocol: string): boolean => firstHop(address).getComponents().some(({ name }) => name === protocol)
+      // A name may resolve differently after its check. Without TLS, a WebSocket would then send an HTTP request.
+      return mayBePublic(address) && !(namesIn(address).length > 0 && has('ws') && !has('tls'))
+    },
+    dnsaddr: {
+      canResolve: isDnsaddr,
+      resolve: async (address, { signal }) =>
+        isTrusted(address) ? [...await resolveNames([address], undefined, { signal })] : []
+    },
+    checkingNames: (create) => (components) => {
+      const transport = create(components)
+      return replacing(transport, {
+        dial: async (address, options) => {
+          for (const name of isTrusted(address) ? [] : namesIn(address)) {
+            if (!await isPublicName(name, options.signal)) throw new Error(`${name} has no public address`)
+          }
+          return await transport.dial(address, options)
+        }
+      })
+    }
   }
 }

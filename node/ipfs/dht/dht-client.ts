@@ -13,7 +13,7 @@ import { multiaddrFromBytes, peerIdFromBytes, peerIdToBytes } from '../../../src
 import type { ProviderNetwork, Region } from '../../../src/sharing/announcer.ts'
 import { sharedRadius } from '../../../src/sharing/keyspace.ts'
 import { isRelayed } from '../../../src/transport/addresses.ts'
-import type { Ask } from './lookup.ts'
+import type { Ask, Closest } from './lookup.ts'
 import { findClosest } from './lookup.ts'
 import type { EncodedPeer } from './messages.ts'
 import {
@@ -51,6 +51,19 @@ function targetOf ({ id, addresses }: EncodedPeer): PeerId | Multiaddr[] {
   return direct.length === 0 ? peer : direct
 }
 
+export function regionOf ({ responding, known }: Closest): Region {
+  const reached = known.filter(({ state }) => state === 'responded').length
+  // If failures have shortened the list, it must not pass for the whole of a small network.
+  const bounds = responding.length < known.length ? known : responding
+  return {
+    servers: responding.map(({ id }) => peerIdFromBytes(id)),
+    radius: sharedRadius(bounds.map(({ distance }) => distance)),
+    shortfall: reached * 2 < known.length
+      ? `only ${reached} of the ${known.length} closest DHT servers responded`
+      : undefined
+  }
+}
+
 export class DhtClient implements ProviderNetwork {
   readonly #node: DhtNode
 
@@ -74,14 +87,11 @@ export class DhtClient implements ProviderNetwork {
         throw cause instanceof TimeoutError ? new Error('a DHT lookup timed out', { cause }) : cause
       })
       .finally(() => ended.abort(new Error('the lookup has ended')))
-    return {
-      servers: closest.map(({ id }) => peerIdFromBytes(id)),
-      radius: sharedRadius(closest.map(({ distance }) => distance))
-    }
+    return regionOf(closest)
   }
 
   /**
-   * Sends the records to each server on one stream. ADD_PROVIDER has no response, but a server handles the messages of
+   * Sends the records to each server on one stream. ADD_PROVIDER needs no response, but a server handles the messages of
    * a stream in order, and resets it after an error. So a final request for the last record confirms them all.
    */
   async provide (

@@ -10,6 +10,13 @@ export interface Candidate extends EncodedPeer {
   state: 'new' | 'asked' | 'responded' | 'failed' | 'not a server'
 }
 
+/** Both lists have up to 20 servers, in ascending order of distance. */
+export interface Closest {
+  readonly responding: readonly Candidate[]
+  /** The closest servers, whether or not they responded. */
+  readonly known: readonly Candidate[]
+}
+
 /** Returns the servers that a peer knows near the key, or undefined if it is not a DHT server. */
 export type Ask = (peer: EncodedPeer) => Promise<readonly EncodedPeer[] | undefined>
 
@@ -19,8 +26,8 @@ const maxRequests = 500
 /** A lookup fails if a smaller share of the servers near its key responds. The local link is then probably down. */
 const minResponseRate = 0.25
 
-/** Returns the closest servers that responded, in ascending order of distance. Throws if too few respond. */
-export async function findClosest (key: Uint8Array, seeds: readonly EncodedPeer[], ask: Ask): Promise<Candidate[]> {
+/** Finds the servers that are closest to a key. Throws if too few respond. */
+export async function findClosest (key: Uint8Array, seeds: readonly EncodedPeer[], ask: Ask): Promise<Closest> {
   const target = positionOf(key)
   const seen = new Set<string>()
   const candidates: Candidate[] = []
@@ -60,12 +67,15 @@ export async function findClosest (key: Uint8Array, seeds: readonly EncodedPeer[
   throw new Error(`a DHT lookup did not end after ${maxRequests} requests`)
 }
 
-function checked (closest: Candidate[], candidates: readonly Candidate[]): Candidate[] {
+function checked (closest: Candidate[], candidates: readonly Candidate[]): Closest {
   if (closest.length === 0) throw new Error('no DHT server responded')
   const limit = closest[replication - 1]?.distance ?? Infinity
   const near = closest.length + candidates.filter((each) => each.state === 'failed' && each.distance < limit).length
   if (closest.length < near * minResponseRate) {
     throw new Error(`only ${closest.length} of ${near} DHT servers responded`)
   }
-  return closest
+  return {
+    responding: closest,
+    known: candidates.filter(({ state }) => state !== 'not a server').slice(0, replication)
+  }
 }

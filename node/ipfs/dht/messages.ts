@@ -22,7 +22,18 @@ const maxAddresses = 32
 /** In ms. An AutoNAT server reports a failed dial only after 15 s. */
 const requestTimeout = 30_000
 
-/** Sends messages on a new stream, and returns the first response. */
+const addProviderType = 2
+
+/** Returns true for ADD_PROVIDER. The specification lets a server echo that message, although kubo does not. */
+function isEcho (response: Uint8Array): boolean {
+  let type = 0
+  read(response, (field, reader) => {
+    if (field === 1) type = reader.int32()
+  })
+  return type === addProviderType
+}
+
+/** Sends messages on a new stream, and returns the response to the last one. The others must be ADD_PROVIDER. */
 export async function request (
   node: Pick<Libp2p, 'dialProtocol'>,
   server: PeerId | Multiaddr[],
@@ -35,7 +46,10 @@ export async function request (
     try {
       const reader = lpStream(stream, { maxDataLength: maxResponseBytes })
       stream.send(concat(messages.flatMap((message) => [varintBytes(message.length), message])))
-      const response = await reader.read(options)
+      let response = await reader.read(options)
+      for (let left = messages.length - 1; left > 0 && isEcho(response.subarray()); left--) {
+        response = await reader.read(options)
+      }
       await stream.close(options)
       return response.subarray()
     } catch (cause) {
@@ -71,7 +85,7 @@ const dhtMessage = (type: number, key: Uint8Array): MessageWriter => new Message
 export const encodeGetValue = (key: Uint8Array): Uint8Array => dhtMessage(1, key).finish()
 /** `provider` is the result of `encodePeer`. */
 export const encodeAddProvider = (key: Uint8Array, provider: Uint8Array): Uint8Array =>
-  dhtMessage(2, key).bytes(9, provider).finish()
+  dhtMessage(addProviderType, key).bytes(9, provider).finish()
 export const encodeGetProviders = (key: Uint8Array): Uint8Array => dhtMessage(3, key).finish()
 
 export const encodeFindNode = (key: Uint8Array): Uint8Array => dhtMessage(4, key).finish()

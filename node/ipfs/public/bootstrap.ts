@@ -1,12 +1,15 @@
 /**
- * Keeps the node connected to the DHT. Besides the configured bootstrappers, it dials DHT servers that it knew in an
- * earlier run, so that it still joins when the bootstrappers are gone.
+ * Keeps the node connected to the DHT. If the configured bootstrappers are gone, it joins through the servers of an
+ * earlier run, other IPFS nodes that it knows, or servers that a router names.
  */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { pauseFor } from '../../../src/async/signals.ts'
+import { shuffled } from '../../../src/collections/shuffle.ts'
 import type { Clock, Logger } from '../../../src/component.ts'
 import { errorText, timeSince } from '../../../src/component.ts'
+import { isRelayed } from '../../../src/transport/addresses.ts'
+import { mayBePublic } from '../dht/address-guard.ts'
 
 /** The stored addresses of DHT servers, one per line. */
 export interface SavedServers {
@@ -18,6 +21,12 @@ export interface BootstrapComponents {
   /** Returns one address of each connected DHT server. */
   readonly servers: () => Promise<readonly Multiaddr[]>
   readonly dial: (address: Multiaddr, signal: AbortSignal) => Promise<unknown>
+  /** Dials one node at any of its addresses. Rejects unless it is a DHT server. */
+  readonly probe: (addresses: Multiaddr[], signal: AbortSignal) => Promise<unknown>
+  /** Returns addresses of nodes that may be DHT servers: the origins of pins, and the IPFS nodes of members. */
+  readonly candidates: () => readonly Multiaddr[]
+  /** Asks the routers for addresses of DHT servers. */
+  readonly askRouters: (signal: AbortSignal) => Promise<readonly Multiaddr[]>
   readonly saved: SavedServers
   readonly clock: Clock
   readonly log: Logger
@@ -26,6 +35,7 @@ export interface BootstrapComponents {
 /** The node dials again while it has fewer connected DHT servers than this. */
 const minServers = 4
 const maxSaved = 20
+const maxProbes = 20
 /** Intervals in ms. */
 const checkInterval = 30_000
 const saveInterval = 3_600_000
@@ -40,9 +50,29 @@ function parseSaved (text: string): Multiaddr[] {
   })
 }
 
+const setting = 'ipfs_connector.helia.bootstrap'
+const remedy = 'Bootstrappers can shut down: add the address of any public kubo to that setting'
+const reports = {
+  'joined': 'joined the public DHT',
+  'joined through others':
+    `joined the public DHT through other nodes, but no peer in ${setting} is reachable. ${remedy}`,
+  'cut off': `cannot join the public DHT: no peer in ${setting} is reachable. Check the internet connection. ${remedy}`
+}
+
+const anySucceeds = async (attempts: ReadonlyArray<Promise<unknown>>): Promise<boolean> =>
+  (await Promise.allSettled(attempts)).some(({ status }) => status === 'fulfilled')
+
+/** Selects random nodes with public addresses, and returns the addresses of each. */
+function sampleNodes (addresses: readonly Multiaddr[]): Multiaddr[][] {
+  const direct = addresses.filter((address) => mayBePublic(address) && !isRelayed(address))
+  const byPeer = Map.groupBy(direct, (address) => address.getComponents().find(({ name }) => name === 'p2p')?.value)
+  byPeer.delete(undefined)
+  return shuffled([...byPeer.values()], Math.random).slice(0, maxProbes)
+}
+
 /** Runs until the signal aborts. Never rejects. */
 export async function stayConnected (
-  { servers, dial, saved, clock, log }: BootstrapComponents,
+  { servers, dial, probe, candidates, askRouters, saved, clock, log }: BootstrapComponents,
   bootstrappers: readonly Multiaddr[],
   signal: AbortSignal
 ): Promise<void> {
@@ -50,7 +80,18 @@ export async function stayConnected (
   if (bootstrappers.length === 0) return
   let known = parseSaved(await saved.read().catch(() => ''))
   let savedAt = -Infinity
-  let isCutOff = false
+  let state: keyof typeof reports = 'joined'
+  const dialAll = async (addresses: readonly Multiaddr[]): Promise<boolean> =>
+    await anySucceeds(addresses.map(async (address) => await dial(address, signal)))
+  const probeSome = async (addresses: readonly Multiaddr[]): Promise<boolean> =>
+    await anySucceeds(sampleNodes(addresses).map(async (node) => await probe(node, signal)))
+  const join = async (): Promise<typeof state> => {
+    const [byBootstrapper, byKnown] = await Promise.all([dialAll(bootstrappers), dialAll(known)])
+    if (byBootstrapper) return 'joined'
+    const hasJoined = await probeSome(candidates()) || byKnown || (await servers()).length > 0
+      || await probeSome(await askRouters(signal))
+    return hasJoined ? 'joined through others' : 'cut off'
+  }
   const check = async (): Promise<void> => {
     const connected = await servers()
     if (connected.length >= minServers && timeSince(clock, savedAt) >= saveInterval) {
@@ -59,14 +100,9 @@ export async function stayConnected (
       await saved.write(known.map((address) => `${address.toString()}\n`).join(''))
     }
     if (connected.length >= minServers) return
-    const dials = await Promise.allSettled(
-      [...bootstrappers, ...known].map(async (address) => await dial(address, signal))
-    )
-    const wasCutOff = isCutOff
-    isCutOff = connected.length === 0 && dials.every(({ status }) => status === 'rejected')
-    if (signal.aborted || isCutOff === wasCutOff) return
-    if (isCutOff) log.warn('cannot join the public DHT: no peer in ipfs_connector.helia.bootstrap is reachable')
-    else log.info('joined the public DHT')
+    const before = state
+    state = await join()
+    if (!signal.aborted && state !== before) log[state === 'joined' ? 'info' : 'warn'](reports[state])
   }
   while (!signal.aborted) {
     await check().catch((error: unknown) => log.warn('failed to save the known DHT servers: %s', errorText(error)))

@@ -21,12 +21,14 @@ export interface Provider {
 
 export interface ProviderComponents {
   readonly dht: Pick<KadDHT, 'findProviders'>
-  readonly http: Pick<HttpClient, 'get' | 'isConfigured'>
-  readonly routers: readonly string[]
+  readonly http: Pick<HttpClient, 'isConfigured'>
+  readonly routers: ReadonlyArray<{ readonly providers: (cid: CID, signal: AbortSignal) => AsyncIterable<Provider> }>
   readonly log: Logger
 }
 
-const maxResponseBytes = 1024 * 1024
+/** The protocols over which this peer fetches. `unknown` selects the records that name none, such as those of the DHT. */
+export const usableProtocols = ['unknown', 'transport-bitswap', 'transport-ipfs-gateway-http']
+
 const maxRecords = 100
 const maxAddresses = 32
 const maxUrls = 2
@@ -60,15 +62,25 @@ const listOf = (value: unknown, max: number): readonly unknown[] => Array.isArra
 const member = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
 
-/** Decodes a router's response, and skips invalid IDs and addresses. Throws DecodeError if it is not JSON. */
-export function decodeProviders (bytes: Uint8Array): readonly Provider[] {
-  const json = decoding('invalid list of providers', (): unknown => JSON.parse(new TextDecoder().decode(bytes)))
-  return listOf(member(json, 'Providers'), maxRecords).map((record) =>
+/** Repeats the filter of the request, which older routers ignore. They may also name a single `Protocol`. */
+function isUsable (record: unknown): boolean {
+  const protocols = listOf(member(record, 'Protocols') ?? [member(record, 'Protocol') ?? 'unknown'], Infinity)
+  return protocols.length === 0 || usableProtocols.some((name) => protocols.includes(name))
+}
+
+/**
+ * Decodes a router's JSON response, or one line of an NDJSON response. Skips invalid IDs and addresses, and providers
+ * that this peer cannot use. Throws DecodeError if the text is not JSON.
+ */
+export function decodeProviders (text: string): readonly Provider[] {
+  const json = decoding('invalid list of providers', (): unknown => JSON.parse(text))
+  const records = listOf(member(json, 'Providers') ?? member(json, 'Peers') ?? [json], Infinity)
+  return records.filter(isUsable).slice(0, maxRecords).map((record) =>
     providerOf(
       parsed(member(record, 'ID'), peerIdFromString)[0],
       listOf(member(record, 'Addrs'), maxAddresses).flatMap((address) => parsed(address, multiaddr))
     )
-  )
+  ).filter(({ peer, urls }) => peer !== undefined || urls.length > 0)
 }
 
 /** Queries the DHT and all routers concurrently, and reports each provider as it is found. Never rejects. */
@@ -88,16 +100,12 @@ export async function findProviders (
       }
     }
   }
-  const askRouter = async (router: string): Promise<void> => {
-    const url = new URL(`/routing/v1/providers/${cid.toV1().toString()}`, router)
-    const bytes = await http.get(url, { accept: 'application/json', maxBytes: maxResponseBytes, signal })
-    if (bytes !== undefined) { for (const provider of decodeProviders(bytes)) found(provider) }
-  }
-  const failed = (source: string) => (error: unknown): void => {
-    if (!signal.aborted) log.debug('failed to ask %s for providers of %s: %s', source, cid, errorText(error))
-  }
   await Promise.all([
-    askDht().catch(failed('the DHT')),
-    ...routers.map(async (router) => await askRouter(router).catch(failed(router)))
+    askDht().catch((error: unknown) => {
+      if (!signal.aborted) log.debug('failed to ask the DHT for providers of %s: %s', cid, errorText(error))
+    }),
+    ...routers.map(async (router) => {
+      for await (const provider of router.providers(cid, signal)) found(provider)
+    })
   ])
 }

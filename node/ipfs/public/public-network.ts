@@ -9,7 +9,8 @@ import type { LocalBlocks } from '../../../src/ipfs/block-exchange.ts'
 import type { ContentNetwork, NetworkFetchOptions } from '../../../src/ipfs/embedded/remote-blocks.ts'
 import { externalKey } from '../../../src/pin/external.ts'
 import { withPeer } from '../../../src/transport/addresses.ts'
-import { HttpClient } from './http-client.ts'
+import { dialNode } from '../dht/address-guard.ts'
+import { providerTag } from './connection-trimmer.ts'
 import type { Provider } from './providers.ts'
 import { findProviders } from './providers.ts'
 import type { PublicLibp2p, PublicNode } from './public-node.ts'
@@ -38,7 +39,7 @@ const sessionIdle = 10_000
 const maxPathProviders = 4
 const pathProviderTime = 600_000
 /** Protects a provider's connection when the node has too many. */
-const providerTag = { provider: { value: 50, ttl: 3_600_000 } }
+const providerTags = { [providerTag]: { value: 50, ttl: 3_600_000 } }
 
 async function dialProvider (
   libp2p: PublicLibp2p,
@@ -48,11 +49,9 @@ async function dialProvider (
 ): Promise<void> {
   const own = addresses.map((address) => withPeer(address, peer))
   // Without usable addresses, dialing the ID looks the peer up in the DHT.
-  await libp2p.dial(own.length > 0 ? own : peer, { signal }).catch(async (error: unknown) => {
-    if (own.length === 0) throw error
-    await libp2p.dial(peer, { signal })
-  })
-  await libp2p.peerStore.merge(peer, { tags: providerTag })
+  const dialById = async (): Promise<unknown> => await libp2p.dial(peer, { signal })
+  await (own.length > 0 ? dialNode(libp2p, own, signal).catch(dialById) : dialById())
+  await libp2p.peerStore.merge(peer, { tags: providerTags })
 }
 
 const remedy = (cid: CID): string =>
@@ -61,10 +60,9 @@ const remedy = (cid: CID): string =>
 export async function publicNetwork (
   { node, cluster, blocks, logger, wrapStream }: PublicNetworkComponents
 ): Promise<ContentNetwork> {
-  const { libp2p, settings: { delegatedRouters: routers, fallbackGateways: gateways, fetch: scope } } = node
+  const { libp2p, http, routers, settings: { fallbackGateways: gateways, fetch: scope } } = node
   const log = logger.forComponent('ipfs-network')
   const link = await bitswapLink(libp2p, { logger, blocks, wrapStream })
-  const http = new HttpClient([...routers, ...gateways])
   // The target of a path is often not announced, so the pin that follows also tries the providers of the path's root.
   let ofPaths: ReadonlyArray<{ readonly provider: Provider, readonly foundAt: number }> = []
   const componentsFor = (root: CID | undefined): SessionComponents => ({
@@ -115,6 +113,7 @@ export async function publicNetwork (
     if (options.external !== true && scope !== 'all') {
       return await cluster.fetch(cid, { signal, origins, onUnavailable: () => options.onUnavailable?.(remedy(cid)) })
     }
+    node.suggest(origins)
     const ended = new AbortController()
     const detach = abortWith(ended, signal)
     try {
@@ -141,7 +140,6 @@ export async function publicNetwork (
         stopped.abort(new Error('the public IPFS node has stopped'))
       }
       await Promise.all([...sessions.values()].map(async ({ session }) => await session.idle()))
-      http.close()
       try {
         await Promise.all([cluster.stop(), link.stop()])
       } finally {

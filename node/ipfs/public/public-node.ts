@@ -5,7 +5,7 @@
 import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import { dcutr } from '@libp2p/dcutr'
 import { identify, identifyPush } from '@libp2p/identify'
-import type { PrivateKey } from '@libp2p/interface'
+import type { PeerId, PrivateKey } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { kadDHT } from '@libp2p/kad-dht'
 import { noise } from '@libp2p/noise'
@@ -17,13 +17,18 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Libp2p } from 'libp2p'
 import { createLibp2p } from 'libp2p'
+import { setMaxListeners } from 'node:events'
 import { withTimeout } from '../../../src/async/signals.ts'
+import { TaskGroup } from '../../../src/async/task-group.ts'
+import { toArray } from '../../../src/async/to-array.ts'
+import { LruMap } from '../../../src/collections/bounded-map.ts'
 import type { ComponentLogger, Logger } from '../../../src/component.ts'
 import { errorText, systemClock } from '../../../src/component.ts'
 import type { HeliaConfig } from '../../../src/config/sections/helia.ts'
 import { defaultPublicListen, defaultPublicPort } from '../../../src/config/sections/helia.ts'
+import { peerIdToBytes } from '../../../src/encoding/peer-ids.ts'
 import { listenFailureIn } from '../../../src/foreign-errors.ts'
-import { isLoopback, isRelayed } from '../../../src/transport/addresses.ts'
+import { isLoopback, isRelayed, withoutPeer } from '../../../src/transport/addresses.ts'
 import { noRandomWalk } from '../../../src/transport/libp2p/full-services.ts'
 import { datastoreOf } from '../../../src/transport/libp2p/node.ts'
 import { boundDatastore } from '../../../src/transport/libp2p/patches/bounded-datastore.ts'
@@ -31,17 +36,22 @@ import { leftoverTimers } from '../../../src/transport/libp2p/patches/leftover-t
 import { muxer } from '../../../src/transport/libp2p/patches/yamux-window.ts'
 import { ownAddresses } from '../../../src/transport/own-addresses.ts'
 import { noiseCrypto } from '../../transport/noise-crypto.ts'
-import { type AddressGuard, addressGuard, mayBePublic } from '../dht/address-guard.ts'
-import { dhtProtocol } from '../dht/messages.ts'
-import type { SavedServers } from './bootstrap.ts'
+import { type AddressGuard, addressGuard, dialNode, dialOrder, mayBePublic } from '../dht/address-guard.ts'
+import { dhtProtocol, encodeFindNode, request } from '../dht/messages.ts'
+import type { BootstrapComponents, SavedServers } from './bootstrap.ts'
 import { stayConnected } from './bootstrap.ts'
+import { maxConnections, trimConnections } from './connection-trimmer.ts'
+import { HttpClient } from './http-client.ts'
 import { publicNetworkNotice } from './notice.ts'
+import { Router } from './router.ts'
 
 export type PublicLibp2p = Libp2p<{ dht: KadDHT }>
 
 export interface PublicNodeComponents {
   readonly key: PrivateKey
   readonly saved: SavedServers
+  /** Returns the IPFS addresses of the other members. */
+  readonly sources: () => readonly Multiaddr[]
   readonly logger: ComponentLogger
 }
 
@@ -49,11 +59,17 @@ export interface PublicNode {
   /** The running node. It dials public addresses only, apart from the configured ones. */
   readonly libp2p: PublicLibp2p
   readonly settings: HeliaConfig
+  readonly http: HttpClient
+  readonly routers: readonly Router[]
+  /** Remembers nodes through which the DHT may be joined if the bootstrappers are gone. */
+  readonly suggest: (addresses: readonly Multiaddr[]) => void
   readonly stop: () => Promise<void>
 }
 
-const maxConnections = 300
+/** Times in ms. */
 const dialTimeout = 15_000
+const routerTimeout = 40_000
+const maxSuggested = 100
 /** Number of ports, from the default one upwards, that are tried before the system chooses one. */
 const portRange = 10
 
@@ -67,11 +83,11 @@ async function startLibp2p (
     start: false,
     privateKey: key,
     addresses: { listen: listen.map(String), announce: announce.map(String) },
-    transports: [tcp(), webSockets(), circuitRelayTransport()],
+    transports: [guard.checkingNames(tcp()), guard.checkingNames(webSockets()), circuitRelayTransport()],
     connectionEncrypters: [noise({ crypto: noiseCrypto })],
     streamMuxers: [muxer({ streamOptions: { maxStreamWindowSize: 4_194_304, maxReadBufferLength: 8_388_608 } })],
-    connectionGater: { denyDialMultiaddr: async (address) => !await guard(address) },
-    connectionManager: { maxConnections },
+    connectionGater: { denyDialMultiaddr: (address) => !guard.allows(address) },
+    connectionManager: { maxConnections, addressSorter: dialOrder, resolvers: { dnsaddr: guard.dnsaddr } },
     connectionMonitor: { pingInterval: 30_000, pingTimeout: { minTimeout: 30_000 } },
     services: {
       noRandomWalk,
@@ -145,9 +161,19 @@ async function connectedServers (node: PublicLibp2p): Promise<Multiaddr[]> {
   return found.flat()
 }
 
+/** Returns the addresses of the DHT servers that the routers name. */
+async function routedServers (routers: readonly Router[], self: PeerId, outer: AbortSignal): Promise<Multiaddr[]> {
+  const found = await withTimeout(systemClock, routerTimeout, { signal: outer }, async ({ signal }) => {
+    return await Promise.all(routers.map(async (router) => await toArray(router.dhtServers(self, signal))))
+  })
+  return found.flat().flatMap(({ peer, addresses }) =>
+    peer === undefined ? [] : addresses.map((address) => multiaddr(`${withoutPeer(address)}/p2p/${peer.toString()}`))
+  )
+}
+
 /** Starts the node. It joins the DHT in the background. */
 export async function openPublicNode (
-  { key, saved, logger }: PublicNodeComponents,
+  { key, saved, sources, logger }: PublicNodeComponents,
   settings: HeliaConfig
 ): Promise<PublicNode> {
   const log = logger.forComponent('ipfs-network')
@@ -155,25 +181,38 @@ export async function openPublicNode (
   const libp2p = await listen(key, guard, settings, log)
   for (const line of publicNetworkNotice(settings)) log.info('%s', line)
   const endTimers = leftoverTimers(libp2p)
-  const stopped = new AbortController()
-  const joining = stayConnected(
-    {
-      servers: async () => await connectedServers(libp2p),
-      dial: async (address, signal) =>
-        await withTimeout(systemClock, dialTimeout, { signal }, async (options) => await libp2p.dial(address, options)),
-      saved,
-      clock: systemClock,
-      log
-    },
-    settings.bootstrap,
-    stopped.signal
-  )
+  const clock = systemClock
+  const tasks = new TaskGroup({ clock, log })
+  setMaxListeners(0, tasks.signal)
+  const http = new HttpClient([...settings.delegatedRouters, ...settings.fallbackGateways], clock)
+  const routers = settings.delegatedRouters.map((url) => new Router({ http, clock, log }, url))
+  const suggested = new LruMap<string, Multiaddr>(maxSuggested)
+  const suggest = (addresses: readonly Multiaddr[]): void => {
+    for (const address of addresses) suggested.set(address.toString(), address)
+  }
+  const bootstrap: BootstrapComponents = {
+    servers: async () => await connectedServers(libp2p),
+    dial: async (address, signal) =>
+      await withTimeout(clock, dialTimeout, { signal }, async (options) => await libp2p.dial(address, options)),
+    probe: async (addresses, signal) =>
+      await withTimeout(clock, dialTimeout, { signal }, async (options) => {
+        const { remotePeer } = await dialNode(libp2p, addresses, options.signal)
+        await request(libp2p, remotePeer, dhtProtocol, [encodeFindNode(peerIdToBytes(libp2p.peerId))], options)
+      }),
+    candidates: () => [...suggested.values(), ...sources()],
+    askRouters: async (signal) => await routedServers(routers, libp2p.peerId, signal),
+    saved,
+    clock,
+    log
+  }
+  tasks.spawn('joining the DHT', async ({ signal }) => await stayConnected(bootstrap, settings.bootstrap, signal))
+  trimConnections(libp2p, tasks)
   const stop = async (): Promise<void> => {
-    stopped.abort(new Error('the public IPFS node has stopped'))
-    await joining
+    await tasks.stop(new Error('the public IPFS node has stopped'))
+    http.close()
     await libp2p.stop()
     endTimers()
   }
   let stopping: Promise<void> | undefined
-  return { libp2p, settings, stop: async () => await (stopping ??= stop()) }
+  return { libp2p, settings, http, routers, suggest, stop: async () => await (stopping ??= stop()) }
 }

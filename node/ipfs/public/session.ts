@@ -38,7 +38,7 @@ const fallbackAfter = 5_000
 const tick = 250
 const retryAfter = 15_000
 const lookupInterval = 5_000
-const lookupTimeout = 30_000
+const lookupTimeout = 40_000
 const dialTimeout = 15_000
 /** Limits per session. A further provider replaces one that does not deliver. */
 const maxPeers = 8

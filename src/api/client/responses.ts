@@ -75,7 +75,7 @@ export async function valueOf (response: ClientResponse, also?: number): Promise
 }
 
 /** Splits the body into non-empty lines. */
-async function* textLines (body: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+export async function* textLines (body: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   const decoder = new TextDecoder()
   let rest = ''
   for await (const chunk of body) {

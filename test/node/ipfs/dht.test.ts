@@ -1,7 +1,7 @@
 /** Tests the DHT client with js-libp2p servers on loopback, and the reachability check with mock servers. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { DhtClient } from '../../../node/ipfs/dht/dht-client.ts'
+import { DhtClient, regionOf } from '../../../node/ipfs/dht/dht-client.ts'
 import type { Ask } from '../../../node/ipfs/dht/lookup.ts'
 import { findClosest } from '../../../node/ipfs/dht/lookup.ts'
 import { Reachability } from '../../../node/ipfs/dht/reachability.ts'
@@ -9,6 +9,7 @@ import { silentLogger } from '../../../src/component.ts'
 import { distance, positionOf } from '../../../src/sharing/keyspace.ts'
 import { ManualClock, testCid, testPeer, testPeers } from '../../contract/values.ts'
 import { startDhtNode } from './dht-node.ts'
+import { startMockDht } from './mock-dht.ts'
 
 it('counts the servers that have stored a batch of provider records', async () => {
   const [client, server, bystander] = await Promise.all([
@@ -34,6 +35,16 @@ it('counts the servers that have stored a batch of provider records', async () =
   expect(await dht.provide(servers, keys, client.getMultiaddrs(), {})).toBe(0)
 })
 
+it('does not take the echo of a record for a confirmation', async () => {
+  const [client, servers] = [await startDhtNode('client'), await startMockDht('127.0.0.1', 1, { maxRecords: 2 })]
+  for (const node of [client, ...servers]) onTestFinished(async () => await node.stop())
+  const { remotePeer } = await client.dial(servers.flatMap((server) => server.getMultiaddrs()))
+  const keys = [1, 2, 3].map((number) => testCid(number).multihash.bytes)
+  const dht = new DhtClient(client)
+  expect(await dht.provide([remotePeer], keys.slice(0, 2), client.getMultiaddrs(), {})).toBe(1)
+  expect(await dht.provide([remotePeer], keys, client.getMultiaddrs(), {})).toBe(0)
+})
+
 /** Simulates servers that each know 30 others, from a third of their own rank on. Rank 0 is closest to the key. */
 function simulatedServers (key: Uint8Array, isDead: (rank: number) => boolean) {
   const distanceOf = (id: Uint8Array): bigint => distance(positionOf(key), positionOf(id))
@@ -52,7 +63,7 @@ it('finds the closest live servers from any starting point', async () => {
   const { peers, ask } = simulatedServers(key, (rank) => rank % 3 === 1)
   const expected = peers.filter((_, rank) => rank % 3 !== 1).slice(0, 20).map(({ id }) => id)
   for (const seeds of [peers.slice(0, 1), peers.slice(-2)]) {
-    expect((await findClosest(key, seeds, ask)).map(({ id }) => id)).toEqual(expected)
+    expect((await findClosest(key, seeds, ask)).responding.map(({ id }) => id)).toEqual(expected)
   }
 })
 
@@ -60,6 +71,14 @@ it('fails a lookup in which most servers do not respond', async () => {
   const key = testCid(1).multihash.bytes
   const { peers, ask } = simulatedServers(key, (rank) => rank < 198)
   await expect(findClosest(key, peers.slice(-2), ask)).rejects.toThrow('only 2 of 32 DHT servers responded')
+})
+
+it.each([20, 200])('reports a lookup that reaches 7 of the 20 closest among %i servers', async (count) => {
+  const key = testCid(1).multihash.bytes
+  const { peers, ask } = simulatedServers(key, (rank) => rank >= 7 && rank < 20)
+  const region = regionOf(await findClosest(key, peers.slice(0, count), async (peer) => await ask(peer).then(() => [])))
+  expect(region.shortfall).toBe('only 7 of the 20 closest DHT servers responded')
+  expect(region.radius).toBeLessThan(2n ** 256n)
 })
 
 const [lan, outside, other] = ['/ip4/192.168.1.2/tcp/4011', '/ip4/11.1.0.2/tcp/4011', '/ip4/11.2.0.2/tcp/4011']

@@ -11,6 +11,7 @@ import { decodeCid } from '../../../../src/encoding/content-name.ts'
 import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
 import { isObject } from '../../../../src/encoding/object-fields.ts'
 import { addressOfText } from '../../../../src/encoding/parse-address.ts'
+import { retryAfter } from '../../../http/retry-after.ts'
 import { UsageError } from '../command.ts'
 import type { Page, PageQuery } from './remote-pages.ts'
 import { createdOf, listAll } from './remote-pages.ts'
@@ -54,22 +55,10 @@ const maxDelay = 120_000
 /** Maximum number of origins per pin, the same limit as kubo's. */
 const maxOrigins = 10
 
-/**
- * Returns the delay in ms before a retry: the value in the response headers, or else `fallback`. `X-RateLimit-Reset`
- * may be a Unix time in seconds or a number of seconds to wait. A value of several years is taken as a Unix time,
- * because no rate limit lasts that long.
- */
+/** Returns the delay in ms before a retry: the value in the response headers, or else `fallback`. */
 function retryDelay (headers: Headers, fallback: number, now: number): number {
   const after = headers.get('retry-after') ?? headers.get('x-ratelimit-reset') ?? ''
-  const seconds = Number(after)
-  const ms = after === ''
-    ? Number.NaN
-    : Number.isNaN(seconds)
-    ? Date.parse(after) - now
-    : seconds > 1e8
-    ? seconds * 1000 - now
-    : seconds * 1000
-  return Math.min(maxDelay, Number.isNaN(ms) ? fallback : Math.max(ms, 1000))
+  return Math.min(maxDelay, retryAfter(after, now) ?? fallback)
 }
 
 const textsOf = (value: Json | undefined): readonly string[] =>

@@ -1,13 +1,12 @@
 /** Tests the handling of addresses without any network access. `npm run test:public-fetch` covers names and redirects. */
+import type { DialTransportOptions, Transport } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
-import { expect, it } from 'vitest'
-import { addressGuard } from '../../../../node/ipfs/dht/address-guard.ts'
-import { stayConnected } from '../../../../node/ipfs/public/bootstrap.ts'
+import { expect, it, vi } from 'vitest'
+import { type AddressGuard, addressGuard, dialOrder } from '../../../../node/ipfs/dht/address-guard.ts'
 import { decodeProviders } from '../../../../node/ipfs/public/providers.ts'
-import { silentLogger } from '../../../../src/component.ts'
-import { ManualClock, testPeer } from '../../../contract/values.ts'
+import { testPeer } from '../../../contract/values.ts'
 
-it('allows only public and configured addresses', async () => {
+it('allows only public and configured addresses', () => {
   const guard = addressGuard([multiaddr(`/ip4/10.0.0.1/tcp/4001/p2p/${testPeer(1)}`)])
   const allowed = ['/ip4/11.0.0.1/tcp/1', '/ip6/2600::1/tcp/1/ws', '/ip4/10.0.0.1/tcp/4001']
   const denied = [
@@ -19,7 +18,7 @@ it('allows only public and configured addresses', async () => {
     '/unix/socket'
   ]
   for (const address of [...allowed, ...denied]) {
-    expect(await guard(multiaddr(address)), address).toBe(allowed.includes(address))
+    expect(guard.allows(multiaddr(address)), address).toBe(allowed.includes(address))
   }
 })
 
@@ -30,31 +29,24 @@ it('separates the HTTP and libp2p addresses of providers, and skips invalid ones
     { ID, Addrs: ['/ip4/11.0.0.1/tcp/4001'] },
     null
   ]
-  expect(decodeProviders(Buffer.from(JSON.stringify({ Providers })))).toEqual([
+  expect(decodeProviders(JSON.stringify({ Providers }))).toEqual([
     { peer: undefined, addresses: [], urls: ['https://a.test', 'http://[2600::1]:8080'] },
-    { peer: testPeer(1), addresses: [multiaddr('/ip4/11.0.0.1/tcp/4001')], urls: [] },
-    { peer: undefined, addresses: [], urls: [] }
+    { peer: testPeer(1), addresses: [multiaddr('/ip4/11.0.0.1/tcp/4001')], urls: [] }
   ])
 })
 
-it('dials the DHT servers of an earlier run in addition to the bootstrappers', async () => {
-  const [bootstrapper, ...servers] = [1, 2, 3, 4, 5].map((host) => multiaddr(`/ip4/11.0.0.${host}/tcp/4001`))
-  let file = ''
-  const run = async (connected: typeof servers): Promise<unknown[]> => {
-    const [clock, stopped, dialed] = [new ManualClock(), new AbortController(), [] as unknown[]]
-    const components = {
-      servers: async () => connected,
-      dial: async (address: unknown) => dialed.push(address),
-      saved: { read: async () => file, write: async (text: string) => void (file = text) },
-      log: silentLogger.forComponent('test'),
-      clock
-    }
-    const running = stayConnected(components, bootstrapper === undefined ? [] : [bootstrapper], stopped.signal)
-    await clock.advance(1)
-    stopped.abort()
-    await running
-    return dialed
-  }
-  expect(await run(servers)).toEqual([])
-  expect((await run([])).map(String)).toEqual([bootstrapper, ...servers].map(String))
+it('uses no DNS before it has tried the IP addresses of a peer', async () => {
+  const guard = addressGuard([])
+  const [named, plain] = [multiaddr('/dns4/name.test/tcp/1'), multiaddr('/ip4/11.0.0.1/tcp/1')]
+  expect(guard.allows(named)).toBe(true)
+  expect(dialOrder({ multiaddr: plain, isCertified: false }, { multiaddr: named, isCertified: true })).toBe(-1)
+})
+
+it('checks a name when it is dialed', async () => {
+  const [address, dial] = [multiaddr('/ip4/11.0.0.1/tcp/1/tls/sni/localhost/ws'), vi.fn()]
+  const transportOf = (guard: AddressGuard) => guard.checkingNames(() => ({ dial }) as unknown as Transport)({})
+  const options = { signal: new AbortController().signal } as DialTransportOptions
+  await expect(transportOf(addressGuard([])).dial(address, options)).rejects.toThrow('localhost has no public address')
+  await transportOf(addressGuard([address])).dial(address, options)
+  expect(dial).toHaveBeenCalledTimes(1)
 })

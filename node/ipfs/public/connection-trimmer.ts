@@ -1,0 +1,63 @@
+/**
+ * Closes unused connections, so that other nodes can always connect. Every DHT lookup leaves dozens of connections
+ * open. libp2p refuses inbound connections at its limit, but never closes any to get below that limit.
+ */
+import type { Connection, Libp2p } from '@libp2p/interface'
+import type { TaskGroup } from '../../../src/async/task-group.ts'
+
+type TrimmedNode = Pick<Libp2p, 'getConnections' | 'peerStore' | 'addEventListener'>
+
+export const maxConnections = 300
+/** The tag of the peers from which this node has fetched content. */
+export const providerTag = 'provider'
+
+/** Above these numbers of outbound connections and of all connections, the excess and `batch` more are closed. */
+const maxOutbound = 120
+const maxTotal = 270
+const batch = 30
+/** The number of newest connections that are never closed, because their first request may still be on its way. */
+const newest = 40
+const checkInterval = 10_000
+
+/** Returns the cost of closing a connection, or Infinity if it must stay open. */
+function valueOf ({ streams, direction }: Connection, tags: readonly string[]): number {
+  // libp2p would dial a peer with a keep-alive tag again, and a relay reservation ends with its connection.
+  if (tags.some((tag) => /keep-alive|relay/.test(tag))) return Infinity
+  if (streams.some(({ protocol }) => protocol.includes('/relay/'))) return Infinity
+  // Inbound streams prove no activity, because kubo leaves its streams open.
+  const own = streams.filter((stream) => stream.direction === 'outbound' && stream.writeStatus === 'writable')
+  if (own.length === 0) return 0
+  if (own.some(({ protocol }) => !protocol.includes('/bitswap'))) return Infinity
+  // During a fetch, wants may go to all peers. Blocks mostly come from providers, and go to nodes that dialed this one.
+  if (direction === 'inbound') return Infinity
+  return tags.includes(providerTag) ? 2 : 1
+}
+
+/** Closes the least valuable connections if there are too many, starting with the oldest. */
+async function trim (node: TrimmedNode, connections: readonly Connection[], limit: number): Promise<void> {
+  if (connections.length <= limit) return
+  const older = connections.toSorted((one, other) => one.timeline.open - other.timeline.open).slice(0, -newest)
+  const peers = await Promise.all(
+    older.map(async ({ remotePeer }) => await node.peerStore.get(remotePeer).catch(() => undefined))
+  )
+  const unused = older
+    .map((connection, at) => ({ connection, value: valueOf(connection, [...peers[at]?.tags.keys() ?? []]) }))
+    .filter(({ value }) => value < Infinity)
+    .sort((one, other) => one.value - other.value)
+  // Unlike `close`, `abort` takes effect at once, so no new request can choose a connection that is closing.
+  for (const { connection } of unused.slice(0, connections.length - limit + batch)) {
+    connection.abort(new Error('the connection is unused'))
+  }
+}
+
+/** Keeps the node below its connection limit until the task group stops. */
+export function trimConnections (node: TrimmedNode, tasks: TaskGroup): void {
+  const name = 'closing unused connections'
+  const check = async (): Promise<void> =>
+    await tasks.singleFlight(name, async () => {
+      await trim(node, node.getConnections().filter(({ direction }) => direction === 'outbound'), maxOutbound)
+      await trim(node, node.getConnections(), maxTotal)
+    })
+  node.addEventListener('connection:open', () => tasks.spawn(name, check))
+  tasks.repeat(name, checkInterval, check)
+}

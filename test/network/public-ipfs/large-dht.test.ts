@@ -1,0 +1,66 @@
+/** A peer in a DHT that has more servers than its connection limit. Its DNS server never responds. */
+import { once } from 'node:events'
+import { mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { maxConnections } from '../../../node/ipfs/public/connection-trimmer.ts'
+import type { SharingInfo } from '../../../src/api/definitions/sharing.ts'
+import { has, needs } from '../../prerequisites.ts'
+import { Daemon } from '../daemon.ts'
+import { Internet } from '../internet.ts'
+import { eventually } from '../schedule.ts'
+import { Kubo } from './kubo.ts'
+
+const serverCount = maxConnections * 1.5
+const rootCount = Number(process.env['PUBLIC_IPFS_ROOTS'] ?? 40)
+const silentDns = 'dgram.createSocket("udp4").bind(53, "127.0.0.1", () => console.log("ready"))'
+
+let internet: Internet
+let peer: Daemon
+
+describe.runIf(has('network', 'kubo'))(`a DHT of ${serverCount} servers${needs('network', 'kubo')}`, () => {
+  beforeAll(async () => {
+    internet = await Internet.create()
+    const [dht, { host }] = [await internet.server('dht'), await internet.server('peer')]
+    await internet.assertClosed()
+    const program = join(import.meta.dirname, '../../node/ipfs/mock-dht.ts')
+    const servers = dht.host.spawn([process.execPath, program, dht.ip4, String(serverCount)])
+    const bootstrapper = String(await once(servers.stdout, 'data'))
+    await once(host.spawn([process.execPath, '-e', silentDns]).stdout, 'data')
+    peer = new Daemon(internet, host, {
+      CLUSTER_HELIA_NETWORK: 'public',
+      CLUSTER_HELIA_ANNOUNCE: 'true',
+      CLUSTER_HELIA_BOOTSTRAP: bootstrapper
+    })
+    await peer.start()
+  })
+
+  afterAll(async () => await internet.remove())
+
+  it(`announces ${rootCount} roots, and still accepts the connection of a kubo`, async () => {
+    const folder = join(internet.folder, 'files')
+    const paths = Array.from({ length: rootCount }, (_, number) => join(folder, `${number}`))
+    await mkdir(folder)
+    for (const path of paths) await writeFile(path, path)
+    const add = 'for path; do curl -fsS -F "file=@$path" http://127.0.0.1:9094/add; done'
+    const cids: readonly string[] = (await peer.host.run(['sh', '-ec', add, 'sh', ...paths])).match(/Qm\w{44}/g) ?? []
+    const before = await peer.usage()
+    await peer.run(['pinswarm', 'share', ...cids])
+    await eventually(async () =>
+      expect((await peer.get<SharingInfo>('/sharing')).announce).toMatchObject({ announced: rootCount })
+    )
+    const cpu = (await peer.usage()).cpu - before.cpu
+    const connections = Number(await peer.host.shell('ss -Htn state established dst 11.0.0.0/8 | wc -l'))
+    process.stdout.write(
+      `${rootCount} roots took ${cpu.toFixed(1)} s of CPU time, and left ${connections} connections\n`
+    )
+    expect(connections).toBeLessThan(maxConnections * 2 / 3)
+
+    const visitor = await Kubo.start(internet, 'visitor', 'dhtclient', [])
+    const { ipfs } = await peer.get<{ ipfs: { addresses: string[] } }>('/id')
+    await visitor.shell(`ipfs swarm connect ${ipfs.addresses.find((address) => address.startsWith('/ip4/11.'))}`)
+    expect(await visitor.shell(`ipfs --timeout=120s cat ${cids[0]}`)).toBe(paths[0])
+    await peer.stop()
+    expect(peer.log).not.toMatch(/^\s+at |Warning:|failed to announce/m)
+  })
+})
