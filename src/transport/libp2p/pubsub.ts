@@ -1,7 +1,7 @@
 /** Configures gossipsub and adapts it to the PubSub interface. */
 import type { GossipSub, GossipsubOpts, Message, SignedMessage, SubscriptionChangeData } from '@libp2p/gossipsub'
 import { StrictSign, TopicValidatorResult } from '@libp2p/gossipsub'
-import type { Connection, PeerId } from '@libp2p/interface'
+import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import type { Clock, Logger } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { PubSubOptions } from '../libp2p-options.ts'
@@ -97,7 +97,7 @@ export interface GossipPolicy {
 }
 
 interface Internals {
-  readonly streamsOutbound: ReadonlyMap<string, unknown>
+  readonly streamsOutbound: Map<string, { readonly rawStream: Stream, close: () => Promise<void> }>
   /**
    * Opens the outbound stream to a peer. Does nothing until the identify protocol has reported which protocols the peer
    * supports. Never rejects.
@@ -151,8 +151,26 @@ export class GossipPubSub implements PubSub {
       this.#deliver(plain(detail))
     })
     gossip.addEventListener('gossipsub:heartbeat', () => {
+      this.#dropDeadStreams()
       for (const connection of neighbours()) void this.#reopenStream(connection)
     })
+  }
+
+  /**
+   * Removes the outbound streams that gossipsub would keep although they are useless:
+   *
+   * - A stream that closed before gossipsub began to listen for its `close` event.
+   * - A stream whose other side the remote peer has closed. It does that when it forgets this peer's subscriptions,
+   *   for example after an error on an older connection. Subscriptions are sent again only on a new stream.
+   */
+  #dropDeadStreams (): void {
+    const { streamsOutbound } = this.#gossip as unknown as Internals
+    for (const [name, stream] of streamsOutbound) {
+      if (stream.rawStream.remoteWriteStatus !== 'closed') continue
+      streamsOutbound.delete(name)
+      // This never rejects. A reset instead of a close would make the remote peer forget the subscriptions again.
+      void stream.close()
+    }
   }
 
   /**

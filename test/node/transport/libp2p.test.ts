@@ -248,6 +248,42 @@ function subscribed (...members: readonly [Libp2pTransport, Libp2pTransport]): (
   }
 }
 
+it('pubsub recovers if the first connection is aborted just as its gossip stream opens', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  const expectDelivery = subscribed(one, other)
+  const aborted = Promise.withResolvers<void>()
+  other.node.addEventListener('connection:open', ({ detail: first }) => {
+    const newStream = first.newStream.bind(first)
+    // libp2p writes to its peer store before it returns a negotiated stream. The connection can close in that time.
+    first.newStream = async (...args) => {
+      const stream = await newStream(...args)
+      if (!stream.protocol.startsWith('/meshsub/')) return stream
+      await one.node.dial(address(other), { force: true })
+      await vi.waitFor(() => expect(other.node.getConnections()).toHaveLength(2))
+      first.abort(new Error('a duplicate connection'))
+      await vi.waitFor(() => expect(one.node.getConnections()).toHaveLength(1))
+      aborted.resolve()
+      return stream
+    }
+  }, { once: true })
+  await one.connect(address(other))
+  await aborted.promise
+  await expectDelivery(1)
+})
+
+it('pubsub recovers if a late disconnect event makes a connected peer forget the subscriptions', async () => {
+  const [one, other] = [await newMember(), await newMember()]
+  await start(one, other)
+  const expectDelivery = subscribed(one, other)
+  await one.connect(address(other))
+  await expectDelivery(1)
+  // libp2p reads its peer store before it reports a disconnect. The peer can reconnect in that time.
+  const gossip = other.node.services['pubsub'] as { onPeerDisconnected: (peer: unknown) => void }
+  gossip.onPeerDisconnected(one.peerId)
+  await expectDelivery(2)
+})
+
 it('pubsub continues over the newer of two connections when the older one closes', async () => {
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
