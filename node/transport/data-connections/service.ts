@@ -79,7 +79,16 @@ export class DataConnections implements Startable, StreamWrapper {
   wrap (inner: ByteStream, stream: Stream, connection: Connection, counter: ByteCounter): ByteStream {
     const propose = async (offset: number): Promise<Detour | undefined> =>
       await this.#propose(connection, { key: randomBytes(keyLength), offset, stream: stream.id }, inner.closed)
-    const wrapped = new DivertibleStream(inner, { counter, propose, rates: this.#rates })
+    const onBroken = (reason: string): void => {
+      if (this.#unusable.has(connection)) return
+      this.#unusable.add(connection)
+      this.#components.log.info(
+        'a data connection with %s failed, so content stays on libp2p: %s',
+        connection.remotePeer,
+        reason
+      )
+    }
+    const wrapped = new DivertibleStream(inner, { counter, propose, onBroken, rates: this.#rates })
     this.#streams.set(stream, wrapped)
     return wrapped
   }

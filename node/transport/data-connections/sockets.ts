@@ -93,6 +93,8 @@ export class TlsSockets {
     const socket = connect({
       ...settings,
       ...address,
+      // Without this option, NODE_TLS_REJECT_UNAUTHORIZED=0 would turn off the check below.
+      rejectUnauthorized: true,
       pskCallback: () => ({ psk: key, identity: identityOf(key) }),
       // Node calls this function only for a server that presents a certificate instead of proving that it has the key.
       checkServerIdentity: () => new Error('the server did not use the pre-shared key')

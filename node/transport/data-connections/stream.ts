@@ -8,7 +8,7 @@ import type { Uint8ArrayList } from 'uint8arraylist'
 import { Mutex } from '../../../src/async/mutex.ts'
 import { onAbort, raceSignal } from '../../../src/async/signals.ts'
 import type { AbortOptions } from '../../../src/component.ts'
-import { asError } from '../../../src/component.ts'
+import { asError, errorText, systemClock } from '../../../src/component.ts'
 import { DecodeError } from '../../../src/errors.ts'
 import type { ByteCounter } from '../../../src/transport/bandwidth.ts'
 import { StreamResetError } from '../../../src/transport/errors.ts'
@@ -43,10 +43,16 @@ export interface StreamComponents {
   readonly counter: ByteCounter
   /** Proposes a data connection. Returns undefined if the remote peer has not agreed. */
   readonly propose: (offset: number) => Promise<Detour | undefined>
+  /** Reports that an open data connection has failed, for a reason other than a reset of its stream. */
+  readonly onBroken: (reason: string) => void
   readonly rates: Rates
 }
 
 const markers = { stay: 0, leave: 1 } as const
+/** How long the reset of a stream may arrive after the end of its data connection, in ms. */
+const resetDelay = 500
+/** A writer ends an idle data connection within two periods of `Rates.return`. After this many, it is broken. */
+const silentPeriods = 4
 
 export class DivertibleStream implements ByteStream {
   readonly remotePeer: PeerId
@@ -107,11 +113,21 @@ export class DivertibleStream implements ByteStream {
   /** Runs `work` after earlier writes. A failure resets the stream, because the reader's position is then unknown. */
   async #inOrder ({ signal }: AbortOptions, work: () => Promise<void>): Promise<void> {
     signal?.throwIfAborted()
-    const running = (this.#writes ??= new Mutex()).run(work).catch((cause: unknown) => {
-      this.abort(asError(cause))
-      throw new StreamResetError(undefined, { cause })
+    const running = (this.#writes ??= new Mutex()).run(async () => {
+      await work().catch(async (cause: unknown) => await this.#fail(cause))
     })
     await raceSignal(running, signal)
+  }
+
+  /**
+   * Resets the stream. A remote peer that cancels a transfer closes the socket too, so the data connection counts as
+   * broken only if no reset arrives from that peer.
+   */
+  async #fail (cause: unknown): Promise<never> {
+    await systemClock.sleep(resetDelay, { signal: this.closed }).catch(() => {})
+    if (!this.closed.aborted) this.#components.onBroken(errorText(cause))
+    this.abort(asError(cause))
+    throw new StreamResetError(undefined, { cause })
   }
 
   #isFast (): boolean {
@@ -201,18 +217,25 @@ export class DivertibleStream implements ByteStream {
   }
 
   async *#readSocket (socket: Duplex | undefined): AsyncGenerator<Uint8Array> {
+    const { onBroken, rates } = this.#components
+    const watchSilence = (): NodeJS.Timeout =>
+      setTimeout(onBroken, silentPeriods * rates.return.time, 'no data arrives').unref()
+    let silence = watchSilence()
     let received = 0
     try {
       if (socket === undefined) throw new Error('the data connection could not be opened')
       for await (const chunk of largeChunks(socket)) {
+        clearTimeout(silence)
         received += chunk.length
         this.#components.counter.in(chunk.length)
         yield chunk
+        silence = watchSilence()
       }
       socket.end(receiptFor(received))
     } catch (cause) {
-      this.abort(asError(cause))
-      throw new StreamResetError(undefined, { cause })
+      await this.#fail(cause)
+    } finally {
+      clearTimeout(silence)
     }
   }
 }

@@ -5,7 +5,7 @@ import type { AddressInfo, Server, Socket } from 'node:net'
 import { connect, createServer } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { createServer as createTlsServer } from 'node:tls'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { selfSigned } from '../../../node/join-page/self-signed.ts'
 import { dataProtocol } from '../../../node/transport/data-connections/service.ts'
 import { TlsSockets } from '../../../node/transport/data-connections/sockets.ts'
@@ -95,7 +95,7 @@ describe('a fast stream', () => {
   })
 
   it('returns to libp2p when it slows down, and leaves again', async () => {
-    const { sockets, open } = await pair({ ...always, return: { bytes: 1, time: 50 } })
+    const { sockets, open } = await pair({ ...always, return: { bytes: 1, time: 250 } })
     const [near, far] = await open()
     const [first, second] = [randomBytes(5 * part), randomBytes(5 * part)]
     const reading = readAll(far)
@@ -129,8 +129,8 @@ describe('a fast stream', () => {
     expect(sockets).toHaveLength(5)
   })
 
-  it('is reset if its data connection is cut short', async () => {
-    const { open } = await pair(always, (client, server) => {
+  it('is reset if its data connection is cut short, and the next stream stays on libp2p', async () => {
+    const { sockets, open } = await pair(always, (client, server) => {
       server.pipe(client)
       client.on('data', (bytes) => client.bytesRead < 3 * part ? server.write(bytes) : server.end())
     })
@@ -138,6 +138,20 @@ describe('a fast stream', () => {
     const writing = writeParts(near, randomBytes(20 * part)).then(async () => await near.closeWrite())
     const outcomes = await Promise.allSettled([writing, readAll(far)])
     expect(outcomes).toMatchObject([{ reason: { name: 'StreamResetError' } }, { reason: { name: 'StreamResetError' } }])
+    await expectTransfer(...await open())
+    expect(sockets).toHaveLength(2)
+  })
+
+  it('stays on libp2p after a data connection has gone silent', async () => {
+    const { sockets, lines, open } = await pair({ ...always, return: { bytes: 0, time: 20 } }, (client, server) => {
+      server.pipe(client)
+      client.on('data', (bytes) => client.bytesRead < 3 * part && server.write(bytes))
+    })
+    const [near, far] = await open()
+    void Promise.allSettled([writeParts(near, randomBytes(20 * part)), readAll(far)])
+    await expect.poll(() => lines).toContainEqual(expect.stringContaining('no data arrives'))
+    await expectTransfer(...await open())
+    expect(sockets).toHaveLength(2)
   })
 
   it('closes its data connection when it is reset, even if the writer is blocked', async () => {
@@ -148,6 +162,9 @@ describe('a fast stream', () => {
     far.abort(new Error('no longer needed'))
     await failed
     await expect.poll(() => sockets[1]?.closed).toBe(true)
+    // A reset is not a fault of the network, so the next stream gets a data connection too.
+    await expectTransfer(...await open())
+    expect(sockets).toHaveLength(3)
   })
 })
 
@@ -178,7 +195,9 @@ describe('TlsSockets', () => {
     await expect(new TlsSockets().dial(address, key, signal)).rejects.toThrow()
   })
 
-  it('refuses a server that presents a certificate instead of the key', async () => {
+  it.each(['1', '0'])('refuses a server without the key if NODE_TLS_REJECT_UNAUTHORIZED is %s', async (value) => {
+    vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', value)
+    onTestFinished(() => void vi.unstubAllEnvs())
     const pem = await selfSigned(['127.0.0.1'], Date.now() - 60_000, Date.now() + 3_600_000)
     const address = await listen(createTlsServer({ cert: pem, key: pem }))
     await expect(new TlsSockets().dial(address, randomBytes(32), signal)).rejects.toThrow(/certificate/)
