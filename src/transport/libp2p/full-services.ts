@@ -12,6 +12,7 @@ import { isLocal, isRelayed } from '../addresses.ts'
 import type { Libp2pComponents } from '../libp2p-options.ts'
 import { ownAddresses } from '../own-addresses.ts'
 import { relayReservations } from '../relay-reservations.ts'
+import { withBackpressure } from './patches/relay-backpressure.ts'
 
 export interface FullServicesOptions {
   /** Whether to relay connections between other peers. @default true */
@@ -37,6 +38,9 @@ const reservations = {
   defaultDurationLimit: 7_200_000,
   defaultDataLimit: 1n << 32n
 } as const
+
+const relayServer: ReturnType<typeof circuitRelayServer> = (components) =>
+  withBackpressure(circuitRelayServer({ reservations })(components))
 
 const keep = (test: (address: Multiaddr) => boolean) => (peer: PeerInfo): PeerInfo => ({
   ...peer,
@@ -84,6 +88,6 @@ export function fullServices (
       }
       : {},
     ...nat ? { dcutr: dcutr(), relayReservations: relayReservations({ automatic: true }) } : {},
-    ...relayHop ? { relay: circuitRelayServer({ reservations }) } : {}
+    ...relayHop ? { relay: relayServer } : {}
   }
 }

@@ -1,7 +1,11 @@
 /** Tests peers that cannot be dialed, such as browser tabs. They meet through a relay and then connect directly. */
 import { multiaddr } from '@multiformats/multiaddr'
+import { randomBytes } from 'node:crypto'
 import { expect, it, vi } from 'vitest'
 import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import { relayHop } from '../../../src/transport/relay-reservations.ts'
+import type { ByteStream } from '../../../src/transport/transport.ts'
+import { collect } from '../../contract/values.ts'
 import { newHiddenMember, newMember } from './network.ts'
 import { start } from './test-members.ts'
 
@@ -86,6 +90,44 @@ it('uses the relay for streams and counts the peer as connected if no direct con
   expect(await echo(other, one)).toEqual([1, 2, 3])
   expect(one.connectedPeers().map(String)).toContain(other.peerId.toString())
   expect(one.node.getConnections(other.peerId).every(({ limits }) => limits !== undefined)).toBe(true)
+})
+
+it('a relay stops accepting bytes while their receiver does not read, and delivers them all later', async () => {
+  const listen = [multiaddr('/p2p-circuit')]
+  const [relay, sender, receiver] = [
+    await newMember(),
+    await newHiddenMember({}, []),
+    await newHiddenMember({}, listen)
+  ]
+  await start(relay, sender, receiver)
+  for (const member of [sender, receiver]) await member.connect(address(relay))
+  await vi.waitFor(() => expect(receiver.addresses()).not.toEqual([]))
+  // Use a bare circuit, because a libp2p connection inside it would have its own flow control.
+  const stop = '/libp2p/circuit/relay/0.2.0/stop'
+  const accepted = Promise.withResolvers<ByteStream>()
+  await receiver.unhandle(stop)
+  await receiver.handle(stop, accepted.resolve)
+  const near = await sender.openStream(relay.peerId, relayHop)
+  const id = receiver.peerId.toMultihash().bytes
+  // These are the protobuf messages CONNECT, with the peer ID, and STATUS, with the code OK.
+  const [connect, ok] = [Uint8Array.of(8, 1, 18, id.length + 2, 10, id.length, ...id), Uint8Array.of(8, 1, 32, 100)]
+  await near.write(Uint8Array.of(connect.length, ...connect))
+  const far = await accepted.promise
+  await far.write(Uint8Array.of(ok.length, ...ok))
+  await near.source[Symbol.asyncIterator]().next()
+
+  const bytes = randomBytes(12 << 20)
+  const writing = near.write(bytes).then(async () => await near.closeWrite())
+  const sent = (): number => Number(sender.bandwidth().get(relayHop)?.totalOut)
+  await serveEcho(relay)
+  // The sender is blocked once it makes no progress during several round trips to the relay.
+  for (let before = -1; before < sent();) {
+    before = sent()
+    for (let round = 0; round < 5; round++) await echo(relay, sender)
+  }
+  expect(sent()).toBeLessThan(bytes.length)
+  const [received] = await Promise.all([collect(far.source), writing])
+  expect(Buffer.concat(received).subarray(-bytes.length).equals(bytes)).toBe(true)
 })
 
 it('ignores addresses in a relay reservation that contain no host', async () => {
