@@ -1,4 +1,5 @@
 /** Drains and removes peers. Only servers have this service, which keeps it out of the browser bundle. */
+import { timedCall } from '../../rpc/timed-call.ts'
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { Mutex } from '../../async/mutex.ts'
@@ -14,7 +15,7 @@ import type { RemoveOptions } from '../cluster.ts'
 import type { Members } from '../members/members.ts'
 import { DrainCleanup } from './drain-cleanup.ts'
 import { DrainEvidence } from './drain-evidence.ts'
-import { DrainExchange } from './drain-exchange.ts'
+import { RecordExchange } from '../members/record-exchange.ts'
 import { DrainRecords, type DrainState, isRemoval } from './drain-records.ts'
 import {
   afterRemoval,
@@ -54,7 +55,7 @@ const evidenceGrace = 30_000
 export class Drains implements Startable {
   readonly #components: DrainsComponents & DrainRemovalComponents
   readonly #records: DrainRecords
-  readonly #exchange: DrainExchange
+  readonly #exchange: RecordExchange
   readonly #tasks: TaskGroup
   /** Two concurrent removals could each rely on the replicas of the other peer. */
   readonly #removals = new Mutex()
@@ -71,7 +72,13 @@ export class Drains implements Startable {
         reconciler.requestScan()
       }
     })
-    this.#exchange = new DrainExchange(components, this.#records)
+    this.#exchange = new RecordExchange(components, {
+      name: 'drain records',
+      version: () => this.#records.version,
+      isFor: (peer) => components.consensus.trust.isTrusted(peer),
+      send: async (peer, abort) =>
+        await this.#records.merge(await timedCall(components, peer, 'Replication.Drains', this.#records.all(), abort))
+    })
     this.#tasks = new TaskGroup(components, 'warn')
     this.#components = {
       ...components,

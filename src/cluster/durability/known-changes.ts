@@ -25,7 +25,7 @@ export async function currentHeads ({ consensus }: Pick<PeerContext, 'consensus'
  * cannot tell, and the changes of an untrusted peer never arrive.
  */
 export async function hasChangesOf (components: PeerContext, peer: PeerId, options: AbortOptions): Promise<boolean> {
-  const { consensus, monitor, clock } = components
+  const { consensus, monitor } = components
   const ping = monitor.latestPing(peer)
   if (!isCrdt(consensus) || !consensus.trust.isTrusted(peer)) return true
   // A peer whose ping has not arrived is the most likely to have unknown pins.
@@ -37,6 +37,19 @@ export async function hasChangesOf (components: PeerContext, peer: PeerId, optio
     options.signal?.throwIfAborted()
     return isAuthorizationError(error)
   }
+  return await reachesHeads(components, heads, options)
+}
+
+/**
+ * Waits a few seconds for the changes that another peer had when it called `currentHeads`, and returns false if some are
+ * still missing. Raft has no heads, so there the leader confirms that this peer is up to date.
+ */
+export async function reachesHeads (
+  { consensus, clock }: Pick<PeerContext, 'consensus' | 'clock'>,
+  heads: readonly CID[],
+  options: AbortOptions
+): Promise<boolean> {
+  if (!isCrdt(consensus)) return await consensus.log.confirm?.(options) ?? true
   for (let polls = 0; polls < maxPolls; polls++) {
     const blocks = await Promise.all(heads.map(async (cid) => await consensus.blocks.get(cid, options)))
     if (!blocks.includes(undefined) && consensus.progress().wanted === 0) return true

@@ -1,19 +1,28 @@
 /**
- * Exchanges drain records with trusted servers. A server is called only if it may lack a record: after the records
- * have changed, or after it has restarted. An idle cluster therefore sends nothing.
+ * Decides when to send records that are kept outside the pinset to other servers. A server is called only if it may lack
+ * a record: after the records have changed, or after it has restarted. An idle cluster therefore sends nothing.
  */
 import type { PeerId } from '@libp2p/interface'
 import { backoffTime } from '../../async/backoff.ts'
 import { forEachConcurrently } from '../../async/concurrently.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import { type AbortOptions, errorText, timeSince } from '../../component.ts'
-import { timedCall } from '../../rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
-import type { DrainRecords } from './drain-records.ts'
 
-type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'>
+type Components = Pick<PeerContext, 'self' | 'options' | 'monitor' | 'clock' | 'log'>
 type Result = 'accepted' | 'refused' | 'failed'
+
+export interface ExchangedRecords {
+  /** Names the records in the log. */
+  readonly name: string
+  /** Returns a number that grows with every change. */
+  readonly version: () => number
+  /** Selects the servers that get the records. @default all */
+  readonly isFor?: (peer: PeerId) => boolean
+  /** Rejects unless the server has stored the records. */
+  readonly send: (peer: PeerId, options: AbortOptions) => Promise<void>
+}
 
 interface Attempt {
   /** The version of the local records, and the process of the other server. */
@@ -28,17 +37,17 @@ const maxCalls = 16
 const maxServers = 4096
 const longestBackoff = 3_600_000
 
-export class DrainExchange {
+export class RecordExchange {
   readonly #components: Components
-  readonly #records: DrainRecords
+  readonly #records: ExchangedRecords
   readonly #attempts = new LruMap<string, Attempt>(maxServers)
 
-  constructor (components: Components, records: DrainRecords) {
+  constructor (components: Components, records: ExchangedRecords) {
     this.#components = components
     this.#records = records
   }
 
-  /** Exchanges records with all online trusted servers. Returns false if some refuse the call and none accepts it. */
+  /** Exchanges records with all online servers. Returns false if some refuse the call and none accepts it. */
   async withAll (options: AbortOptions): Promise<boolean> {
     const results = new Set<Result>()
     await forEachConcurrently(this.#servers(), maxCalls, async (peer) => {
@@ -49,22 +58,21 @@ export class DrainExchange {
 
   /** Exchanges records with some of the servers that may lack one. */
   async catchUp (options: AbortOptions): Promise<void> {
-    if (this.#records.all().length === 0) return
     const due = this.#servers().filter((peer) => this.#isDue(peer)).slice(0, maxCalls)
     await Promise.all(due.map(async (peer) => await this.#exchange(peer, options)))
   }
 
-  /** Returns the online trusted servers. Go peers, whose pings have no instance ID, are left out. */
+  /** Returns the online servers. Go peers, whose pings have no instance ID, are left out. */
   #servers (): readonly PeerId[] {
-    const { self, monitor, consensus: { trust } } = this.#components
+    const { self, monitor } = this.#components
     return monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) => {
       const ping = monitor.latestPing(peer)
-      return !peer.equals(self) && trust.isTrusted(peer) && ping?.instance !== undefined && ping.light !== true
+      return !peer.equals(self) && this.#records.isFor?.(peer) !== false && ping?.instance !== undefined && ping.light !== true
     })
   }
 
   #stampOf (peer: PeerId): string {
-    return `${this.#records.version} ${this.#components.monitor.latestPing(peer)?.instance ?? ''}`
+    return `${this.#records.version()} ${this.#components.monitor.latestPing(peer)?.instance ?? ''}`
   }
 
   #isDue (peer: PeerId): boolean {
@@ -81,14 +89,12 @@ export class DrainExchange {
     const stamp = this.#stampOf(peer)
     const last = this.#attempts.get(key)
     try {
-      await this.#records.merge(
-        await timedCall(this.#components, peer, 'Replication.Drains', this.#records.all(), options)
-      )
+      await this.#records.send(peer, options)
       this.#attempts.set(key, { stamp, at: clock.now(), failures: 0 })
       return 'accepted'
     } catch (error) {
       options.signal?.throwIfAborted()
-      log.debug('failed to exchange drain records with %s: %s', peer, errorText(error))
+      log.debug('failed to exchange %s with %s: %s', this.#records.name, peer, errorText(error))
       this.#attempts.set(key, { stamp, at: clock.now(), failures: last?.stamp === stamp ? last.failures + 1 : 1 })
       return isAuthorizationError(error) ? 'refused' : 'failed'
     }
