@@ -12,7 +12,6 @@ import { replicationRoutes } from '../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../src/api/routes/rewards.ts'
 import type { RestRoute } from '../src/api/routes/route.ts'
 import { settingsRoutes } from '../src/api/routes/settings.ts'
-import { sharingRoutes } from '../src/api/routes/sharing.ts'
 import { contentLanes } from '../src/bandwidth/content-lanes.ts'
 import { BandwidthLimits } from '../src/bandwidth/limits.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
@@ -72,8 +71,7 @@ import { prepareRaft } from './raft/prepare-raft.ts'
 import type { ConfigFile } from './settings/config-file.ts'
 import { LiveConfig } from './settings/live-config.ts'
 import { settingsHost } from './settings/settings-host.ts'
-import { closedToGateway, publicListeners, sharingInfo } from './sharing/listeners.ts'
-import type { Sharing } from './sharing/open-sharing.ts'
+import { openSharing, type Sharing } from './sharing/open-sharing.ts'
 import { openLevelStore } from './store/level-store.ts'
 import { directCertificate } from './transport/direct-certificate.ts'
 import { nodeTransports } from './transport/node-transports.ts'
@@ -156,7 +154,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
 
     // 4. Open the IPFS connector. Content pinned for a previous cluster is protected until the user keeps or drops
     // those pins.
-    let sharing: Sharing | undefined
+    let sharing: Sharing | undefined = undefined
     const { connector, services, publicNode, setStorageMax } = await openConnector(
       {
         folder,
@@ -247,7 +245,12 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const ready = async (): Promise<void> => await peer.ready()
     const createScrub = (interval: number): Scrub => new Scrub({ ...peer.context, store, measures, ready }, interval)
     const joinPage = new JoinPage({ ...options, peerId: peer.peerId, upgrade: inlet.upgrade })
-    const live = new LiveConfig({ peer, history, limits, setStorageMax, createScrub, joinPage }, config)
+    sharing = await openSharing({ ...options, peer, members: lanes.reads, upload: limits.upload, publicNode, store })
+    const { gateway } = sharing
+    const live = new LiveConfig(
+      { peer, history, limits, setStorageMax, createScrub, listeners: [joinPage, gateway] },
+      config
+    )
     const alerting = serverAlerting(peer, history, options.config)
     for (const service of [recorder, joinPage, live, alerting]) await stack.start(service, abort)
     if (former !== undefined) await stack.start(former.settling(peer), abort)
@@ -257,27 +260,22 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       rewards = openRewards({ ...options, peer, transport, store, exchange, served: stateBlocks }, config.rewards)
       await stack.start(rewards, abort)
     }
-    const listeners = publicListeners(options.hasApis ? config : { ...config, gateway: undefined })
-    if (listeners.gateway !== undefined || listeners.network !== undefined) {
-      const { openSharing } = await import('./sharing/open-sharing.ts')
-      sharing = openSharing(
-        { ...options, peer, members: lanes.reads, upload: limits.upload, publicNode, store },
-        listeners
-      )
-      await stack.start(sharing, abort)
-    }
+    await stack.start(sharing, abort)
 
     // 7. The HTTP APIs. Stop them concurrently: each gives running requests a grace period, and consecutive grace
     // periods could exceed the `docker stop` timeout.
     const routes = [
       ...historyRoutes(recorder),
       ...joinPageRoutes(joinPage, options.file, options.config),
-      ...sharingRoutes(async (host) => await sharingInfo(config, sharing, host)),
+      ...sharing.routes,
       ...alertRoutes(alerting.alerts),
       ...settingsRoutes(settingsHost({ ...options, cluster: peer, history, webhook: alerting.webhook }))
     ]
     const apis = options.hasApis
-      ? await openApis({ peer, transport, connector, tracing, replication, rewards, joinPage, routes }, options)
+      ? await openApis(
+        { peer, transport, connector, tracing, replication, rewards, joinPage, gateway, routes },
+        options
+      )
       : {}
     stack.defer(async () => {
       await Promise.all(Object.values(apis).map(async (api) => await api?.stop()))
@@ -355,7 +353,7 @@ async function openTransport (
   return await createLibp2pTransport({ privateKey: identity.privateKey, logger, ...network }, transportOptions(config))
 }
 
-interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'> {
+interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'>, Pick<Sharing, 'gateway'> {
   readonly connector: IpfsConnector
   readonly replication: Replication | undefined
   readonly rewards: Rewards | undefined
@@ -366,7 +364,7 @@ interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'> {
 
 /** Creates the configured API servers without starting them. */
 async function openApis (
-  { peer, transport, connector, tracing, replication, rewards, joinPage, routes }: ServedComponents,
+  { peer, transport, connector, tracing, replication, rewards, joinPage, gateway, routes }: ServedComponents,
   { config, folder, logger }: RunOptions
 ): Promise<Pick<RunningPeer, 'rest' | 'pinsvc' | 'proxy'>> {
   const { api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config()
@@ -374,12 +372,13 @@ async function openApis (
     folder,
     logger,
     tracer: tracing?.tracer,
+    closedToGateway: () => gateway.wasEnabled,
     credentials: (section) => config().api[section]?.basicAuthCredentials ?? {}
   }
   return {
     rest: restapi && await openRestApi(
       peer,
-      closedToGateway(restapi, config()),
+      restapi,
       host,
       async () => joinPage.complete(await resolvedInvitation(config(), peer.peerId, transport.addresses())),
       [
@@ -391,7 +390,7 @@ async function openApis (
         ...routes
       ]
     ),
-    pinsvc: pinsvcapi && await openPinsvcApi(peer, closedToGateway(pinsvcapi, config()), host),
+    pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),
     proxy: ipfsproxy
       && openIpfsProxy({ cluster: peer, connector, isKubo: ipfsConnector.kind === 'ipfshttp' }, ipfsproxy, host)
   }

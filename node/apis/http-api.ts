@@ -25,6 +25,8 @@ export interface ApiHost {
   readonly logger: ComponentLogger
   /** Returns the current credentials of an API that requires authentication. */
   readonly credentials: (section: 'restapi' | 'pinsvcapi') => Credentials
+  /** Returns true if this peer's gateway may have served pages, which must not be able to use the APIs. */
+  readonly closedToGateway?: (() => boolean) | undefined
   /** Traces requests. Tracing is disabled if omitted. */
   readonly tracer?: Tracer | undefined
 }
@@ -85,6 +87,7 @@ export async function openHttpApi (
     headers: config.headers,
     cors: {
       allowedOrigins: config.corsAllowedOrigins,
+      exactOriginsOnly: host.closedToGateway,
       allowedMethods: config.corsAllowedMethods,
       allowedHeaders: config.corsAllowedHeaders,
       exposedHeaders: config.corsExposedHeaders,

@@ -27,9 +27,9 @@ const printable = (text: string): string =>
 
 const maxLoggedUrl = 8192
 
-/** Redacts the secrets in a request URL for logging: content tickets, and `--api-auth` of the `ipfs` CLI. */
+/** Redacts the secrets in a request URL for logging: private links, content tickets, and `--api-auth` of the `ipfs` CLI. */
 export const redactUrl = (url = ''): string =>
-  url.replaceAll(
+  url.replaceAll(/pwl(?:_|%5f)[\w%]*/gi, 'pwl_hidden').replaceAll(
     /([?&][^=&]*)=[^&]*/g,
     (pair, name: string) => /^.(?:api(?:-|%2d)auth|ticket)$/i.test(name) ? `${name}=hidden` : pair
   ).slice(0, maxLoggedUrl)

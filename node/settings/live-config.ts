@@ -20,7 +20,8 @@ export interface LiveConfigComponents {
   /** Sets the storage limit of the embedded store. Undefined with kubo. */
   readonly setStorageMax?: ((bytes: bigint) => void) | undefined
   readonly createScrub: (interval: number) => Startable
-  readonly joinPage: { readonly update: () => Promise<void> }
+  /** The listeners that start and stop with their settings. */
+  readonly listeners: ReadonlyArray<{ readonly update: () => Promise<void> }>
 }
 
 function describe (name: SettingName, values: SettingValues): string {
@@ -69,7 +70,7 @@ export class LiveConfig implements Startable {
   }
 
   apply (config: Config): void {
-    const { peer, history, limits, setStorageMax } = this.#components
+    const { peer, history, limits, setStorageMax, listeners } = this.#components
     const [before, after] = [valuesOf(this.#config), valuesOf(config)]
     const hasNewScrub = config.cluster.replication.scrubInterval !== this.#config.cluster.replication.scrubInterval
     this.#config = config
@@ -85,7 +86,7 @@ export class LiveConfig implements Startable {
     for (const text of new Set(changed.map((name) => describe(name, after)))) {
       history.add({ kind: 'settings:changed', text })
     }
-    this.#tasks.spawn('applying a setting', async () => await this.#components.joinPage.update())
+    for (const listener of listeners) this.#tasks.spawn('applying a setting', async () => await listener.update())
     if (hasNewScrub) this.#tasks.spawn('applying a setting', async () => await this.#restartScrub())
     if (changed.length > 0) this.#tasks.spawn('applying a setting', async (options) => await peer.announce(options))
     if (after.storage_max > before.storage_max) {

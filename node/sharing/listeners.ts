@@ -1,9 +1,13 @@
-/** Derives from the configuration which public listeners a peer has, and what follows for its APIs. */
+/** Derives from the configuration which public listeners a peer has, and how others reach them. */
+import { networkInterfaces } from 'node:os'
+import { isLoopbackUrl } from '../../src/api/client/share-links.ts'
+import type { GatewayState } from '../../src/api/definitions/gateway.ts'
 import type { AnnounceInfo, SharingInfo } from '../../src/api/definitions/sharing.ts'
 import type { Config } from '../../src/config/config.ts'
 import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
-import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
 import type { Serve } from '../../src/sharing/public-content.ts'
+import { isLocal } from '../../src/transport/addresses.ts'
+import { reachableHosts } from '../join-page/hosts.ts'
 
 export interface PublicListeners {
   /** The settings of the gateway, if this peer runs one. */
@@ -20,25 +24,31 @@ export const publicListeners = ({ gateway, ipfsConnector: ipfs }: Config): Publi
 export const servesAll = ({ gateway, network }: PublicListeners): boolean =>
   gateway?.serve === 'all' || network === 'all'
 
-/**
- * Removes the allowed origins of an API that could match a page served by the gateway: those with a wildcard, and
- * `null`, which is the origin of every sandboxed page.
- */
-export const closedToGateway = (api: HttpApiConfig, config: Config): HttpApiConfig =>
-  publicListeners(config).gateway === undefined
-    ? api
-    : { ...api, corsAllowedOrigins: api.corsAllowedOrigins.filter((origin) => !/\*|^null$/i.test(origin)) }
+const inUrl = (host: string): string => host.includes(':') ? `[${host}]` : host
+
+/** Returns the hosts under which other devices reach a gateway that listens on `addresses`, best first. */
+export const gatewayHosts = ({ cluster }: Config, addresses: readonly string[]): GatewayState['hosts'] =>
+  reachableHosts({
+    bound: addresses.filter((address) => address.startsWith('/ip')),
+    announced: cluster.announceMultiaddress,
+    cert: undefined,
+    interfaces: networkInterfaces()
+  }).map((address) => ({ host: inUrl(address.getComponents()[0]?.value ?? ''), is_private: isLocal(address) }))
 
 /**
  * Returns the address with which share links begin, or an empty string. If the gateway listens on all interfaces, the
- * address has the host name under which the client reached the REST API.
+ * address has the host name under which the client reached the REST API, unless only this machine can use that name.
  */
-function linkBase ({ gateway }: Config, addresses: readonly string[], apiHost: string | null): string {
+function linkBase (config: Config, addresses: readonly string[], apiHost: string | null): string {
+  const { gateway } = config
   if (gateway !== undefined && gateway.url !== '') return gateway.url.replace(/\/$/, '')
-  const [, , ip = '', , port] = addresses.find((address) => address.startsWith('/ip'))?.split('/') ?? []
+  const address = addresses.find((each) => each.startsWith('/ip')) ?? ''
+  const [, , ip = '', , port] = address.split('/')
   if (port === undefined) return ''
-  if (ip !== '0.0.0.0' && ip !== '::') return `http://${ip.includes(':') ? `[${ip}]` : ip}:${port}`
-  return `http://${URL.parse(`http://${apiHost ?? ''}`)?.hostname ?? 'localhost'}:${port}`
+  if (ip !== '0.0.0.0' && ip !== '::') return `http://${inUrl(ip)}:${port}`
+  const asRequested = `http://${URL.parse(`http://${apiHost ?? ''}`)?.hostname ?? 'localhost'}:${port}`
+  const [reachable] = isLoopbackUrl(asRequested) ? gatewayHosts(config, [address]) : []
+  return reachable === undefined ? asRequested : `http://${reachable.host}:${port}`
 }
 
 /** The state of the running public listeners. */
@@ -51,13 +61,13 @@ export interface SharingState {
 
 export async function sharingInfo (
   config: Config,
-  state: SharingState | undefined,
+  state: SharingState,
   apiHost: string | null
 ): Promise<SharingInfo> {
   const listeners = publicListeners(config)
-  const announce = await state?.announceInfo()
+  const announce = await state.announceInfo()
   return {
-    url: linkBase(config, state?.addresses() ?? [], apiHost),
+    url: linkBase(config, state.addresses(), apiHost),
     serves_all: servesAll(listeners),
     public_network: listeners.network !== undefined,
     kubo: config.ipfsConnector.kind === 'ipfshttp',

@@ -1,23 +1,26 @@
-/** Creates the services of a peer that has a public listener. Other peers never load this module. */
-import { Gateway, gatewayProblem } from '../../src/api/gateway/gateway.ts'
+/** Creates the services and routes for sharing. The code of a public listener is loaded only when it is turned on. */
+import { linkRoutes } from '../../src/api/routes/links.ts'
+import type { RestRoute } from '../../src/api/routes/route.ts'
+import { sharingRoutes } from '../../src/api/routes/sharing.ts'
 import type { Throttle } from '../../src/bandwidth/throttle.ts'
 import type { ClusterEvents } from '../../src/cluster/cluster.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { ComponentLogger, Startable } from '../../src/component.ts'
-import { startAll, stopAll, systemClock } from '../../src/component.ts'
+import { startAll, stopAll } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
-import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
 import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
 import type { MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
+import { Exposure } from '../../src/sharing/exposure.ts'
+import { PrivateLinks } from '../../src/sharing/links/private-links.ts'
 import { publicBlocks } from '../../src/sharing/public-blocks.ts'
 import { PublicContent } from '../../src/sharing/public-content.ts'
 import type { Store } from '../../src/store/store.ts'
-import type { HttpServer } from '../http/server.ts'
-import { createHttpServer } from '../http/server.ts'
 import type { PublicNode } from '../ipfs/public/public-node.ts'
-import { openAnnouncing } from './announcing.ts'
+import type { ConfigFile } from '../settings/config-file.ts'
+import { GatewayListener } from './gateway-listener.ts'
+import { gatewayRoutes } from './gateway-routes.ts'
 import type { PublicListeners, SharingState } from './listeners.ts'
-import { servesAll } from './listeners.ts'
+import { publicListeners, servesAll, sharingInfo } from './listeners.ts'
 
 export interface SharingComponents {
   readonly peer: ClusterPeer
@@ -27,73 +30,92 @@ export interface SharingComponents {
   readonly store: Store
   readonly logger: ComponentLogger
   readonly config: () => Config
+  readonly file: ConfigFile
+  /** A peer without HTTP APIs has no gateway either. */
+  readonly hasApis: boolean
 }
 
-export interface Sharing extends Startable, SharingState {
+export interface Sharing extends Startable {
   /** The blocks that the embedded store serves on the public IPFS network. */
   readonly publicBlocks: LocalBlocks | undefined
+  readonly gateway: GatewayListener
+  readonly routes: readonly RestRoute[]
 }
 
-function gatewayServer (
-  { peer, members, upload, logger, config }: SharingComponents,
-  content: PublicContent,
-  initial: GatewayConfig
-): HttpServer {
-  const log = logger.forComponent('gateway')
-  const api = new Gateway(
-    { content, connector: peer.context.connector, members, upload, clock: systemClock, log },
-    () => config().gateway ?? initial
-  )
-  return createHttpServer(
-    { api, logger },
-    {
-      listen: initial.listenMultiaddress.map(String),
-      listenKey: 'gateway.listen_multiaddress',
-      facility: 'gateway',
-      maxHeaderBytes: 16_384,
-      readTimeout: 30_000,
-      stallTimeout: 120_000,
-      stopTimeout: 1000,
-      problem: gatewayProblem,
-      // The public must not be able to fill the log.
-      accessLog: (line) => log.debug(line)
-    }
-  )
-}
-
-export function openSharing (components: SharingComponents, listeners: PublicListeners): Sharing {
-  const { peer, members, publicNode, store, logger } = components
-  const { self, connector, consensus: { log: { pinset } }, clock } = peer.context
-  const log = logger.forComponent('gateway')
-  const content = new PublicContent(
-    { self, pinset, connector, store, clock, log },
-    servesAll(listeners) ? 'all' : 'shared'
-  )
-  const gateway = listeners.gateway && gatewayServer(components, content, listeners.gateway)
-  const announcing = publicNode?.settings.announce === true
-    ? openAnnouncing({ peer, content, publicNode, store, logger })
-    : undefined
-  const services = [content, gateway, announcing].filter((service) => service !== undefined)
+/** Keeps the index of public blocks up to date. It starts with the first public listener, and later starts do nothing. */
+function indexing (peer: ClusterPeer, content: PublicContent): Startable {
+  let started: Promise<void> | undefined
   const onPin = ({ detail }: ClusterEvents['pin:added']): void => content.changed(detail)
   const onStatus = ({ detail }: ClusterEvents['status:changed']): void => {
     if (detail.status === 'pinned') content.changed(detail)
   }
+  const start = async (): Promise<void> => {
+    peer.addEventListener('pin:added', onPin)
+    peer.addEventListener('status:changed', onStatus)
+    await content.start()
+  }
   return {
-    publicBlocks: listeners.network && publicBlocks({ content, connector, members, clock }, listeners.network),
-    addresses: () => gateway?.addresses() ?? [],
-    announceInfo: async () => await announcing?.info(),
-    start: async (options) => {
-      peer.addEventListener('pin:added', onPin)
-      peer.addEventListener('status:changed', onStatus)
-      await startAll(services, options)
-      if (gateway === undefined) return
-      log.info(`gateway (serve: ${listeners.gateway?.serve}): ${gateway.addresses().join(', ')}`)
-      log.info('while the gateway is enabled, the APIs ignore wildcards in cors_allowed_origins')
-    },
+    start: async () => await (started ??= start()),
     stop: async () => {
       peer.removeEventListener('pin:added', onPin)
       peer.removeEventListener('status:changed', onStatus)
-      await stopAll(services)
+      await content.stop()
     }
+  }
+}
+
+export async function openSharing (components: SharingComponents): Promise<Sharing> {
+  const { peer, members, upload, publicNode, store, logger, config, file, hasApis } = components
+  const { self, connector, consensus, clock } = peer.context
+  const log = logger.forComponent('gateway')
+  const listeners = (): PublicListeners => publicListeners(hasApis ? config() : { ...config(), gateway: undefined })
+  const { network } = listeners()
+  const content = new PublicContent(
+    { self, pinset: consensus.log.pinset, connector, store, clock, log },
+    servesAll({ network, gateway: config().gateway }) ? 'all' : 'shared'
+  )
+  const index = indexing(peer, content)
+  const exposure = new Exposure({ content, connector, members, store, clock })
+  const links = new PrivateLinks({
+    peer,
+    store,
+    openness: () => ({ servesAll: servesAll(listeners()), kubo: config().ipfsConnector.kind === 'ipfshttp' })
+  })
+  const gateway = new GatewayListener({
+    wanted: () => listeners().gateway,
+    createServer: async (initial) => {
+      const { gatewayServer } = await import('./gateway-server.ts')
+      await index.start()
+      return gatewayServer(
+        { content, links, connector, members, upload, clock, log, logger },
+        () => config().gateway ?? initial
+      )
+    },
+    log
+  })
+  const announcing = publicNode?.settings.announce === true
+    ? (await import('./announcing.ts')).openAnnouncing({ peer, content, publicNode, store, logger })
+    : undefined
+  const state: SharingState = {
+    addresses: () => gateway.addresses(),
+    announceInfo: async () => await announcing?.info()
+  }
+  const services = [
+    // Without the public network, only the gateway starts the index.
+    network === undefined ? { ...index, start: async () => {} } : index,
+    links,
+    gateway,
+    announcing
+  ].filter((service) => service !== undefined)
+  return {
+    publicBlocks: network && publicBlocks({ content, connector, members, clock }, network),
+    gateway,
+    routes: [
+      ...sharingRoutes(async (host) => await sharingInfo(config(), state, host)),
+      ...gatewayRoutes({ gateway, links, exposure, file, config }),
+      ...linkRoutes({ links, exposure, log: consensus.log })
+    ],
+    start: async (options) => await startAll(services, options),
+    stop: async () => await stopAll(services)
   }
 }

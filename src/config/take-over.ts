@@ -66,8 +66,21 @@ const withStorageMax = (running: IpfsConnectorConfig, next: IpfsConnectorConfig)
     : running
 
 /**
- * Applies the keys that can change without a restart: those of `src/settings`, `consensus.crdt.trusted_peers`, `gateway.sites` and each
- * API's `basic_auth_credentials`. Credentials are applied only if the API has some both before and after the change.
+ * Applies the gateway's addresses and sites, and its other settings while it is off. `serve` needs a restart. Until then,
+ * the gateway can only be turned off, so that it never serves more files at a new address than the configuration says.
+ */
+function withGateway (running: Config['gateway'], next: Config['gateway']): Config['gateway'] {
+  if (next === undefined) return undefined
+  const hasSameServe = next.serve === (running?.serve ?? 'shared')
+  if (running === undefined || running.listenMultiaddress.length === 0) return hasSameServe ? next : running
+  const { listenMultiaddress } = hasSameServe || next.listenMultiaddress.length === 0 ? next : running
+  return { ...running, listenMultiaddress, url: next.url, sites: next.sites }
+}
+
+/**
+ * Applies the keys that can change without a restart: those of `src/settings`, `consensus.crdt.trusted_peers`, most of
+ * `gateway`, and each API's `basic_auth_credentials`. Credentials are applied only if the API has some both before and
+ * after the change.
  */
 export function reloadConfig (running: Config, next: Config): TakenOver {
   const config: Config = {
@@ -78,7 +91,7 @@ export function reloadConfig (running: Config, next: Config): TakenOver {
       ...running.consensus,
       crdt: { ...running.consensus.crdt, trustedPeers: next.consensus.crdt.trustedPeers }
     },
-    ...running.gateway && { gateway: { ...running.gateway, sites: next.gateway?.sites ?? {} } },
+    gateway: withGateway(running.gateway, next.gateway),
     api: {
       ...running.api,
       restapi: withCredentials(running.api.restapi, next.api.restapi),

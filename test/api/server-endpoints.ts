@@ -4,6 +4,7 @@ import { backupRoutes } from '../../src/api/routes/backup.ts'
 import { drainRoutes } from '../../src/api/routes/drain.ts'
 import { editingRoutes } from '../../src/api/routes/editing.ts'
 import { alertRoutes, historyRoutes } from '../../src/api/routes/history.ts'
+import { linkRoutes } from '../../src/api/routes/links.ts'
 import { raftRoutes } from '../../src/api/routes/raft.ts'
 import { replicationRoutes } from '../../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../../src/api/routes/rewards.ts'
@@ -20,6 +21,7 @@ export const serverEndpoints = [
     ...backupRoutes,
     ...editingRoutes,
     ...sharingRoutes(undefined as never),
+    ...linkRoutes({} as never),
     ...raftRoutes(undefined as never),
     ...replicationRoutes({} as never),
     ...drainRoutes(undefined as never),
@@ -33,6 +35,9 @@ export const serverEndpoints = [
   ),
   // The handlers of these endpoints need Node.js.
   ['GET', '/tickets/:cid', 'ticket'] as const,
+  ['GET', '/sharing/gateway', 'gateway'] as const,
+  ['POST', '/sharing/gateway', 'gatewayEnable'] as const,
+  ['DELETE', '/sharing/gateway', 'gatewayDisable'] as const,
   ['GET', '/join-page', 'joinPage'] as const,
   ['POST', '/join-page', 'joinPageEnable'] as const,
   ['DELETE', '/join-page', 'joinPageDisable'] as const

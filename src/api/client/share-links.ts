@@ -4,12 +4,23 @@ import type { AnnounceInfo, SharingInfo } from '../definitions/sharing.ts'
 /** Returns true if sharing a pin on this peer gives the public a way to get it. */
 export const canShare = ({ url, public_network }: SharingInfo): boolean => url !== '' || public_network
 
-/** Returns the link to a pin. If its name looks like a file name, the link sets the name and type of the download. */
-export function shareLink ({ url }: SharingInfo, cid: string, name: string): string {
-  if (url === '') return `ipfs://${cid}`
+export const isLoopbackUrl = (url: string): boolean =>
+  /^http:\/\/(?:localhost|127(?:\.\d+){3}|0\.0\.0\.0|\[::1?\]):/.test(url)
+
+/** Returns the query that sets the name and type of a download, if `name` looks like a file name. */
+export function fileNameQuery (name: string): string {
   const file = name.slice(name.lastIndexOf('/') + 1).toWellFormed()
-  const isFileName = /\.[a-z][a-z\d]{1,4}$/i.test(file)
-  return `${url}/ipfs/${cid}${isFileName ? `?filename=${encodeURIComponent(file)}` : ''}`
+  return /\.[a-z][a-z\d]{1,4}$/i.test(file) ? `?filename=${encodeURIComponent(file)}` : ''
+}
+
+/** Returns the public link to a pin. */
+export const shareLink = ({ url }: SharingInfo, cid: string, name: string): string =>
+  url === '' ? `ipfs://${cid}` : `${url}/ipfs/${cid}${fileNameQuery(name)}`
+
+/** Names a pin, or a file in it, as the user knows it. */
+export function titleOf ({ cid, name, path = '' }: { cid: string, name: string, path?: string }): string {
+  const full = [name || cid, path].filter((part) => part !== '').join('/')
+  return full
 }
 
 /** Returns the reasons why content on this peer can be public without being shared. */
@@ -40,7 +51,7 @@ export const announceSummary = ({ announced, roots }: AnnounceInfo): string =>
 
 /** Returns the notes that accompany a new link. */
 export const linkNotes = (info: SharingInfo): readonly string[] => [
-  .../^http:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\]):/.test(info.url)
+  ...isLoopbackUrl(info.url)
     ? ['The link works only on the machine of the peer. For others, set gateway.url to the public address.']
     : [],
   ...networkNotes(info),

@@ -7,9 +7,11 @@ import { backupApi } from './backup.ts'
 import { contentApi } from './content.ts'
 import { downloadsApi } from './downloads.ts'
 import { editingApi } from './editing.ts'
+import { gatewayApi } from './gateway.ts'
 import { healthApi } from './health.ts'
 import { historyApi } from './history.ts'
 import { joinPageApi } from './join-page.ts'
+import { linksApi } from './links.ts'
 import { peersApi } from './peers.ts'
 import { raftApi } from './raft.ts'
 import { replicationApi } from './replication.ts'
@@ -28,9 +30,11 @@ export const allRoutes = {
   ...contentApi,
   ...downloadsApi,
   ...editingApi,
+  ...gatewayApi,
   ...healthApi,
   ...historyApi,
   ...joinPageApi,
+  ...linksApi,
   ...peersApi,
   ...raftApi,
   ...replicationApi,

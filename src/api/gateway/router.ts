@@ -2,12 +2,16 @@
 import type { CID } from 'multiformats/cid'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
 import { plainCid } from '../../encoding/content-name.ts'
+import { linkSegment } from '../../sharing/links/token.ts'
 import type { PublicContent } from '../../sharing/public-content.ts'
 import { ApiError, orBadRequest } from '../errors.ts'
 import type { ApiResponse } from '../http/response.ts'
+import { linkMount, type LinkSource } from './link-mount.ts'
 import type { Mount, Visit } from './mount.ts'
 
 export interface RouterComponents {
+  /** @default no private links */
+  readonly links?: LinkSource | undefined
   readonly content: Pick<PublicContent, 'access'>
 }
 
@@ -38,6 +42,8 @@ export class Router {
         const root = orBadRequest(() => plainCid(name), () => 'the path does not begin with a valid CID')
         return this.#cidMount(root, visit)
       }
+      case linkSegment:
+        return await linkMount(this.#components.links, visit)
       case 'ipns':
         throw new ApiError(501, 'this gateway does not resolve IPNS names')
       default:

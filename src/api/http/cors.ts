@@ -4,6 +4,12 @@ import type { ApiRequest, HeaderList } from './response.ts'
 export interface CorsOptions {
   /** `*` alone allows every origin; a single `*` inside an origin is a wildcard. @default ['*'] */
   readonly allowedOrigins?: readonly string[] | undefined
+  /**
+   * While this returns true, allowed origins with a wildcard are ignored, and so is `null`, which is the origin of every
+   * sandboxed page.
+   * @default () => false
+   */
+  readonly exactOriginsOnly?: (() => boolean) | undefined
   /** @default ['GET'] */
   readonly allowedMethods?: readonly string[] | undefined
   /** Allowed request headers. An empty list means accept, content-type and x-requested-with. @default [] */
@@ -54,6 +60,7 @@ function matchesOrigin (pattern: string, origin: string): boolean {
 export function createCors (
   {
     allowedOrigins = ['*'],
+    exactOriginsOnly = () => false,
     allowedMethods = ['GET'],
     allowedHeaders = [],
     exposedHeaders = ['Content-Type', 'X-Stream-Output', 'X-Chunked-Output', 'X-Content-Length'],
@@ -61,7 +68,8 @@ export function createCors (
     maxAge = 0
   }: CorsOptions = {}
 ): Cors {
-  const anyOrigin = allowedOrigins.includes('*')
+  const exactOrigins = allowedOrigins.filter((origin) => !/\*|^null$/i.test(origin))
+  const origins = (): readonly string[] => exactOriginsOnly() ? exactOrigins : allowedOrigins
   const methods = new Set(allowedMethods.map((method) => method.toUpperCase()))
   const headers = new Set(
     (allowedHeaders.length === 0 ? defaultHeaders : allowedHeaders).map((header) => header.toLowerCase())
@@ -69,9 +77,9 @@ export function createCors (
   const anyHeader = headers.has('*')
   const isAllowed = (origin: string, method: string): boolean =>
     methods.has(method)
-    && (anyOrigin || allowedOrigins.some((pattern) => matchesOrigin(pattern.toLowerCase(), origin.toLowerCase())))
+    && origins().some((pattern) => matchesOrigin(pattern.toLowerCase(), origin.toLowerCase()))
   const common = (origin: string): HeaderList => [
-    ['Access-Control-Allow-Origin', anyOrigin ? '*' : origin],
+    ['Access-Control-Allow-Origin', origins().includes('*') ? '*' : origin],
     ...allowCredentials ? [['Access-Control-Allow-Credentials', 'true'] as const] : []
   ]
   const vary: HeaderList = [['Vary', 'Origin']]

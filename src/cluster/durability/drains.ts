@@ -1,5 +1,4 @@
 /** Drains and removes peers. Only servers have this service, which keeps it out of the browser bundle. */
-import { timedCall } from '../../rpc/timed-call.ts'
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { Mutex } from '../../async/mutex.ts'
@@ -10,12 +9,13 @@ import { FollowerModeError } from '../../errors.ts'
 import { isSynchronized } from '../../records/progress.ts'
 import type { DrainRecord } from '../../rpc/methods.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
+import { timedCall } from '../../rpc/timed-call.ts'
 import type { Store } from '../../store/store.ts'
 import type { RemoveOptions } from '../cluster.ts'
 import type { Members } from '../members/members.ts'
+import { RecordExchange } from '../members/record-exchange.ts'
 import { DrainCleanup } from './drain-cleanup.ts'
 import { DrainEvidence } from './drain-evidence.ts'
-import { RecordExchange } from '../members/record-exchange.ts'
 import { DrainRecords, type DrainState, isRemoval } from './drain-records.ts'
 import {
   afterRemoval,

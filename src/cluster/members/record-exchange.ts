@@ -67,7 +67,8 @@ export class RecordExchange {
     const { self, monitor } = this.#components
     return monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) => {
       const ping = monitor.latestPing(peer)
-      return !peer.equals(self) && this.#records.isFor?.(peer) !== false && ping?.instance !== undefined && ping.light !== true
+      return !peer.equals(self) && this.#records.isFor?.(peer) !== false && ping?.instance !== undefined
+        && ping.light !== true
     })
   }
 

@@ -5,10 +5,10 @@
 import type { PeerId } from '@libp2p/interface'
 import { onAbort, within } from '../../async/signals.ts'
 import { TaskGroup } from '../../async/task-group.ts'
-import { LruMap } from '../../collections/bounded-map.ts'
 import type { ClusterEvents } from '../../cluster/cluster.ts'
 import { RecordExchange } from '../../cluster/members/record-exchange.ts'
 import type { ClusterPeer } from '../../cluster/peer.ts'
+import { LruMap } from '../../collections/bounded-map.ts'
 import type { AbortOptions, Startable } from '../../component.ts'
 import { CodedError } from '../../error-codes.ts'
 import { FollowerModeError, PinNotFoundError } from '../../errors.ts'
@@ -60,7 +60,9 @@ export class PrivateLinks implements Startable {
   readonly #exchange: RecordExchange
   readonly #tasks: TaskGroup
   /** The last response of each server, with the version of the records that it was sent. */
-  readonly #deliveries = new LruMap<string, { readonly version: number, readonly delivery: Delivery | 'unsupported' }>(4096)
+  readonly #deliveries = new LruMap<string, { readonly version: number, readonly delivery: Delivery | 'unsupported' }>(
+    4096
+  )
 
   constructor ({ peer, store, openness }: PrivateLinksComponents) {
     this.#peer = peer
@@ -83,7 +85,10 @@ export class PrivateLinks implements Startable {
     onAbort(this.#tasks.signal, () => this.#peer.removeEventListener('pin:removed', onRemoved))
     await this.#links.load(async (cid) => await consensus.log.pinset.has(cid))
     await transport.handle(linksProtocol, (stream) => {
-      this.#tasks.spawn('receiving private links', async (options) => await receiveLinks(this.#protocol, stream, options))
+      this.#tasks.spawn(
+        'receiving private links',
+        async (options) => await receiveLinks(this.#protocol, stream, options)
+      )
     }, { maxInboundStreams: 32 })
     this.#tasks.repeat('sending private links', syncInterval, async (options) => {
       if (this.#links.version === 0) return

@@ -1,0 +1,70 @@
+/** Runs the gateway while `gateway.listen_multiaddress` is set. */
+import { Mutex } from '../../src/async/mutex.ts'
+import type { Logger, Startable } from '../../src/component.ts'
+import { errorText } from '../../src/component.ts'
+import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
+import type { HttpServer } from '../http/server.ts'
+
+export interface GatewayListenerComponents {
+  /** Returns the current settings, or undefined if no gateway should run. */
+  readonly wanted: () => GatewayConfig | undefined
+  readonly createServer: (settings: GatewayConfig) => Promise<HttpServer>
+  readonly log: Logger
+}
+
+export class GatewayListener implements Startable {
+  /**
+   * Becomes true before the gateway first listens. It stays true when the gateway is turned off, because pages that it
+   * served may still be open.
+   */
+  wasEnabled = false
+  /** Why the last update failed. */
+  problem: string | undefined
+  readonly #components: GatewayListenerComponents
+  readonly #changing = new Mutex()
+  #isStarted = false
+  #running: { readonly server: HttpServer, readonly listen: string } | undefined
+
+  constructor (components: GatewayListenerComponents) {
+    this.#components = components
+  }
+
+  async start (): Promise<void> {
+    this.#isStarted = true
+    await this.update()
+  }
+
+  async stop (): Promise<void> {
+    this.#isStarted = false
+    await this.update()
+  }
+
+  /** Returns the multiaddrs on which the gateway listens. */
+  addresses (): readonly string[] {
+    return this.#running?.server.addresses() ?? []
+  }
+
+  /** Starts, moves or stops the listener to match the configuration. */
+  async update (): Promise<void> {
+    const { wanted, createServer, log } = this.#components
+    await this.#changing.run(async () => {
+      const settings = this.#isStarted ? wanted() : undefined
+      const listen = settings?.listenMultiaddress.join() ?? ''
+      if (listen === this.#running?.listen) return
+      await this.#running?.server.stop()
+      this.#running = this.problem = undefined
+      if (settings === undefined) return
+      this.wasEnabled = true
+      const server = await createServer(settings)
+      try {
+        await server.start()
+      } catch (error) {
+        this.problem = errorText(error)
+        throw error
+      }
+      this.#running = { server, listen }
+      log.info(`gateway (serve: ${settings.serve}): ${server.addresses().join(', ')}`)
+      log.info('while the gateway is enabled, the APIs ignore wildcards in cors_allowed_origins')
+    })
+  }
+}

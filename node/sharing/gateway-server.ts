@@ -1,0 +1,30 @@
+/** Creates the HTTP server of the gateway. A peer without a gateway never loads this module. */
+import type { GatewayComponents } from '../../src/api/gateway/gateway.ts'
+import { Gateway, gatewayProblem } from '../../src/api/gateway/gateway.ts'
+import type { ComponentLogger } from '../../src/component.ts'
+import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
+import type { HttpServer } from '../http/server.ts'
+import { createHttpServer } from '../http/server.ts'
+
+export function gatewayServer (
+  components: GatewayComponents & { readonly logger: ComponentLogger },
+  config: () => GatewayConfig
+): HttpServer {
+  const { log, logger } = components
+  const api = new Gateway(components, config)
+  return createHttpServer(
+    { api, logger },
+    {
+      listen: config().listenMultiaddress.map(String),
+      listenKey: 'gateway.listen_multiaddress',
+      facility: 'gateway',
+      maxHeaderBytes: 16_384,
+      readTimeout: 30_000,
+      stallTimeout: 120_000,
+      stopTimeout: 1000,
+      problem: gatewayProblem,
+      // The public must not be able to fill the log.
+      accessLog: (line) => log.debug(line)
+    }
+  )
+}

@@ -1,0 +1,67 @@
+/** The routes for private links. Only servers have them. */
+import type { Infer } from '../../encoding/json-codec.ts'
+import { boolean, checked, cid, integer, listOf, optional, struct, text, time } from '../../encoding/json-codec.ts'
+import { define, route } from './definition.ts'
+
+const linkFields = {
+  id: text.about('identifies the link, but does not open it'),
+  cid: cid.about('the pin'),
+  name: text.about('the name of the pin'),
+  path: text.about('the file or folder inside the pin; empty for all of it'),
+  label: text,
+  createdAt: time,
+  expiresAt: optional(time),
+  expired: boolean
+}
+const target = { cid: cid.about('a pin'), path: optional(text).about('a file or folder inside it') }
+const unconfirmed = listOf(text).about('the names of the servers that have not confirmed the change')
+const unchecked = integer.about('the number of shared pins that could not be searched for the content')
+
+export const maxTargets = 1000
+
+export type LinkInfo = Infer<typeof linksApi.links.lines>
+export type NewLink = Infer<typeof linksApi.linkCreate.response>
+
+export const linksApi = define({
+  links: route('GET', '/sharing/links', ['read'], {
+    query: { cid: optional(text).about('only list the links to this pin') },
+    lines: struct(linkFields)
+  }).about({ summary: 'List the private links', returns: 'the links that are not revoked, oldest first' }),
+  linkCreate: route('POST', '/sharing/links', ['read', 'share'], {
+    body: struct({
+      ...target,
+      label: optional(text).about('a note that tells links apart. Visitors do not see it'),
+      expiresIn: optional(integer).about('the lifetime in seconds')
+    }),
+    response: struct({
+      ...linkFields,
+      urlPath: text.about('the link without the address of a gateway. It contains the token, and is not stored'),
+      unconfirmed,
+      unchecked,
+      kubo: boolean.about('a member of the cluster uses kubo, which serves any CID that it stores')
+    }),
+    noStore: true
+  }).about({
+    summary: 'Create a private link',
+    returns: 'the link',
+    failures: { 404: 'the CID is not pinned', 409: 'the content is public, or this peer is not trusted' }
+  }),
+  linkRevoke: route('DELETE', '/sharing/links/:id', ['share'], { response: struct({ unconfirmed }) }).about({
+    summary: 'Revoke a private link',
+    returns: 'the servers that may still serve it',
+    failures: { 404: 'there is no such link', 409: 'this peer is not trusted' }
+  }),
+  sharedParents: route('POST', '/sharing/parents', ['read'], {
+    body: struct({
+      targets: checked(listOf(struct(target)), ({ length }) => length <= maxTargets, `at most ${maxTargets} targets`)
+    }),
+    maxBody: 1_000_000,
+    response: struct({
+      parents: listOf(struct({ target: integer.about('its index in the request'), cid, name: text })),
+      unchecked
+    })
+  }).about({
+    summary: 'Find the shared pins that make content public',
+    returns: 'one shared pin for each target that is public'
+  })
+})
