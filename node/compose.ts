@@ -7,6 +7,7 @@ import { backupRoutes } from '../src/api/routes/backup.ts'
 import { drainRoutes } from '../src/api/routes/drain.ts'
 import { editingRoutes } from '../src/api/routes/editing.ts'
 import { alertRoutes, historyRoutes } from '../src/api/routes/history.ts'
+import { nameRoutes } from '../src/api/routes/names.ts'
 import { raftRoutes } from '../src/api/routes/raft.ts'
 import { replicationRoutes } from '../src/api/routes/replication.ts'
 import { rewardsRoutes } from '../src/api/routes/rewards.ts'
@@ -384,6 +385,7 @@ async function openApis (
       [
         ...backupRoutes,
         ...editingRoutes,
+        ...nameRoutes,
         ...raftRoutes(peer.consensus),
         ...replication ? [...replicationRoutes(replication), ...drainRoutes(replication.drains)] : [],
         ...rewardsRoutes(rewards),

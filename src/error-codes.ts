@@ -3,15 +3,21 @@
 /** A newer peer may send codes that are not listed here. */
 export type ErrorCode =
   | 'conflict'
+  | 'content_shrunk'
   | 'content_unavailable'
   | 'drain_refused'
+  | 'edit_refused'
   | 'fewer_copies'
   | 'follower_mode'
   | 'forbidden'
   | 'gc_refused'
+  | 'heads_changed'
+  | 'hidden_file'
   | 'invalid_pin'
   | 'invalid_request'
   | 'ipfs_unreachable'
+  | 'name_not_found'
+  | 'name_shared'
   | 'no_leader'
   | 'no_provider'
   | 'not_enough_peers'
@@ -24,6 +30,7 @@ export type ErrorCode =
   | 'quota_exceeded'
   | 'stopping'
   | 'timeout'
+  | 'too_many_versions'
   | 'unknown_method'
   | 'unpin_disabled'
   | 'untrusted_peer'
@@ -60,7 +67,14 @@ const statuses = new Map<ErrorCode | undefined, number>([
   ['untrusted_peer', 409],
   ['pin_refused', 409],
   ['drain_refused', 409],
-  ['gc_refused', 409]
+  ['gc_refused', 409],
+  ['name_not_found', 404],
+  ['content_shrunk', 409],
+  ['edit_refused', 409],
+  ['heads_changed', 409],
+  ['hidden_file', 409],
+  ['name_shared', 409],
+  ['too_many_versions', 429]
 ])
 
 export const httpStatusOf = (code: ErrorCode | undefined): number => statuses.get(code) ?? 500

@@ -1,9 +1,11 @@
 /** Creates the services of a peer that announces its public pins in the DHT. */
+import { CID } from 'multiformats/cid'
 import type { AnnounceInfo } from '../../src/api/definitions/sharing.ts'
 import type { ClusterEvents } from '../../src/cluster/cluster.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { ComponentLogger, Startable } from '../../src/component.ts'
 import { startAll, stopAll } from '../../src/component.ts'
+import { versionOf } from '../../src/names/record.ts'
 import { Announcer } from '../../src/sharing/announcer.ts'
 import type { PublicContent } from '../../src/sharing/public-content.ts'
 import type { Store } from '../../src/store/store.ts'
@@ -45,8 +47,12 @@ export function openAnnouncing ({ peer, content, publicNode, store, logger }: An
   const onAdded = ({ detail }: ClusterEvents['pin:added']): void => announcer.changed(detail.cid)
   const onRemoved = ({ detail }: ClusterEvents['pin:removed']): void => announcer.changed(detail)
   const onStatus = ({ detail }: ClusterEvents['status:changed']): void => {
-    if (detail.status === 'pinned') announcer.changed(detail.cid)
+    if (detail.status !== 'pinned') return
+    announcer.changed(detail.cid)
+    const version = versionOf(detail)
+    if (version !== undefined) announcer.changed(CID.parse(version.content))
   }
+  content.onNameChange((cid) => announcer.changed(cid))
   return {
     info: async () => ({ ...reachability.info(), ...await announcer.counts() }),
     start: async (options) => {

@@ -35,6 +35,8 @@ export interface AddedPinOptions extends AbortOptions {
   readonly keep?: KeepOptions | undefined
   /** The result of sending the blocks to the allocated peers. Undefined if no blocks were sent. */
   readonly delivery?: Delivery | undefined
+  /** True for a version that this server has just published. Only such a version may be shared. @internal */
+  readonly isPublished?: boolean | undefined
   /** Called after the pin has been committed to the pinset. It is called even if too few peers received the blocks. */
   readonly onCommitted?: ((pin: Pin, replaced?: Pin) => void) | undefined
 }

@@ -4,7 +4,7 @@ import type { CidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
 import { putDirectory } from './directory.ts'
 
-interface Folder extends Map<string, Linked | Folder> {
+export interface Folder extends Map<string, Linked | Folder> {
   attributes?: Uint8Array
 }
 
@@ -87,7 +87,12 @@ export class DirectoryTree {
 }
 
 /** Stores a folder recursively. Yields each subfolder, then the folder itself. */
-async function* putFolder (folder: Folder, path: string, put: PutBlock, cidOf: CidMaker): AsyncGenerator<PutFolder> {
+export async function* putFolder (
+  folder: Folder,
+  path: string,
+  put: PutBlock,
+  cidOf: CidMaker
+): AsyncGenerator<PutFolder> {
   const entries = new Map<string, Linked>()
   for (const name of [...folder.keys()].sort()) {
     const entry = folder.get(name)
@@ -104,6 +109,6 @@ async function* putFolder (folder: Folder, path: string, put: PutBlock, cidOf: C
   yield { path, ...await putDirectory(entries, put, cidOf, folder.attributes) }
 }
 
-function invalidPath (reason: string): Error {
+export function invalidPath (reason: string): Error {
   return new InvalidValueError('path', reason, { errorCode: 'invalid_request' })
 }

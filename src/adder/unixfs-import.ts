@@ -131,6 +131,11 @@ export class UnixFsImport {
     return cid instanceof Promise ? cid.then(store) : store(cid)
   }
 
+  /** Imports a file or symbolic link for a caller that builds the directories itself. */
+  async file (entry: Exclude<AddEntry, { readonly kind: 'directory' }>): Promise<Linked> {
+    return await this.#import(entry, [], this.#put)
+  }
+
   /** Returns true if the fast path applies: the file fits in one node, without progress, sharding or attributes. */
   #isSmall ({ length }: Uint8Array): boolean {
     return this.#mfs === undefined && this.#options.progress !== true && this.#smallSize !== undefined

@@ -26,6 +26,9 @@ export class ApiError extends CodedError {
 /** Creates a 400 error for a malformed request. */
 export const badRequest = (message: string, cause?: unknown): ApiError => new ApiError(400, message, { cause })
 
+/** Creates a 403 error for a request that the caller's token does not allow. */
+export const forbidden = (message: string): ApiError => new ApiError(403, `forbidden: ${message}`)
+
 /** Runs `parse`, and turns any error into a 400 error. `message` receives the text of the original error. */
 export function orBadRequest<T> (parse: () => T, message: (reason: string) => string): T {
   try {

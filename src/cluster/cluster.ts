@@ -8,6 +8,7 @@ import type { ContentNode } from '../ipfs/dag/content-reader.ts'
 import type { ResolveOptions } from '../ipfs/ipfs.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
 import type { Alert, Metric } from '../monitor/metric.ts'
+import type { Names } from '../names/names.ts'
 import type { PinEditing } from '../pin/editing.ts'
 import type { GlobalPinInfo, PinInfo } from '../pin/pin-info.ts'
 import type { Pin, PinOptions } from '../pin/pin.ts'
@@ -91,6 +92,8 @@ export interface Cluster {
   orphanedPins?: PinEditing['orphanedPins']
   /** Reads content for a backup, and restores it from one. */
   backup?: PinEditing['backup']
+  /** Reads and publishes names. A peer without a pin editor lacks it. */
+  names?: Names | undefined
   /** Returns the pin of a CID. Rejects with PinNotFoundError if it is not in the pinset. */
   pinGet: (cid: CID, options?: AbortOptions) => Promise<Pin>
   /** Like `pinGet`, but returns the pin as a line of REST API JSON, without the newline. */

@@ -11,6 +11,7 @@ import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { PingValue } from '../monitor/metric.ts'
 import type { Monitor } from '../monitor/monitor.ts'
 import type { PubsubMonitorOptions } from '../monitor/pubsub-monitor.ts'
+import type { Names } from '../names/names.ts'
 import type { Measures } from '../observations/measures.ts'
 import type { ContentState, PinEditing } from '../pin/editing.ts'
 import type { Pin, PinOptions } from '../pin/pin.ts'
@@ -67,6 +68,10 @@ export interface PinEditorComponents extends PeerContext {
   readonly store: Store
   /** Lists the known peers, including those that are offline. */
   readonly members?: (() => readonly Member[]) | undefined
+  /** Returns true if other servers confirm this peer's clock, or if there are none. */
+  readonly isClockReliable?: (() => boolean) | undefined
+  /** Returns the number of replicas that a pin with factor -1 needs, if that is known. */
+  readonly minimumOfAll?: (() => number | undefined) | undefined
   /** Completes the `current` holders of a pin. Those in `counted` count even if they are full or offline. */
   readonly place: (pin: Pin, current: readonly PeerId[], counted: readonly PeerId[]) => readonly PeerId[]
   /** Returns what an upload needs to allocate peers and to send them blocks. */
@@ -76,6 +81,7 @@ export interface PinEditorComponents extends PeerContext {
 }
 
 export interface PinEditor extends PinEditing, Startable {
+  readonly names?: Names | undefined
   /** Called with each pin that leaves the pinset. */
   unpinned: (pin: Pin) => void
   /** Checks whether the local IPFS node stores each of the DAGs, pinned or not. */

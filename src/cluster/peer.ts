@@ -184,6 +184,9 @@ export class ClusterPeer implements Peer {
   get backup (): Cluster['backup'] {
     return this.#parts.editor?.backup
   }
+  get names (): Cluster['names'] {
+    return this.#parts.editor?.names
+  }
   get pinSet (): Cluster['pinSet'] {
     return this.#parts.editor?.pinSet
   }

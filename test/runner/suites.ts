@@ -36,7 +36,7 @@ export type Suite = TestSuite | Check
 const core = [
   'component',
   '{adder,allocator,api,async,cluster,collections,config,consensus,crdt,crdt-map,encoding,exchange,history}/**/*',
-  '{informer,input,ipfs,join,monitor,observations,pin,pinset,public-api,raft,replication}/**/*',
+  '{informer,input,ipfs,join,monitor,names,observations,pin,pinset,public-api,raft,replication}/**/*',
   '{rewards,rpc,sharing,store,tracker,transport}/**/*',
   'chaos/*'
 ]

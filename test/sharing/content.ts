@@ -15,6 +15,7 @@ import { blockKey } from '../../src/ipfs/block.ts'
 import { pinToJson } from '../../src/pin/pin-json.ts'
 import type { Pin, PinOptions } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
+import { meets, type PinConditions } from '../../src/pin/selection.ts'
 import { shareKey } from '../../src/pin/sharing.ts'
 import { PublicContent } from '../../src/sharing/public-content.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
@@ -53,8 +54,8 @@ export class TestContent {
     }
     const pinset = {
       get: async (cid: CID) => pins.get(cid.toString()),
-      async *listed () {
-        yield [...pins.values()].map(pinToJson)
+      async *listed (filter: PinConditions = {}) {
+        yield [...pins.values()].filter((pin) => meets(filter, pin)).map(pinToJson)
       }
     }
     this.content = new PublicContent({ self: testPeer(1), pinset, connector, store, clock, log }, this.config.serve)

@@ -7,7 +7,7 @@ import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../async/concurrently.ts'
 import type { Block } from '../../ipfs/ipfs.ts'
 import { depthOf } from '../../pin/pin.ts'
-import type { AddOptions } from '../adder.ts'
+import type { AddOptions, Delivery } from '../adder.ts'
 import type { AdderComponents } from '../components.ts'
 import type { BlockStreamer } from './block-streamer.ts'
 import type { BlockSink, OpenStream } from './sink.ts'
@@ -47,10 +47,16 @@ export class SingleSink implements BlockSink {
     await streamer.put({ ...block, uploadSize: Math.ceil(this.#options.size ?? 0) || undefined }, size)
   }
 
-  async finish (roots: readonly CID[]): Promise<void> {
+  /** Waits until the peers have stored all blocks, without pinning. No block may follow. */
+  async flush (): Promise<Delivery | undefined> {
     const streamer = (await this.#opening)?.streamer
     await streamer?.finish()
     this.#signal.throwIfAborted()
+    return this.#options.local === true ? undefined : streamer?.delivery
+  }
+
+  async finish (roots: readonly CID[]): Promise<void> {
+    const delivery = await this.flush()
     if (this.#options.noPin === true) {
       for (const root of roots) this.#components.connector?.expectNoPin?.(root)
       if (this.#options.local !== true) await this.#components.expectNoPin?.(roots, this.#allocations)
@@ -65,7 +71,6 @@ export class SingleSink implements BlockSink {
       allocations: this.#allocations,
       maxDepth: depthOf('recursive')
     } as const
-    const delivery = this.#options.local === true ? undefined : streamer?.delivery
     let copiesError: Error | undefined
     await forEachConcurrently(roots, pinConcurrency, async (cid) => {
       try {

@@ -7,23 +7,34 @@ import type { Added } from '../../adder/adder.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { replacing } from '../../collections/override-methods.ts'
 import type { AbortOptions } from '../../component.ts'
+import { recordKey, versionPrefix } from '../../names/syntax.ts'
 import type { EditOptions, PinEdit } from '../../pin/editing.ts'
 import type { Pin, PinOptions } from '../../pin/pin.ts'
 import { isShared, shareKey, unshared } from '../../pin/sharing.ts'
-import { ApiError } from '../errors.ts'
+import { forbidden } from '../errors.ts'
 import { quotaOf } from './quota.ts'
+import { scopedNames } from './scoped-names.ts'
 import type { Grant } from './tokens.ts'
 import { ownerKey } from './tokens.ts'
-
-const forbidden = (message: string): ApiError => new ApiError(403, `forbidden: ${message}`)
 
 /** Wraps the cluster so that the methods that change the pinset enforce the token's permissions (`grant`). */
 export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   const { owner, namePrefix, maxPins } = grant
 
-  const checkName = (name: string): void => {
+  const checkName = (pinName: string): void => {
+    const name = pinName.startsWith(versionPrefix) ? pinName.slice(versionPrefix.length) : pinName
     if (namePrefix !== undefined && !name.startsWith(namePrefix)) {
       throw forbidden(`this token only allows pins whose name begins with ${JSON.stringify(namePrefix)}`)
+    }
+  }
+  /** Checks the name that a request gives to a pin. A forged version could replace or displace the real ones. */
+  const checkNewName = (name = ''): void => {
+    if (name.startsWith(versionPrefix)) requireAdminForVersions()
+    checkName(name)
+  }
+  const requireAdminForVersions = (): void => {
+    if (!grant.scopes.includes('admin')) {
+      throw forbidden('creating or restoring the version of a name needs the scope admin')
     }
   }
   const existing = async (cid: CID, signal: AbortSignal | undefined): Promise<Pin | undefined> => {
@@ -38,7 +49,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     const pin = namePrefix === undefined ? undefined : await existing(cid, signal)
     if (pin !== undefined) checkName(pin.name)
   }
-  const checkShare = ({ metadata }: Pick<PinEdit, 'metadata'>): void => {
+  const checkMetadata = ({ metadata }: Pick<PinEdit, 'metadata'>): void => {
+    if (metadata?.[recordKey] !== undefined) requireAdminForVersions()
     const mayShare = grant.scopes.includes('share') || grant.scopes.includes('admin')
     if (!mayShare && typeof metadata?.[shareKey] === 'string') throw forbidden('sharing a pin needs the scope share')
   }
@@ -49,7 +61,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   }
   const owned = <T extends Partial<PinOptions>>(options: T): T => ({
     ...options,
-    metadata: { ...options.metadata, [ownerKey]: owner }
+    // An imported version keeps its metadata, so that the import can be repeated.
+    metadata: { ...options.metadata, ...options.name?.startsWith(versionPrefix) !== true && { [ownerKey]: owner } }
   })
   /**
    * Adjusts the options of a request that copies an existing pin (`pinUpdate`). If that pin belongs to another owner,
@@ -60,7 +73,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     if (options.pinUpdate === undefined) return options
     const { type, name, allocations, replicationFactorMin, replicationFactorMax, mode, expireAt, metadata, origins } =
       await cluster.pinGet(options.pinUpdate, { signal })
-    checkName(name)
+    checkNewName(name)
     if (type !== 'pin' || metadata[ownerKey] === owner) return options
     return {
       name: options.name === undefined || options.name === '' ? name : options.name,
@@ -94,8 +107,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   }
   const mayRead = grant.scopes.includes('read') || grant.scopes.includes('admin')
   async function* add (...[entries, options]: Parameters<Cluster['add']>): AsyncGenerator<Added> {
-    checkName(options.pin.name)
-    checkShare(options.pin)
+    checkNewName(options.pin.name)
+    checkMetadata(options.pin)
     // Reserve quota for one pin now, so that the request fails before the upload if the quota is full. The actual
     // number of pins is known only after the upload.
     const reservation = maxPins === undefined || options.noPin === true
@@ -114,19 +127,20 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     }
   }
 
-  const checking = <T extends EditOptions>(options: T): T => ({
+  const checking = <T extends EditOptions>(options: T, check = checkName): T => ({
     ...options,
     check: (pin) => {
-      checkName(pin.name)
+      check(pin.name)
       options.check?.(pin)
     }
   })
   const [pinSet, pinRestore] = [cluster.pinSet?.bind(cluster), cluster.pinRestore?.bind(cluster)]
 
   return replacing(cluster, {
+    names: cluster.names && scopedNames(cluster, cluster.names, grant),
     pinSet: pinSet && ((pins, edit, options = {}) => {
-      if (edit.name !== undefined) checkName(edit.name)
-      checkShare(edit)
+      if (edit.name !== undefined) checkNewName(edit.name)
+      checkMetadata(edit)
       if (!grant.scopes.includes('admin')) {
         if (edit.metadata?.[ownerKey] !== undefined) {
           throw forbidden('changing the owner of a pin needs the scope admin')
@@ -139,24 +153,25 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     }),
     pinRestore: pinRestore && ((pins, options = {}) => {
       if (maxPins !== undefined) throw forbidden('a token with a quota cannot restore pins. Pin the CIDs again instead')
-      return pinRestore(pins, checking(options))
+      return pinRestore(pins, checking(options, checkNewName))
     }),
     pin: async (cid, options = {}, abort = {}) => {
       const { name = '', pinUpdate } = options
       const isUpdate = pinUpdate !== undefined && !pinUpdate.equals(cid)
       // Skip the name check for a pin update without a name, because the new pin inherits the name of the pin that it
       // copies.
-      if (!isUpdate || name !== '') checkName(name)
+      if (!isUpdate || name !== '') checkNewName(name)
       await checkExisting(cid, abort.signal)
       // Any token may keep the mark of a pin that is already shared.
       const before = isShared({ cid, metadata: options.metadata ?? null }) && await existing(cid, abort.signal)
-      if (!before || !isShared(before)) checkShare(options)
+      if (!before || !isShared(before)) checkMetadata(options)
       const wanted = isUpdate ? await updating(options, abort) : options
       return await reserved(cid, async () => await cluster.pin(cid, owned(wanted), abort))
     },
     pinPath: async (path, options = {}, abort = {}) => {
       assertPathsAllowed()
-      checkShare(options)
+      checkNewName(options.name)
+      checkMetadata(options)
       const wanted = await updating(options, abort)
       return await reserved(undefined, async () => await cluster.pinPath(path, owned(wanted), abort))
     },

@@ -25,7 +25,6 @@ import { sentEvents } from '../http/sse.ts'
 import { hasStatusLine, statusLineType } from '../http/stream.ts'
 import type { RaftJson } from '../json/raft.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
-import { contentTypeOf, multipartBlob, multipartChunks, newBoundary } from '../multipart/writer.ts'
 import type { ContentOptions } from './content.ts'
 import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './editing.ts'
 import { editingCalls, sinceOf } from './editing.ts'
@@ -37,6 +36,7 @@ import { decoded, requestOf } from './route-call.ts'
 import { selectLines } from './select.ts'
 import type { ClientRequest, ClientResponse, Transport } from './transport.ts'
 import { failingAs, webTransport } from './transport.ts'
+import { uploadCall } from './upload.ts'
 
 export interface ClientOptions {
   /** @default 'http://127.0.0.1:9094' */
@@ -91,17 +91,6 @@ const cidsPerRequest = 100
 
 async function* batched<I, O> (items: readonly I[], list: (some: readonly I[]) => AsyncIterable<O>): AsyncGenerator<O> {
   for (let at = 0; at < items.length; at += cidsPerRequest) yield* list(items.slice(at, at + cidsPerRequest))
-}
-
-async function* counted (
-  chunks: AsyncIterable<Uint8Array>,
-  onUpload: (bytes: number) => void
-): AsyncGenerator<Uint8Array> {
-  let bytes = 0
-  for await (const chunk of chunks) {
-    yield chunk
-    onUpload(bytes += chunk.length)
-  }
 }
 
 /**
@@ -396,8 +385,8 @@ export class JsonClient {
     return this.#stream(method, path, options)
   }
   /** Calls any route whose request or response is not JSON. @internal */
-  async requestBytes (method: Method, path: string, call: Call): Promise<ClientResponse> {
-    return await checked(await this.#send(method, path, call))
+  async requestBytes (method: Method, path: string, call: Call, alsoAccepted?: number): Promise<ClientResponse> {
+    return await checked(await this.#send(method, path, call), alsoAccepted)
   }
   /** Calls a route under `/rewards`. */
   async rewards (method: Method, path: string, options: AbortOptions = {}): Promise<JsonObject> {
@@ -439,20 +428,7 @@ export class JsonClient {
     entries: readonly UploadEntry[] | AsyncIterable<UploadEntry>,
     { signal, onUpload, ...add }: AddCallOptions = {}
   ): AsyncGenerator<JsonObject> {
-    const boundary = newBoundary()
-    const blob = Array.isArray(entries) && onUpload === undefined
-      ? multipartBlob(entries as readonly UploadEntry[], boundary)
-      : undefined
-    const chunks = (): AsyncGenerator<Uint8Array> =>
-      onUpload === undefined
-        ? multipartChunks(entries, boundary)
-        : counted(multipartChunks(entries, boundary), onUpload)
-    const call: Call = {
-      signal,
-      query: addQuery(add),
-      headers: { 'Content-Type': contentTypeOf(boundary) },
-      body: blob ?? chunks()
-    }
+    const call: Call = { signal, query: addQuery(add), ...uploadCall(entries, onUpload) }
     const isStreamed = add.streamChannels ?? true
     for await (const item of isStreamed ? this.#stream('POST', '/add', call) : await this.#list('POST', '/add', call)) {
       const added = asObject(item, '/add')

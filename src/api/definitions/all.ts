@@ -12,6 +12,7 @@ import { healthApi } from './health.ts'
 import { historyApi } from './history.ts'
 import { joinPageApi } from './join-page.ts'
 import { linksApi } from './links.ts'
+import { namesApi } from './names.ts'
 import { peersApi } from './peers.ts'
 import { raftApi } from './raft.ts'
 import { replicationApi } from './replication.ts'
@@ -35,6 +36,7 @@ export const allRoutes = {
   ...historyApi,
   ...joinPageApi,
   ...linksApi,
+  ...namesApi,
   ...peersApi,
   ...raftApi,
   ...replicationApi,

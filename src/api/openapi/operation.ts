@@ -39,7 +39,7 @@ export interface RequestBody {
 }
 
 /** The HTTP error statuses that a route can document. The body of each such response follows the `Error` schema. */
-export type Failure = 400 | 401 | 403 | 404 | 406 | 409 | 500 | 503 | 504
+export type Failure = 400 | 401 | 403 | 404 | 406 | 409 | 429 | 500 | 503 | 504
 
 export interface Operation {
   /** A scoped token must have all of them. A route without scopes never requires authentication. */

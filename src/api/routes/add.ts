@@ -92,15 +92,12 @@ function entriesOf (first: readonly Part[], parts: AsyncIterable<readonly Part[]
   }
 }
 
-/**
- * Yields the results of an add operation, then closes the upload stream. It does not wait for the stream to close,
- * because that could take forever if the client stops sending.
- */
-async function* closingUpload (added: AsyncIterable<Added>, parts: AsyncGenerator<unknown>): AsyncGenerator<Added> {
+/** Yields the results of an add operation, and then closes the upload. */
+async function* closingUpload (added: AsyncIterable<Added>, close: () => void): AsyncGenerator<Added> {
   try {
     yield* added
   } finally {
-    parts.return(undefined).catch(() => {})
+    close()
   }
 }
 
@@ -110,6 +107,17 @@ export async function addUpload (
   request: ApiRequest,
   options: AddOptions
 ): Promise<AsyncIterable<Added>> {
+  const { entries, close } = await openUpload(request)
+  return closingUpload(cluster.add(entries, options), close)
+}
+
+/**
+ * Starts to read a multipart upload, which has at least one entry. `close` does not wait for the stream to close,
+ * because that could take forever if the client stops sending.
+ */
+export async function openUpload (
+  request: ApiRequest
+): Promise<{ readonly entries: AddEntries, readonly close: () => void }> {
   const contentType = request.headers.get('content-type')
   const boundary = boundaryOf(contentType)
   if (boundary === undefined) {
@@ -125,7 +133,7 @@ export async function addUpload (
     throw badRequest(error instanceof Error ? error.message : 'multipart: unreadable', error)
   })
   if (first.done === true) throw badRequest('multipart: the body has no parts')
-  return closingUpload(cluster.add(entriesOf(first.value, parts), options), parts)
+  return { entries: entriesOf(first.value, parts), close: () => void parts.return(undefined).catch(() => {}) }
 }
 
 /** Maximum number of added entries that are buffered for the response. */

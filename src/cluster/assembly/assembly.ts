@@ -122,6 +122,8 @@ export function assemblePeer (
     store: components.store,
     members: () => members.all(),
     requireTrust: async (abort) => await acceptance.require(abort),
+    isClockReliable: () => members.isClockReliable(),
+    minimumOfAll: () => replication?.minimumOfAll,
     upload,
     place: (pin, current, full) => pipeline.allocation.allocate(pin, { current, full }),
     isEligible: (peer) => pipeline.allocation.isEligible(peer)

@@ -10,6 +10,7 @@ import { parseJson } from '../../encoding/go/json.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import { FollowerModeError, InvalidValueError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
+import { everywhereMinimum } from '../../replication/assessment.ts'
 import { conflictOf } from '../../replication/conflicts.ts'
 import type { Reconciler } from '../../replication/reconciler.ts'
 import { pinReplicationJson, replicationJson } from '../../replication/report-json.ts'
@@ -121,6 +122,13 @@ export class Replication implements Startable {
   /** The counts of the last periodic check. Undefined until the pings of other peers have had time to arrive. */
   get counts (): ReplicationReport['counts'] | undefined {
     return this.#counts
+  }
+
+  /** The number of replicas that a pin with factor -1 needs. Offline servers count. */
+  get minimumOfAll (): number {
+    const { presence, isAccepted } = this.#host
+    const full = presence().filter(({ id, light, partial }) => !light && partial !== true && isAccepted?.(id) !== false)
+    return everywhereMinimum(full.length)
   }
 
   /** The peer ID of the active reconciler, if there is one. */

@@ -3,8 +3,9 @@ import type { CID } from 'multiformats/cid'
 import { forEachConcurrently, mapConcurrently } from '../../async/concurrently.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
-import { FollowerModeError } from '../../errors.ts'
+import { FollowerModeError, PinRefusedError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
+import { catchesUp } from '../../records/progress.ts'
 import type { PinEditorComponents } from '../components.ts'
 import { hasChangesOf } from '../durability/known-changes.ts'
 
@@ -21,6 +22,14 @@ export async function catchUp (
   await requireTrust?.(abort)
   await log.confirm?.(abort)
   await log.settled()
+}
+
+/** Waits briefly for the changes that this peer knows of but has not applied, and rejects if some remain. */
+export async function requireSynced ({ consensus, clock }: PinEditorComponents, abort: AbortOptions): Promise<void> {
+  if (await catchesUp(async () => consensus.progress(), clock, abort)) return
+  throw new PinRefusedError('this peer is still receiving the pinset. Follow it with "health sync"', {
+    errorCode: 'conflict'
+  })
 }
 
 /** Waits briefly for the changes that the online servers have acknowledged. Returns false if some may be missing. */

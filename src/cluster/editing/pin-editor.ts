@@ -1,12 +1,15 @@
-/** Edits pins, remembers removed pins, and restores or erases them. Browser tabs do not include this service. */
+/** Edits pins, publishes names, and restores or erases removed pins. Browser tabs do not include this service. */
 import { TaskGroup } from '../../async/task-group.ts'
 import { errorText } from '../../component.ts'
 import { StoredPinset } from '../../pinset/stored-pinset.ts'
+import { timingFor } from '../../replication/timing.ts'
 import type { PinEditorFactory } from '../components.ts'
 import { clockLead } from '../members/clock-skew.ts'
 import { eraseHere } from './erase-here.ts'
 import { erasePins } from './erase.ts'
 import { InitialSync } from './initial-sync.ts'
+import { VersionPruner } from './names/pruner.ts'
+import { nameService } from './names/service.ts'
 import { orphanedPins } from './orphans.ts'
 import { importPin } from './pin-import.ts'
 import { setPins } from './pin-set.ts'
@@ -27,6 +30,7 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
   const journal = pinset instanceof StoredPinset
     ? new UnpinJournal({ ...components, initialSync, records: pinset.records })
     : undefined
+  const pruner = new VersionPruner(peer)
   const tasks = new TaskGroup(peer, 'warn')
 
   return {
@@ -40,6 +44,8 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
         const ahead = clockLead(peer)
         if (ahead !== undefined) await removals.expire(clock.now() - ahead)
       })
+      const { scan } = timingFor(peer.options.replicationGracePeriod)
+      tasks.repeat('removing old versions', scan, async (abort) => await pruner.run(abort))
       tasks.spawn('resuming unpins', async (abort) => await journal?.run(abort))
     },
     stop: async () => {
@@ -47,6 +53,7 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
       await removals.flush()
     },
     unpinned: (pin) => {
+      pruner.unpinned(pin.cid)
       if (!initialSync.isReplayed(pin)) removals.add(pin)
     },
     hasContent: async (roots, abort) => await localContent(peer, roots, abort),
@@ -55,6 +62,7 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
       block: async (root, cid, abort) => await connector.blockGet(cid, { ...abort, root }),
       pinImport: async (request, abort) => await importPin({ ...peer, upload }, request, abort)
     },
+    names: upload && nameService({ ...peer, upload }),
     pinErase: (cids, abort) => erasePins(components, cids, abort),
     orphanedPins: (orphanOptions) => orphanedPins(components, orphanOptions),
     pinSet: (pins, edit, editOptions) => setPins(components, pins, edit, editOptions),

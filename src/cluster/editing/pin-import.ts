@@ -11,11 +11,11 @@ import type { ImportResult, PinImport } from '../../pin/editing.ts'
 import { withoutExternalEntry } from '../../pin/external.ts'
 import { isEverywhere, type Pin } from '../../pin/pin.ts'
 import { unshared } from '../../pin/sharing.ts'
-import { catchesUp } from '../../records/progress.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
 import type { PinEditorComponents } from '../components.ts'
 import { preparePin } from '../pins/pin-rules.ts'
 import { partsOf } from '../pins/shards.ts'
+import { requireSynced } from './bulk.ts'
 
 type Components = PinEditorComponents & { readonly upload: () => AdderComponents }
 
@@ -28,11 +28,7 @@ export async function importPin (
   if (options.followerMode) throw new FollowerModeError()
   await requireTrust?.(abort)
   // A pin that this peer has yet to receive could otherwise be overwritten.
-  if (!await catchesUp(async () => consensus.progress(), clock, abort)) {
-    throw new PinRefusedError('this peer is still receiving the pinset. Follow it with "health sync"', {
-      errorCode: 'conflict'
-    })
-  }
+  await requireSynced(components, abort)
   const given = withoutExternalEntry(request.pin)
   const wanted: Pin = { ...given, external: false, metadata: unshared(given.metadata), allocations: [] }
   // Validating the pin as its own replacement also checks the fields of its type.

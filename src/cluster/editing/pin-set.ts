@@ -2,6 +2,7 @@
 import { equals } from 'multiformats/bytes'
 import type { CID } from 'multiformats/cid'
 import { PinNotFoundError, PinRefusedError } from '../../errors.ts'
+import { guardVersion } from '../../names/version-guard.ts'
 import type { EditOptions, EditResult, PinEdit } from '../../pin/editing.ts'
 import { withoutExternalEntry } from '../../pin/external.ts'
 import { asStored } from '../../pin/pin-json.ts'
@@ -148,13 +149,14 @@ class EditRequest {
     const { name, expireAt = before.expireAt, metadata } = this.#edit
     const isPart = before.type === 'shard-pin' || before.type === 'clusterdag-pin'
     const entries = Object.entries({ ...before.metadata, ...metadata })
-    const after = withoutExternalEntry({
+    const edited = withoutExternalEntry({
       ...before,
       ...this.#factorsOf(before),
       name: name === undefined ? before.name : isPart ? partName(name, before) : name,
       expireAt: expireAt ?? undefined,
       metadata: Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== null))
     })
+    const after = guardVersion(edited, before)
     return equals(encodePin(before), encodePin(after)) ? undefined : { before, after }
   }
 

@@ -199,16 +199,16 @@ export class Holders {
   }
 }
 
-/** Waits until one of the `candidates` has confirmed its copy, or none can. `onBytes` receives the progress. */
+/** Waits until `needed` candidates have confirmed their copies, or too few can. `onBytes` receives the progress. */
 export async function awaitConfirmation (
   { holders, clock }: { readonly holders: Holders, readonly clock: Clock },
   cid: CID,
   candidates: readonly PeerId[],
-  options: ConfirmOptions,
+  { needed = 1, ...options }: ConfirmOptions & { readonly needed?: number },
   onBytes?: (bytes: number) => void
 ): Promise<Confirmation> {
   for (;;) {
-    const confirmation = await holders.confirm(cid, candidates, 1, options)
+    const confirmation = await holders.confirm(cid, candidates, needed, options)
     if (!confirmation.isChecking) return confirmation
     onBytes?.(confirmation.bytes)
     await clock.sleep(1000, options)

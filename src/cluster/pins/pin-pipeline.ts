@@ -8,6 +8,8 @@ import { errorText } from '../../component.ts'
 import type { ChangeOptions } from '../../consensus/consensus.ts'
 import { candidatesIn, candidatesText, FollowerModeError, InvalidValueError, PinNotFoundError } from '../../errors.ts'
 import type { ResolveOptions } from '../../ipfs/ipfs.ts'
+import { recordKey } from '../../names/syntax.ts'
+import { guardVersion, versionRefusal } from '../../names/version-guard.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
 import { withoutExternalEntry } from '../../pin/external.ts'
 import type { Pin, PinOptions } from '../../pin/pin.ts'
@@ -64,7 +66,10 @@ export class PinPipeline {
   }
 
   /** Validates a pin of any type, allocates it to peers unless it already has allocations, and commits it. */
-  async submit (requested: Pin, { delivery, onCommitted, keep, ...abort }: AddedPinOptions = {}): Promise<Pin> {
+  async submit (
+    requested: Pin,
+    { delivery, onCommitted, keep, isPublished, ...abort }: AddedPinOptions = {}
+  ): Promise<Pin> {
     this.#refuseFollower()
     // The holders may take seconds to respond, so the pin is read afterwards.
     const intact = keep === undefined ? [] : await this.#repeated.intactHolders(requested, abort)
@@ -72,7 +77,7 @@ export class PinPipeline {
     const isRepeated = keep !== undefined && existing !== undefined
     const merged = isRepeated ? mergedPin(requested, existing, keep) : requested
     const marked = existing?.external === true ? { ...merged, external: true } : withoutExternalEntry(merged)
-    const prepared = this.#prepare(marked, existing)
+    const prepared = this.#prepare(isPublished === true ? marked : guardVersion(marked, existing), existing)
     if (keep !== undefined && prepared.type === 'meta-pin') {
       await this.#repeated.updateParts(prepared, requested.type === 'meta-pin', abort)
     }
@@ -149,8 +154,9 @@ export class PinPipeline {
     const { consensus: { log }, clock } = this.#components
     const existing = await this.#existing(from, abort)
     if (existing.type !== 'pin') throw invalidPin('this pin type cannot be updated')
+    if (recordKey in existing.metadata) throw versionRefusal()
     const now = clock.now()
-    const pin: Pin = {
+    const copy: Pin = {
       ...existing,
       cid: requested.cid,
       external: requested.external,
@@ -160,6 +166,7 @@ export class PinPipeline {
       name: requested.name === '' ? existing.name : requested.name,
       expireAt: requested.expireAt !== undefined && requested.expireAt > now ? requested.expireAt : existing.expireAt
     }
+    const pin = guardVersion(copy, await log.pinset.get(copy.cid, abort))
     await log.put(pin, abort)
     return pin
   }

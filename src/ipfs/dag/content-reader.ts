@@ -53,7 +53,7 @@ async function* entriesOf (
   options: AbortOptions
 ): AsyncGenerator<DirectoryEntry> {
   const waiting: Array<Promise<DirectoryEntry>> = []
-  for await (const link of linksOf(node, blockGet, options)) {
+  for await (const link of directoryLinks(node, blockGet, options)) {
     const entry = entryOf(link, blockGet, options)
     // Prevent an unhandled rejection. The error is still thrown later, when this entry is awaited.
     entry.catch(() => {})
@@ -66,7 +66,7 @@ async function* entriesOf (
 }
 
 /** Yields a directory's links depth first. Iterative, because the depth of a sharded directory is untrusted. */
-async function* linksOf (
+export async function* directoryLinks (
   root: Extract<UnixFsNode, { readonly kind: 'directory' | 'shard' }>,
   blockGet: BlockGet,
   options: AbortOptions

@@ -1,0 +1,60 @@
+/** Restricts the changes to names to what a scoped token allows. */
+import { CID } from 'multiformats/cid'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { HeadsChangedError, type Names } from '../../names/names.ts'
+import { parseName, sitePrefix } from '../../names/syntax.ts'
+import { ApiError, forbidden } from '../errors.ts'
+import { quotaOf } from './quota.ts'
+import type { Scope } from './scopes.ts'
+import { type Grant, ownerKey } from './tokens.ts'
+
+export function scopedNames (
+  cluster: Cluster,
+  names: Names,
+  { owner, namePrefix = '', maxPins, scopes }: Grant
+): Names {
+  const has = (scope: Scope): boolean => scopes.includes(scope) || scopes.includes('admin')
+  const requireScope = (scope: Scope, action: string): void => {
+    if (!has(scope)) throw forbidden(`${action} needs the scope ${scope}`)
+  }
+  const allowed = (given: string): string => {
+    const name = parseName(given)
+    if (!name.startsWith(namePrefix.normalize())) {
+      throw forbidden(`this token only allows names that begin with ${JSON.stringify(namePrefix)}`)
+    }
+    // One host can be the prefix of another, as example.co is of example.com.
+    if (name.startsWith(sitePrefix) && name !== namePrefix && !has('admin')) {
+      throw forbidden(
+        `changing this site needs a token with the name prefix ${JSON.stringify(name)}, or the scope admin`
+      )
+    }
+    return name
+  }
+
+  return {
+    ...names,
+    remove: async (name, options) => await names.remove(allowed(name), options),
+    unshare: async (name, options) => await names.unshare(allowed(name), options),
+    publish: async (given, source, options = {}) => {
+      const name = allowed(given)
+      if (options.share === true) requireScope('share', 'sharing a name')
+      // With `share`, these sources would let the token read stored content through the gateway.
+      if (source.kind === 'path' || source.kind === 'edit') requireScope('read', 'publishing a CID or an edit')
+      const reservation = maxPins === undefined ? undefined : await quotaOf(cluster).reserve(owner, maxPins, undefined)
+      try {
+        return await names.publish(name, source, {
+          ...options,
+          metadata: { [ownerKey]: owner },
+          onLowerRetention: () => requireScope('unpin', 'lowering keep or keep-for')
+        })
+      } catch (error) {
+        throw error instanceof HeadsChangedError && !has('read')
+          ? new ApiError(409, error.message, { cause: error })
+          : error
+      } finally {
+        // A new version is in the pinset by now, so the quota already counts it.
+        reservation?.release()
+      }
+    }
+  }
+}

@@ -1,0 +1,106 @@
+/** The routes of names. */
+import { asText } from '../../encoding/go/json.ts'
+import type { Codec } from '../../encoding/json-codec.ts'
+import {
+  boolean,
+  choice,
+  cid,
+  codec,
+  int64,
+  integer,
+  listOf,
+  mapOf,
+  optional,
+  struct,
+  text
+} from '../../encoding/json-codec.ts'
+import type { NameVersion } from '../../names/names.ts'
+import { define, flag, route, whole } from './definition.ts'
+
+export const versionJson: Codec<NameVersion> = struct({
+  cid: cid.about('identifies the version, and is the CID of its pin'),
+  name: text,
+  content: cid,
+  size: int64.about("the size of the content's blocks in bytes"),
+  author: text.about('the ID of the server that wrote the version'),
+  number: int64.about('orders the versions. It is usually the Unix time in ms'),
+  seen: mapOf(int64).about('for each author, the highest number that this version replaces'),
+  request: text,
+  keep: integer,
+  keepFor: int64.about('in ms'),
+  hidden: listOf(text),
+  shared: boolean
+}).about({ title: 'NameVersion' })
+
+const heads = { name: text, current: versionJson, conflicts: listOf(versionJson) }
+
+/** A list in a query parameter. The empty list is `none`, because empty parameters are omitted. */
+const listParameter = (separator: string) =>
+  optional(
+    codec<readonly string[]>(
+      (value, at) => value === 'none' ? [] : asText(value, at).split(separator),
+      (items) => items.join(separator) || 'none'
+    ).about({ type: 'string' })
+  )
+
+const factor = optional(whole('-1 or a whole number', /^(?:-1|\d{1,9})$/))
+
+export const namesApi = define({
+  names: route('GET', '/names', ['read'], {
+    query: { prefix: optional(text).about('list only the names that start with this text') },
+    lines: struct({ ...heads, versionCount: integer })
+  }).about({ summary: 'List the names', returns: 'each name with its current version and its conflicts' }),
+  nameGet: route('GET', '/names/:name', ['read'], {
+    response: struct({ ...heads, versions: listOf(versionJson).about('newest first') }),
+    noStore: true
+  }).about({
+    summary: 'Get the versions of a name',
+    returns: 'the name',
+    failures: { 400: 'invalid name', 404: 'the name does not exist', 409: 'a later release has written the name' }
+  }),
+  namePublish: route('POST', '/names/:name', ['pin'], {
+    query: {
+      upload: optional(choice(['folder', 'file', 'edit'])).about('what the body holds. The default is `folder`'),
+      path: optional(text).about('publish this CID, `/ipfs/` path or `/ipns/` path instead of a body'),
+      'max-size': optional(whole()).about('the most bytes to read from `path`. Required for `/ipns/`'),
+      size: optional(whole()).about('the expected size of the upload in bytes'),
+      share: flag.about('make the version public. Required if the current version is shared'),
+      keep: optional(whole()).about('the number of distinct contents to keep'),
+      'keep-for': optional(whole()).about('how long to keep a replaced version, in ms'),
+      hidden: listParameter('/').about('the dotfiles that a shared version may contain, separated by slashes'),
+      replaces: listParameter(',').about('the CIDs of the expected heads, separated by commas, or `none`'),
+      request: optional(text).about('a random ID that makes a retry harmless'),
+      'refuse-shrink': flag.about('refuse content that is smaller than half of the current version'),
+      'replication-min': factor.about('the minimum number of replicas'),
+      'replication-max': factor.about('the maximum number of replicas')
+    },
+    response: struct({ version: versionJson, changed: boolean.about('false if no version was created') })
+  }).about({
+    summary: 'Publish a version of a name',
+    description:
+      'Omitted settings and factors are inherited. A token also needs `read` for `path` or an edit, `share` to share, and `unpin` to lower the retention. For `site:HOST`, it needs `admin` or exactly that name as its prefix.',
+    returns: 'the version',
+    bodyType: 'multipart/form-data',
+    body:
+      'the entries as for `/add`, with paths that are relative to the folder. In an edit, a first file without a name lists the paths to remove, separated by NUL',
+    failures: {
+      400: 'invalid name, setting or body',
+      409: 'the version was refused. With the code `heads_changed`, the field `heads` lists the actual heads',
+      429: 'the name has 1,000 versions',
+      500: 'the content could not be read or stored'
+    }
+  }),
+  nameRemove: route('DELETE', '/names/:name', ['unpin'], {
+    query: { version: optional(cid).about('remove only this version') },
+    response: listOf(versionJson)
+  }).about({
+    summary: 'Remove a name, or one of its versions',
+    returns: 'the removed versions',
+    failures: { 400: 'invalid name', 404: 'the name or the version does not exist' }
+  }),
+  nameUnshare: route('DELETE', '/names/:name/share', ['pin'], { response: listOf(versionJson) }).about({
+    summary: 'Stop sharing a name',
+    returns: 'the versions that had the share mark',
+    failures: { 400: 'invalid name', 404: 'the name does not exist' }
+  })
+})

@@ -1,0 +1,107 @@
+/** The names of a server: publishes, removes and unshares versions, with one change of each name at a time. */
+import { CID } from 'multiformats/cid'
+import { Mutex } from '../../../async/mutex.ts'
+import { abortWith } from '../../../async/signals.ts'
+import type { AbortOptions } from '../../../component.ts'
+import { PinRefusedError } from '../../../errors.ts'
+import { nameNotFound, type Names, type NameState, type PublishResult } from '../../../names/names.ts'
+import { nameReader } from '../../../names/reader.ts'
+import { parseName } from '../../../names/syntax.ts'
+import { unshared } from '../../../pin/sharing.ts'
+import { catchUp, requireSynced } from '../bulk.ts'
+import { Publication, type PublicationComponents } from './publication.ts'
+import { validateOptions } from './publish-rules.ts'
+
+/** Returns the result of an earlier request with the same ID. */
+function earlierResult (state: NameState | undefined, request: string): PublishResult | undefined {
+  const version = state?.versions.find((each) => each.request === request)
+  return version && { version, changed: true }
+}
+
+export function nameService (components: PublicationComponents): Names {
+  const { log } = components.consensus
+  const reader = nameReader(log.pinset)
+  const locks = new Map<string, { readonly mutex: Mutex, users: number }>()
+
+  /** Runs `change` with the latest state of the name. The lock is held until its writes are visible in the pinset. */
+  async function locked<T> (
+    name: string,
+    abort: AbortOptions,
+    change: (state: NameState | undefined) => Promise<T>
+  ): Promise<T> {
+    const lock = locks.get(name) ?? { mutex: new Mutex(), users: 0 }
+    locks.set(name, lock)
+    lock.users++
+    return await lock.mutex.run(async () => {
+      try {
+        await catchUp(components, abort)
+        return await change(await reader.get(name, abort)).finally(async () => await log.settled())
+      } finally {
+        if (--lock.users === 0) locks.delete(name)
+      }
+    })
+  }
+
+  return {
+    ...reader,
+
+    publish: async (given, source, options = {}) => {
+      const name = parseName(given)
+      const { request = crypto.randomUUID() } = options
+      validateOptions(options)
+      const ended = new AbortController()
+      const unlink = abortWith(ended, options.signal)
+      const { signal } = ended
+      let publication: Publication | undefined
+      try {
+        await log.writable?.({ signal })
+        await catchUp(components, { signal })
+        // A version that this peer has yet to receive may be shared, or have other settings.
+        await requireSynced(components, { signal })
+        const state = await reader.get(name, { signal })
+        const earlier = earlierResult(state, request)
+        if (earlier !== undefined) return earlier
+        const pin = state && await log.pinset.get(CID.parse(state.current.cid), { signal })
+        const base = state && pin && { state, pin }
+        const started = publication = new Publication(components, { ...options, name, request, signal }, base)
+        const content = await started.store(source)
+        return await locked(
+          name,
+          { signal },
+          async (latest) => earlierResult(latest, request) ?? await started.commit(content, latest)
+        )
+      } finally {
+        await publication?.close()
+        unlink()
+        ended.abort(null)
+      }
+    },
+
+    remove: async (name, { version, signal } = {}) =>
+      await locked(parseName(name), { signal }, async (state) => {
+        if (state === undefined) throw nameNotFound(name)
+        const removed = state.versions.filter(({ cid }) => version === undefined || cid === version).reverse()
+        if (removed.length === 0) throw nameNotFound(name, version)
+        // The oldest goes first, so that an interrupted removal does not make an old version current.
+        for (const { cid } of removed) await log.delete(CID.parse(cid), { signal })
+        return removed
+      }),
+
+    unshare: async (name, { signal } = {}) =>
+      await locked(parseName(name), { signal }, async (state) => {
+        if (state === undefined) throw nameNotFound(name)
+        const marked = state.versions.filter(({ shared }) => shared)
+        for (const { cid } of marked) {
+          const pin = await log.pinset.get(CID.parse(cid), { signal })
+          if (pin !== undefined) {
+            await log.put({ ...pin, metadata: unshared(pin.metadata) }, { signal, unlessChanged: pin })
+          }
+        }
+        await log.settled()
+        if ((await reader.get(name, { signal }))?.versions.some(({ shared }) => shared) === true) {
+          throw new PinRefusedError('the name was changed in the meantime, and may still be shared. Try again')
+        }
+        return marked.map((each) => ({ ...each, shared: false }))
+      })
+  }
+}

@@ -1,0 +1,126 @@
+/** Turns the source of a publish into blocks. */
+import type { CID } from 'multiformats/cid'
+import type { AddEntry, AddOptions } from '../../../adder/adder.ts'
+import { cidMaker } from '../../../adder/cid-maker.ts'
+import type { Linked, PutBlock } from '../../../adder/directory.ts'
+import type { FolderEdit } from '../../../adder/folder-edit.ts'
+import { UnixFsImport } from '../../../adder/unixfs-import.ts'
+import { interruptible } from '../../../async/abortable.ts'
+import { TimeoutError, within } from '../../../async/signals.ts'
+import { CodedError } from '../../../error-codes.ts'
+import { InvalidValueError, PinRefusedError } from '../../../errors.ts'
+import { inlineBlock, isSupportedCodec, linksOf } from '../../../ipfs/block.ts'
+import { dagSize } from '../../../ipfs/dag/dag-size.ts'
+import { nodeOf } from '../../../ipfs/dag/dag-walk.ts'
+import { depthFirst } from '../../../ipfs/dag/depth-first.ts'
+import { type BlockGet, parsePath, resolvePath } from '../../../ipfs/dag/resolve.ts'
+import { UnsupportedCodecError } from '../../../ipfs/errors.ts'
+import type { PublishOptions } from '../../../names/names.ts'
+import { defaultPinOptions } from '../../../pin/pin.ts'
+import type { PeerContext } from '../../components.ts'
+
+type Components = Pick<PeerContext, 'connector' | 'clock' | 'isExternal'>
+type Entries = AsyncIterable<AddEntry>
+
+/** How long to search for a block without receiving any of it, in ms. */
+const blockTimeout = 30_000
+const importOptions: AddOptions = { pin: defaultPinOptions, cidVersion: 1 }
+
+export const invalidRequest = (field: string, reason: string): Error =>
+  new InvalidValueError(field, reason, { errorCode: 'invalid_request' })
+
+/** Returns a reader for the blocks below `root`. */
+export const blockReader =
+  ({ connector, clock }: Components, root: CID, external = false): BlockGet => async (cid, options) =>
+    inlineBlock(cid) ?? await within(
+      clock,
+      blockTimeout,
+      options,
+      async ({ signal }, onBytes) => await connector.blockGet(cid, { signal, onBytes, root, external })
+    ).catch((cause: unknown) => {
+      if (!(cause instanceof TimeoutError)) throw cause
+      throw new CodedError(
+        `no peer supplied the block ${cid}. Check that the content is pinned, and its holders are online`,
+        {
+          cause,
+          errorCode: 'content_unavailable'
+        }
+      )
+    })
+
+/** Resolves the path of a source. Only an `/ipns/` path is read from the public network. */
+export async function openPath (
+  components: Components,
+  path: string,
+  { maxSize, signal }: PublishOptions
+): Promise<{ readonly cid: CID, readonly blockGet: BlockGet }> {
+  if (!path.startsWith('/ipns/')) {
+    const blockGet = blockReader(components, rootOf(path))
+    return { cid: await resolvePath(path, blockGet, { signal }), blockGet }
+  }
+  if (maxSize === undefined) throw invalidRequest('max-size', 'is required for an /ipns/ path, whose size is unknown')
+  const external = await components.isExternal?.(path, 'pin', { signal })
+  const cid = await components.connector.resolve(path, { signal, external })
+  return { cid, blockGet: blockReader(components, cid, external) }
+}
+
+function rootOf (path: string): CID {
+  try {
+    return parsePath(path).root
+  } catch {
+    throw invalidRequest('path', 'must be a CID, an /ipfs/ path or an /ipns/ path')
+  }
+}
+
+/** Passes all blocks of a DAG to `put`. */
+export async function copyDag (
+  root: CID,
+  blockGet: BlockGet,
+  put: PutBlock,
+  { maxSize = Infinity, signal }: PublishOptions
+): Promise<Linked> {
+  const first = await blockGet(root, { signal })
+  const blocks = depthFirst(
+    { cid: root },
+    first,
+    { children: (step, bytes) => linksOf(step.cid, bytes).map((cid) => ({ cid })), key: ({ cid }) => nodeOf(cid) },
+    blockGet,
+    { signal }
+  )
+  let counted = 0
+  for await (const block of blocks) {
+    if (!isSupportedCodec(block.cid)) throw new UnsupportedCodecError(block.cid)
+    counted += block.bytes.length
+    if (counted > maxSize) throw new PinRefusedError(`the content is larger than max-size, which is ${maxSize} bytes`)
+    if (inlineBlock(block.cid) === undefined) await put(block)
+  }
+  return { cid: root, size: dagSize(root, first) ?? counted }
+}
+
+/** Yields the entries of an upload, and stops waiting for the client once the signal aborts. */
+export async function* abortableEntries (entries: Entries | Iterable<AddEntry>, signal: AbortSignal): Entries {
+  for await (const entry of Symbol.asyncIterator in entries ? interruptible(entries, signal) : entries) {
+    yield entry.kind === 'file' ? { ...entry, content: interruptible(entry.content, signal) } : entry
+  }
+}
+
+export async function importSingleFile (entries: Entries, put: PutBlock): Promise<Linked> {
+  const invalid = invalidRequest('upload', 'must hold exactly one file')
+  let file: Linked | undefined
+  for await (const entry of entries) {
+    if (file !== undefined || entry.kind !== 'file') throw invalid
+    file = await new UnixFsImport(importOptions, put, () => undefined).file(entry)
+  }
+  if (file === undefined) throw invalid
+  return file
+}
+
+/** Adds the entries to a folder, and returns the result. */
+export async function importFolder (folder: FolderEdit, entries: Entries, put: PutBlock): Promise<Linked> {
+  const files = new UnixFsImport(importOptions, put, () => undefined)
+  for await (const entry of entries) {
+    if (entry.kind === 'directory') await folder.addFolder(entry.path)
+    else await folder.addFile(entry.path, await files.file(entry))
+  }
+  return await folder.finish(put, cidMaker(importOptions))
+}

@@ -1,0 +1,53 @@
+/** Orders the versions of a name, finds its conflicts, and decides what a new version inherits. */
+import type { NameHeads, NameSettings, NameState, NameVersion, VersionRecord } from './names.ts'
+
+export const defaultSettings: NameSettings = { keep: 10, keepFor: 0, hidden: ['.well-known'] }
+export const maxVersions = 1000
+
+export const newestFirst = (one: NameVersion, other: NameVersion): number =>
+  other.number - one.number || Number(other.cid > one.cid) - Number(other.cid < one.cid)
+
+export const replaces = ({ seen }: Pick<VersionRecord, 'seen'>, { author, number }: VersionRecord): boolean =>
+  Object.hasOwn(seen, author) && (seen[author] ?? -1) >= number
+
+/** Returns the highest number of each author. */
+function highest (entries: ReadonlyArray<readonly [author: string, number: number]>): VersionRecord['seen'] {
+  const numbers = new Map<string, number>()
+  for (const [author, number] of entries) numbers.set(author, Math.max(number, numbers.get(author) ?? 0))
+  return Object.fromEntries(numbers)
+}
+
+/** Returns the state of a name with these versions, in any order. Returns undefined if there are none. */
+export function stateOf (unordered: readonly NameVersion[]): NameState | undefined {
+  const versions = unordered.toSorted(newestFirst)
+  const seen = highest(versions.flatMap((version) => Object.entries(version.seen)))
+  const [current, ...conflicts] = versions.filter((version) => !replaces({ seen }, version))
+  return current && { name: current.name, current, conflicts, versions }
+}
+
+export const headsOf = (state: NameHeads | undefined): readonly NameVersion[] =>
+  state === undefined ? [] : [state.current, ...state.conflicts]
+
+/** Returns the settings in effect. With conflicts, the values that keep the most apply. */
+export function settingsOf (state: NameHeads | undefined): NameSettings {
+  if (state === undefined) return defaultSettings
+  const largest = (key: 'keep' | 'keepFor'): number => Math.max(...headsOf(state).map((head) => head[key]))
+  return { keep: largest('keep'), keepFor: largest('keepFor'), hidden: state.current.hidden }
+}
+
+/**
+ * Returns the fields with which a new version replaces all known ones. `lastNumber` is the last number that its author
+ * gave to a version of this name. An author's numbers must grow even if that version was removed and the clock was set
+ * back. Otherwise, an older version could appear to replace the new one.
+ */
+export function successorOf (
+  state: NameState | undefined,
+  now: number,
+  lastNumber = 0
+): Pick<VersionRecord, 'number' | 'seen'> {
+  const versions = state?.versions ?? []
+  return {
+    number: Math.max(Math.floor(now), (state?.current.number ?? 0) + 1, lastNumber + 1),
+    seen: highest(versions.flatMap(({ author, number, seen }) => [[author, number] as const, ...Object.entries(seen)]))
+  }
+}

@@ -1,0 +1,56 @@
+/** Reads names from the pinset, through its index of pin names. */
+import type { AbortOptions } from '../component.ts'
+import { PinRefusedError } from '../errors.ts'
+import type { PinsetReader } from '../pinset/pinset.ts'
+import { stateOf } from './history.ts'
+import type { Names, NameState, NameVersion } from './names.ts'
+import { hasUnknownFormat, versionOf } from './record.ts'
+import { parseName, versionPrefix } from './syntax.ts'
+
+type Pinset = Pick<PinsetReader, 'listed'>
+
+/** Returns the state of a name, or undefined if it has no version. Returns `unknown` if a later release wrote it. */
+export async function readName (
+  pinset: Pinset,
+  name: string,
+  { signal }: AbortOptions = {}
+): Promise<NameState | 'unknown' | undefined> {
+  const versions: NameVersion[] = []
+  for await (const pins of pinset.listed({ name: versionPrefix + name, signal })) {
+    for (const pin of pins) {
+      const version = versionOf(pin)
+      if (version === undefined && hasUnknownFormat(pin)) return 'unknown'
+      // A direct pin does not keep the content.
+      if (version !== undefined && pin.max_depth < 0) versions.push(version)
+    }
+  }
+  return stateOf(versions)
+}
+
+/** Yields the state of each name in alphabetical order, except for the names that a later release wrote. */
+export async function* readNames (
+  pinset: Pinset,
+  { prefix = '', signal }: AbortOptions & { readonly prefix?: string | undefined } = {}
+): AsyncGenerator<NameState> {
+  const names = new Set<string>()
+  for await (const pins of pinset.listed({ namePrefix: versionPrefix + prefix, signal })) {
+    for (const { name } of pins) names.add(name.slice(versionPrefix.length).normalize())
+  }
+  for (const name of [...names].sort()) {
+    const state = await readName(pinset, name, { signal })
+    if (typeof state === 'object') yield state
+  }
+}
+
+export const nameReader = (pinset: Pinset): Pick<Names, 'get' | 'list'> => ({
+  get: async (name, options) => {
+    const state = await readName(pinset, parseName(name), options)
+    if (state !== 'unknown') return state
+    throw new PinRefusedError(`a later release of pinswarm has written ${JSON.stringify(name)}. Upgrade this peer`)
+  },
+  async *list (options) {
+    for await (const { versions, ...heads } of readNames(pinset, options)) {
+      yield { ...heads, versionCount: versions.length }
+    }
+  }
+})

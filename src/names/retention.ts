@@ -1,0 +1,45 @@
+/** Decides which versions of a name may be removed. The caller must first confirm the copies that they rely on. */
+import { headsOf, replaces, settingsOf } from './history.ts'
+import type { NameState, NameVersion } from './names.ts'
+
+export interface RetentionTimes {
+  /** The Unix time in ms, or -Infinity if the clock cannot be relied on. */
+  readonly now: number
+  /** Returns how long this server has seen a version as replaced, in ms. */
+  readonly replacedFor: (version: NameVersion) => number
+  /** How long a version must have been seen as replaced, in ms. */
+  readonly delay: number
+}
+
+export interface Expendable {
+  readonly version: NameVersion
+  /** Set if the version is expendable only because this newer version has the same content. */
+  readonly duplicateOf?: NameVersion | undefined
+}
+
+/** Returns false if the author's clock was behind the previous number, so that the number is not a time. */
+const hasTime = ({ number, seen }: NameVersion): boolean => Object.values(seen).every((each) => each + 1 < number)
+
+/** Returns the versions that the settings do not protect, oldest first. A head is never among them. */
+export function expendableVersions (
+  state: NameState,
+  { now, replacedFor, delay }: RetentionTimes
+): readonly Expendable[] {
+  const { keep, keepFor } = settingsOf(state)
+  const heads = new Set(headsOf(state))
+  const oldEnough = state.versions.filter((version) => hasTime(version) && version.number + keepFor <= now)
+  // The server's own observation also counts, so that a number in the future does not stop retention forever.
+  const isDue = (version: NameVersion): boolean =>
+    replacedFor(version) >= delay
+    && (replacedFor(version) >= keepFor || oldEnough.some((newer) => replaces(newer, version)))
+
+  /** The newest version of each of the `keep` newest contents. */
+  const kept = new Map<string, NameVersion>()
+  const expendable: Expendable[] = []
+  for (const version of state.versions) {
+    const duplicateOf = kept.get(version.content)
+    if (duplicateOf === undefined && kept.size < keep) kept.set(version.content, version)
+    else if (!heads.has(version) && isDue(version)) expendable.push({ version, duplicateOf })
+  }
+  return expendable.reverse()
+}
