@@ -85,9 +85,11 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     wanted: () => listeners().gateway,
     createServer: async (initial) => {
       const { gatewayServer } = await import('./gateway-server.ts')
+      const { nameResolver } = await import('../ipfs/names/sources.ts')
+      const resolveName = nameResolver(config().ipfsConnector, publicNode)
       await index.start()
       return gatewayServer(
-        { content, links, connector, members, upload, clock, log, logger },
+        { content, links, connector, members, upload, resolveName, clock, log, logger },
         () => config().gateway ?? initial
       )
     },

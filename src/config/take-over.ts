@@ -74,7 +74,8 @@ function withGateway (running: Config['gateway'], next: Config['gateway']): Conf
   const hasSameServe = next.serve === (running?.serve ?? 'shared')
   if (running === undefined || running.listenMultiaddress.length === 0) return hasSameServe ? next : running
   const { listenMultiaddress } = hasSameServe || next.listenMultiaddress.length === 0 ? next : running
-  return { ...running, listenMultiaddress, url: next.url, sites: next.sites }
+  const { url, sites, ipns, subdomainHost } = next
+  return { ...running, listenMultiaddress, url, sites, ipns, subdomainHost }
 }
 
 /**

@@ -116,7 +116,7 @@ function named (namespace: Namespace, [root = '', ...segments]: readonly string[
  * Decodes a domain name that a subdomain gateway has packed into one DNS label. For example,
  * `en-wikipedia--on--ipfs-org` becomes `en.wikipedia-on-ipfs.org`.
  */
-const domainOf = (label: string): string =>
+export const domainOf = (label: string): string =>
   label.includes('.') ? label : label.replaceAll(/--|-/g, (dashes) => dashes === '--' ? '-' : '.')
 
 /** Parses a gateway URL: `https://host/ipfs/<CID>/a` or `https://<CID>.ipfs.host/a`. */

@@ -52,6 +52,7 @@ import { framesOf } from '../../src/encoding/frames.ts'
 import { parseDuration } from '../../src/encoding/go/duration.ts'
 import { parseJson } from '../../src/encoding/go/json.ts'
 import { formatGoTime, parseGoTime } from '../../src/encoding/go/time.ts'
+import { canonicalKey } from '../../src/encoding/ipns-key.ts'
 import type { Schema } from '../../src/encoding/msgpack/msgpack.ts'
 import { decode, encode } from '../../src/encoding/msgpack/msgpack.ts'
 import { ValueScanner } from '../../src/encoding/msgpack/scanner.ts'
@@ -415,7 +416,8 @@ const kuboDecoders: ReadonlyArray<(value: unknown) => unknown> = [
   kubo.decodeResolved,
   kubo.decodeDagStat,
   kubo.decodeBlockPut,
-  kubo.decodeVerifyLine
+  kubo.decodeVerifyLine,
+  kubo.decodeRoutingValue
 ]
 /** Decodes any kubo response. The first byte selects the decoder. */
 const kuboResponse: Decoder = {
@@ -722,6 +724,7 @@ const texts: readonly Decoder[] = [
     ['dag-scope=entity&entity-bytes=-5:*&car-dups=y'],
     (text) => carRequest(new URLSearchParams(text), new URLSearchParams())
   ),
+  ofText('ipns-key', [], ['12D3KooWRBy97UB99e3J6hiPesre1MZeuNQvfan4gBziswrRJsNK', first.toString()], canonicalKey),
   ofText('range', [], ['bytes=0-5', 'bytes=-7', 'bytes=3-'], (text) => parseRange(text, 100n)),
   ofText(
     'pin-json',

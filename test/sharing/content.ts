@@ -5,7 +5,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { expect, onTestFinished, vi } from 'vitest'
-import { Gateway } from '../../src/api/gateway/gateway.ts'
+import { Gateway, type GatewayComponents } from '../../src/api/gateway/gateway.ts'
 import { Throttle } from '../../src/bandwidth/throttle.ts'
 import { silentLogger } from '../../src/component.ts'
 import { defaultsOf } from '../../src/config/schema/schema.ts'
@@ -36,6 +36,7 @@ export class TestContent {
   /** The blocks of this peer and of the other peers, by `blockKey`. */
   readonly local = new Map<string, Uint8Array>()
   readonly remote = new Map<string, Uint8Array>()
+  readonly resolveName = vi.fn<GatewayComponents['resolveName']>()
   readonly content: PublicContent
   readonly gateway: Gateway
   config: GatewayConfig
@@ -43,7 +44,7 @@ export class TestContent {
 
   constructor (config: Partial<GatewayConfig> = {}) {
     this.config = { ...defaultsOf(gatewaySchema), ...config }
-    const { clock, store, pins, upload } = this
+    const { clock, store, pins, upload, resolveName } = this
     const log = silentLogger.forComponent('gateway')
     const connector = {
       blockGetLocal: async (cid: CID) => {
@@ -60,7 +61,10 @@ export class TestContent {
     }
     this.content = new PublicContent({ self: testPeer(1), pinset, connector, store, clock, log }, this.config.serve)
     const members = { fetchNow: async (cid: CID) => this.remote.get(blockKey(cid)) }
-    this.gateway = new Gateway({ content: this.content, connector, members, upload, clock, log }, () => this.config)
+    this.gateway = new Gateway(
+      { content: this.content, connector, members, upload, resolveName, clock, log },
+      () => this.config
+    )
     void this.content.start()
     onTestFinished(async () => await this.content.stop())
   }

@@ -70,6 +70,13 @@ it('selects the blocks of a CAR file by scope, byte range and duplicates', async
   expect(await leaves('/file?format=car&entity-bytes=-1:*')).toBe('..c')
 })
 
+it('serves the empty block with which kubo probes a provider, but no other inline CID', async () => {
+  const peer = new TestContent()
+  expect(await peer.text('/ipfs/bafkqaaa?format=raw', { method: 'HEAD' })).toBe('200 ')
+  expect((await peer.get('/ipfs/bafkqaaa?format=car')).status).toBe(200)
+  expect((await peer.get('/ipfs/bafkqaalb')).status).toBe(404)
+})
+
 it('serves dag-cbor blocks as they are, and follows their links', async () => {
   const peer = new TestContent()
   const root = await peer.share(await peer.block(dagCbor.encode({ a: { b: await peer.block('leaf') } }), dagCbor.code))

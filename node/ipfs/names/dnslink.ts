@@ -7,6 +7,7 @@ import { domainToASCII } from 'node:url'
 import { ApiError } from '../../../src/api/errors.ts'
 import { onAbort } from '../../../src/async/signals.ts'
 import type { AbortOptions } from '../../../src/component.ts'
+import { plainCid } from '../../../src/encoding/content-name.ts'
 
 const prefix = '_dnslink.'
 
@@ -14,6 +15,17 @@ const prefix = '_dnslink.'
 export function dnsName (text: string): string | undefined {
   const name = domainToASCII(text).replace(/\.$/, '')
   return /^(?:[\w-]{1,63}\.)+[a-z][a-z\d-]{0,62}$/.test(name) && prefix.length + name.length <= 253 ? name : undefined
+}
+
+/** Returns the path in a TXT record. Like kubo, it accepts the older forms without `dnslink=` or without `/ipfs/`. */
+function pathIn (record: string): string | undefined {
+  const value = record.replace(/^dnslink=/, '')
+  if (/^\/ip[fn]s\//.test(value)) return value
+  try {
+    return `/ipfs/${plainCid(value)}`
+  } catch {
+    return undefined
+  }
 }
 
 /** Returns the path in the DNSLink record of a domain. Of several, returns the first in alphabetical order. */
@@ -32,7 +44,7 @@ export async function resolveDnsLink (
     if (cause.code === 'ENOTFOUND' || cause.code === 'ENODATA') return []
     throw new ApiError(503, `the DNS query for ${name} failed (${cause.code}). Check the peer's DNS server`, { cause })
   }).finally(unlisten)
-  const [path] = records.flatMap((parts) => /^dnslink=(\/ip[fn]s\/.*)$/.exec(parts.join('').trim())?.[1] ?? []).sort()
+  const [path] = records.flatMap((parts) => pathIn(parts.join('').trim()) ?? []).sort()
   if (path !== undefined) return path
   throw new ApiError(
     404,

@@ -71,7 +71,9 @@ export class Gateway implements Api {
     this.#log = limitedLog(components.log, components.clock.now)
   }
 
-  close (): void {}
+  close (): void {
+    this.#router.close()
+  }
 
   async fetch (request: ApiRequest): Promise<ApiResponse> {
     if (request.method === 'OPTIONS') return new ApiResponse({ status: 204, headers: commonHeaders })

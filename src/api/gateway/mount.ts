@@ -1,8 +1,9 @@
 /** A mount is the content that a host name or the start of a URL path stands for, with the rules for serving it. */
 import type { CID } from 'multiformats/cid'
+import { plainCid } from '../../encoding/content-name.ts'
 import type { Access } from '../../sharing/public-content.ts'
 import { segmentsOf } from '../../sharing/redirects.ts'
-import { ApiError, badRequest } from '../errors.ts'
+import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
 import { splitUrl } from '../service.ts'
@@ -23,7 +24,7 @@ export interface Visit {
 
 export interface Mount {
   readonly root: CID
-  /** The path from the root to the mounted file or directory. The blocks above it are never sent. */
+  /** The path from the root to the mounted file or directory. */
   readonly base?: readonly string[]
   /**
    * The number of URL segments that select the mount. With 0, the mount has a host of its own, and is served as a
@@ -34,7 +35,7 @@ export interface Mount {
   readonly access: () => Promise<Access | undefined>
   /** The Cache-Control header, or `immutable` if the URL contains the CID. */
   readonly cacheControl: 'immutable' | 'no-cache' | `${'public' | 'private'}, ${string}`
-  /** The IPFS path of the mount. Without it, responses have no X-Ipfs-Path and X-Ipfs-Roots. */
+  /** The IPFS path of the mount. Without it, responses have no X-Ipfs headers and no blocks above `base`. */
   readonly ipfsPath?: string
   /** Additional response headers. */
   readonly headers?: HeaderList
@@ -46,6 +47,16 @@ export const notFound = (): ApiError => new ApiError(404, 'not found: this conte
 /** Builds a redirect. Without `no-cache`, browsers would keep a 301 forever. */
 export const redirect = (status: number, location: string): ApiResponse =>
   new ApiResponse({ status, headers: [['Location', location], ['Cache-Control', 'no-cache']] })
+
+/** Parses the CID in a path or host name. Throws ApiError. */
+export const rootCid = (text: string): CID =>
+  orBadRequest(
+    () => plainCid(text),
+    () => `invalid path ${JSON.stringify(`/ipfs/${text.slice(0, 200)}`)}: not a valid CID`
+  )
+
+/** Returns the URL path after a namespace and a name, with the escapes that the client sent. */
+export const pathBelowName = ({ path }: Visit): string => path.replace(/^(?:\/+[^/]+){2}/, '')
 
 export function visitOf ({ url, headers }: ApiRequest, signal: AbortSignal): Visit {
   const { path, search } = splitUrl(url)

@@ -1,63 +1,125 @@
 /** Selects the mount of a request: first by its host name, and then by the first segment of its path. */
 import type { CID } from 'multiformats/cid'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
+import { mayBeSite } from '../../config/sections/gateway.ts'
 import { plainCid } from '../../encoding/content-name.ts'
+import { canonicalKey, isBase58Key } from '../../encoding/ipns-key.ts'
+import { parsePath } from '../../ipfs/dag/resolve.ts'
+import { pinWith } from '../../pin/pin.ts'
 import { linkSegment } from '../../sharing/links/token.ts'
-import type { PublicContent } from '../../sharing/public-content.ts'
-import { ApiError, orBadRequest } from '../errors.ts'
-import type { ApiResponse } from '../http/response.ts'
+import type { PublicContent, Serve } from '../../sharing/public-content.ts'
+import { withQuery } from '../../sharing/redirects.ts'
+import { ApiError, badRequest } from '../errors.ts'
+import { ApiResponse } from '../http/response.ts'
+import type { IpnsComponents } from './ipns.ts'
+import { canonicalName, IpnsNames, recordResponse, wantsRecord } from './ipns.ts'
 import { linkMount, type LinkSource } from './link-mount.ts'
 import type { Mount, Visit } from './mount.ts'
+import { pathBelowName, redirect, rootCid } from './mount.ts'
+import { subdomainOf } from './subdomains.ts'
 
-export interface RouterComponents {
+export interface RouterComponents extends IpnsComponents {
   /** @default no private links */
   readonly links?: LinkSource | undefined
   readonly content: Pick<PublicContent, 'access'>
 }
 
+/** A mount, or a response that needs no content, such as a redirect. */
+type Route = Mount | ApiResponse
+
+/** Where a CID is mounted, and which pins may authorize it there. The default is `gateway.serve`. */
+type Place = Pick<Mount, 'prefixLength' | 'headers'> & { readonly serve?: Serve }
+
+const underPath: Place = { prefixLength: 2 }
+const onSite: Place = { prefixLength: 0 }
+/** The host name contains the CID, which is the only secret of a share link, so it is not passed on. */
+const onSubdomain: Place = { prefixLength: 0, serve: 'shared', headers: [['Referrer-Policy', 'same-origin']] }
+
+/**
+ * The empty block, which clients request to recognize a gateway. Other inline CIDs need a pin, or anyone could make the
+ * gateway serve a page of their own.
+ */
+const probeCid = plainCid('bafkqaaa')
+
+/** Redirects `/ipfs/?uri=ipfs://…`, which browsers request if the gateway is their handler for such links. */
+function uriRedirect (uri: string): ApiResponse {
+  const [, namespace, rest] = /^(ip[fn]s):\/\/(\w[!-~]*)$/.exec(uri) ?? []
+  if (rest === undefined) throw badRequest('uri must be a URL that begins with ipfs:// or ipns://')
+  return redirect(301, `/${namespace}/${rest}`)
+}
+
 export class Router {
   readonly #components: RouterComponents
   readonly #config: () => GatewayConfig
+  readonly #ipns: IpnsNames
 
   constructor (components: RouterComponents, config: () => GatewayConfig) {
     this.#components = components
     this.#config = config
+    this.#ipns = new IpnsNames(components, config)
   }
 
-  /** Returns the mount, or a response that needs no content, such as a redirect. Throws ApiError if there is neither. */
-  async route (visit: Visit): Promise<Mount | ApiResponse> {
-    return this.#byHost(visit) ?? await this.#byPath(visit)
+  close (): void {
+    this.#ipns.close()
   }
 
-  #byHost (visit: Visit): Mount | undefined {
-    const { sites } = this.#config()
-    if (!Object.hasOwn(sites, visit.host)) return undefined
-    return { ...this.#cidMount(plainCid(sites[visit.host] ?? ''), visit), prefixLength: 0, cacheControl: 'no-cache' }
+  /** Throws ApiError if the request has no route. */
+  async route (visit: Visit): Promise<Route> {
+    return await this.#byHost(visit) ?? await this.#byPath(visit)
   }
 
-  async #byPath (visit: Visit): Promise<Mount> {
+  async #byHost (visit: Visit): Promise<Route | undefined> {
+    const { host } = visit
+    const config = this.#config()
+    if (Object.hasOwn(config.sites, host)) {
+      return { ...this.#cidMount(plainCid(config.sites[host] ?? ''), onSite, visit), cacheControl: 'no-cache' }
+    }
+    const subdomain = subdomainOf(visit, config)
+    if (subdomain instanceof ApiResponse) return subdomain
+    if (subdomain?.namespace === 'ipfs') return this.#cidMount(rootCid(subdomain.name), onSubdomain, visit)
+    if (subdomain?.namespace === 'ipns') return await this.#ipnsRoute(subdomain.name, onSubdomain, visit)
+    return config.ipns.includes(host) && mayBeSite(host, config)
+      ? await this.#ipnsRoute(host, onSite, visit)
+      : undefined
+  }
+
+  async #byPath (visit: Visit): Promise<Route> {
     const [namespace = '', name = ''] = visit.segments
+    const uri = visit.query.get('uri')
+    if (uri !== null && /^\/ip[fn]s\/?$/.test(visit.path)) return uriRedirect(uri)
     switch (namespace) {
-      case 'ipfs': {
-        const root = orBadRequest(() => plainCid(name), () => 'the path does not begin with a valid CID')
-        return this.#cidMount(root, visit)
-      }
+      case 'ipfs':
+        return this.#cidMount(rootCid(name), underPath, visit)
       case linkSegment:
         return await linkMount(this.#components.links, visit)
-      case 'ipns':
-        throw new ApiError(501, 'this gateway does not resolve IPNS names')
+      case 'ipns': {
+        const key = isBase58Key(name) ? canonicalKey(name) : undefined
+        if (key !== undefined) return redirect(302, withQuery(`/ipns/${key}${pathBelowName(visit)}`, visit.query))
+        return await this.#ipnsRoute(canonicalName(name), underPath, visit)
+      }
       default:
         throw new ApiError(404, 'not found: use /ipfs/<CID>')
     }
   }
 
-  #cidMount (root: CID, { signal }: Visit): Mount {
-    return {
-      root,
-      prefixLength: 2,
-      access: async () => await this.#components.content.access(root, this.#config().serve, { signal }),
-      cacheControl: 'immutable',
-      ipfsPath: `/ipfs/${root}`
+  #cidMount (root: CID, { serve, ...place }: Place, { signal }: Visit): Mount {
+    const access: Mount['access'] = async () =>
+      root.equals(probeCid)
+        ? { pin: pinWith(root), followsLinks: false }
+        : await this.#components.content.access(root, serve ?? this.#config().serve, { signal })
+    return { ...place, root, access, cacheControl: 'immutable', ipfsPath: `/ipfs/${root}` }
+  }
+
+  async #ipnsRoute (name: string, place: Place, visit: Visit): Promise<Route> {
+    const resolved = await this.#ipns.resolve(name, visit)
+    const { root, segments } = parsePath(resolved.path)
+    const lifetime = Math.min(resolved.ttl, resolved.expiresAt - this.#components.clock.now())
+    const mount: Mount = {
+      ...this.#cidMount(root, place, visit),
+      base: segments,
+      cacheControl: `public, max-age=${Math.max(0, Math.floor(lifetime / 1000))}`,
+      ipfsPath: `/ipns/${name}`
     }
+    return wantsRecord(visit) ? await recordResponse(name, resolved, mount, visit) : mount
   }
 }

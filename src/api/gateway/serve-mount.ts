@@ -5,7 +5,7 @@ import { notFound } from './mount.ts'
 import type { Exchange } from './responses.ts'
 import { contentResponse } from './responses.ts'
 import { findPage, missingPageResponse } from './site.ts'
-import { findTarget } from './target.ts'
+import { findTarget, joinTargets } from './target.ts'
 
 /**
  * The headers of content on the host that all CIDs share. Without `allow-same-origin`, each page has an origin of its
@@ -26,10 +26,13 @@ export async function serveMount (exchange: Exchange): Promise<ApiResponse> {
   const { mount, path, segments, read } = exchange
   const { base = [], prefixLength, ipfsPath } = mount
   const isSite = prefixLength === 0
-  const top = base.length === 0 ? mount.root : (await findTarget(mount.root, base, read))?.cid
+  const above = base.length === 0 ? undefined : await findTarget(mount.root, base, read)
+  const top = base.length === 0 ? mount.root : above?.cid
   if (top === undefined) throw notFound()
   const find = isSite && !path.endsWith('/') ? findPage : findTarget
-  const target = await find(top, segments.slice(prefixLength), read)
+  const found = await find(top, segments.slice(prefixLength), read)
+  // A client can verify a CAR file against an IPNS record only if it has the blocks of the record's path too.
+  const target = found && above && ipfsPath !== undefined ? joinTargets(above, found) : found
   if (target === undefined && !isSite) throw notFound()
   const response = target === undefined
     ? await missingPageResponse(top, exchange)

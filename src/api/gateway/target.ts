@@ -60,3 +60,10 @@ export async function findTarget (root: CID, path: readonly string[], read: Read
   }
   return { cid, bytes: await read(cid), name: path.at(-1) ?? '', roots, onPath }
 }
+
+/** Joins two paths, of which the second begins where the first ends. */
+export const joinTargets = (first: Target, second: Target): Target => ({
+  ...second,
+  roots: [...first.roots, ...second.roots.slice(1)],
+  onPath: [...first.onPath, ...second.onPath]
+})

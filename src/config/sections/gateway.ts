@@ -1,8 +1,9 @@
 /** The `gateway` section. */
 import { plainCid } from '../../encoding/content-name.ts'
+import { canonicalKey } from '../../encoding/ipns-key.ts'
 import { amount, field, text } from '../schema/fields.ts'
 import { schema, type SchemaValues } from '../schema/schema.ts'
-import { oneOf, stringsOfMultiaddrs, textMap } from '../schema/value-types.ts'
+import { oneOf, stringsOfMultiaddrs, textList, textMap } from '../schema/value-types.ts'
 
 const extension = true
 
@@ -11,11 +12,26 @@ const checkUrl = (url: string): string | undefined =>
     ? undefined
     : 'must be an http or https address without a path, such as https://files.example.com'
 
+const isHost = (text: string): boolean => /^[a-z\d-]+(?:\.[a-z\d-]+)*$/.test(text)
+/** Excludes IP addresses, and hosts with one label such as `localhost`. */
+const isDomain = (text: string): boolean => isHost(text) && /\.[a-z][^.]*$/.test(text)
+const hostForm = 'a lowercase host name without a scheme or port'
+
+/** Returns a check that names the first invalid entry of a list. */
+const checkEach =
+  (isValid: (entry: string) => boolean, form: string) => (list: readonly string[]): string | undefined => {
+    const invalid = list.find((entry) => !isValid(entry))
+    return invalid === undefined ? undefined : `${JSON.stringify(invalid)} must be ${form}`
+  }
+
+const checkIpns = checkEach(
+  (name) => isDomain(name) || canonicalKey(name) !== undefined,
+  'an IPNS key or a lowercase domain name, without /ipns/'
+)
+
 function checkSites (sites: Readonly<Record<string, string>>): string | undefined {
   for (const [host, cid] of Object.entries(sites)) {
-    if (!/^[a-z\d-]+(?:\.[a-z\d-]+)*$/.test(host)) {
-      return `${JSON.stringify(host)} must be a lowercase host name without a scheme or port`
-    }
+    if (!isHost(host)) return `${JSON.stringify(host)} must be ${hostForm}`
     try {
       plainCid(cid)
     } catch {
@@ -38,6 +54,20 @@ export const gatewaySchema = schema({
   serve: field(oneOf('shared', 'all'), 'shared', { extension }),
   /** The [websites](../sharing.md#websites): the CID of a public pin for each host name. A running peer reloads them. */
   sites: field(textMap, {}, { extension, check: checkSites }),
+  /**
+   * The [IPNS keys and DNSLink domains](../sharing.md#ipns-and-dnslink-at-the-gateway) that the gateway resolves. A
+   * running peer reloads them.
+   */
+  ipns: field(textList, [], { extension, hide: 'when zero', check: checkIpns }),
+  /**
+   * The host below which each shared CID has a [subdomain](../sharing.md#subdomains), as in `CID.ipfs.HOST`. If empty,
+   * there are none. A running peer reloads it.
+   */
+  subdomainHost: text('', {
+    extension,
+    hide: 'when zero',
+    check: (host) => host === '' || host === 'localhost' || isDomain(host) ? undefined : `must be ${hostForm}`
+  }),
   /** The average number of requests per second for one client, with bursts of ten times as many. 0 is unlimited. */
   clientRate: amount(100, { extension }),
   /** The number of concurrent requests for one client. 0 is unlimited. */
@@ -49,3 +79,7 @@ export const gatewaySchema = schema({
 })
 
 export type GatewayConfig = SchemaValues<typeof gatewaySchema>
+
+/** Returns false for the hosts that share links may have, which only an entry in `sites` can take over. */
+export const mayBeSite = (host: string, { url, subdomainHost }: GatewayConfig): boolean =>
+  isDomain(host) && host !== subdomainHost && host !== URL.parse(url)?.hostname.replace(/\.$/, '')

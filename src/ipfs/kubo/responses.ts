@@ -1,5 +1,6 @@
 /** Decodes and validates kubo's JSON responses. */
 import type { PeerId } from '@libp2p/interface'
+import { base64pad } from 'multiformats/bases/base64'
 import { CID } from 'multiformats/cid'
 import { isAmount } from '../../encoding/object-fields.ts'
 import { addressesAmong, peerIdOfText } from '../../encoding/parse-address.ts'
@@ -140,6 +141,10 @@ export function decodeResolved (value: unknown): CID {
   if (cid === undefined) throw new InvalidValueError('path', `IPFS resolved the name to an invalid path: ${path}`)
   return cidFrom(cid)
 }
+
+/** Decodes the response of `routing/get`. */
+export const decodeRoutingValue = (value: unknown): Uint8Array =>
+  named('record', () => base64pad.baseDecode(text(value, 'Extra')))
 
 /**
  * Decodes one line of `dag/stat?progress=true` for a single DAG: the bytes read so far, and whether it is the last

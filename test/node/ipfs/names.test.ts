@@ -6,7 +6,7 @@ import { createIPNSRecord, marshalIPNSRecord } from 'ipns'
 import { base36 } from 'multiformats/bases/base36'
 import { afterAll, expect, it } from 'vitest'
 import type { NameSources } from '../../../node/ipfs/names/names.ts'
-import { resolveName } from '../../../node/ipfs/names/names.ts'
+import { followName, resolveName } from '../../../node/ipfs/names/names.ts'
 import { testCid } from '../../contract/values.ts'
 import { startDnsServer } from './dns-server.ts'
 
@@ -22,6 +22,8 @@ const server = await startDnsServer({
   '_dnslink.ping.test': ['dnslink=/ipns/pong.test'],
   '_dnslink.pong.test': ['dnslink=/ipns/ping.test/more'],
   '_dnslink.bad.test': ['dnslink=/ipfs/nothing'],
+  '_dnslink.bare.test': ['verification', `dnslink=${testCid(1)}`],
+  '_dnslink.old.test': [String(testCid(1))],
   '_dnslink.empty.test': [],
   '_dnslink.broken.test': 2,
   ...Object.fromEntries(Array.from({ length: 40 }, (_, n) => [`_dnslink.${n}.test`, [`dnslink=/ipns/${n + 1}.test`]]))
@@ -35,6 +37,8 @@ const withRecords = (...records: Uint8Array[]): NameSources => ({ dnsServers, dh
 
 it.each([
   ['a.test', `${one}/docs`],
+  ['bare.test', one],
+  ['old.test', one],
   ['A.test./x/y', `${one}/docs/x/y`],
   ['bücher.test/x', `${one}/docs/v2/x`]
 ])('resolves /ipns/%s', async (path, expected) => {
@@ -66,6 +70,14 @@ it('uses the newest IPNS record that is valid, and follows it to a DNSLink name'
   )
   expect(await resolveName(`/ipns/${id}`, sources)).toBe(`${one}/docs`)
   expect(await resolveName('/ipns/key.test/x', sources)).toBe(`${one}/docs/k/x`)
+})
+
+it('returns the record of the first name, and the shortest lifetimes in the chain', async () => {
+  const signed = await createIPNSRecord(key, one, 1, 3_600_000, { ttlNs: 90e9 })
+  const [bytes, expiresAt] = [marshalIPNSRecord(signed), Date.parse(signed.validity)]
+  const sources = { dnsServers, records: async () => [bytes] }
+  expect(await followName(`/ipns/${id}`, sources)).toEqual({ path: one, ttl: 90_000, expiresAt, record: bytes })
+  expect(await followName('/ipns/key.test', sources)).toEqual({ path: `${one}/k`, ttl: 60_000, expiresAt })
 })
 
 it('accepts an embedded public key only for its own name', async () => {

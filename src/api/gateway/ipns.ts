@@ -1,0 +1,139 @@
+/** Resolves and caches the IPNS keys and DNSLink domains in `gateway.ipns`. A visitor cannot cause any other lookup. */
+import { base32 } from 'multiformats/bases/base32'
+import { sha256 } from 'multiformats/hashes/sha2'
+import { raceSignal, within } from '../../async/signals.ts'
+import { TaskGroup } from '../../async/task-group.ts'
+import type { AbortOptions, Clock, Logger } from '../../component.ts'
+import { errorText, timeSince } from '../../component.ts'
+import type { GatewayConfig } from '../../config/sections/gateway.ts'
+import { canonicalKey } from '../../encoding/ipns-key.ts'
+import { ApiError, badRequest } from '../errors.ts'
+import { disposition } from '../http/disposition.ts'
+import { respondWith, seekable } from '../http/representation.ts'
+import type { ApiResponse } from '../http/response.ts'
+import { mediaRanges } from '../routes/content-formats.ts'
+import type { Mount, Visit } from './mount.ts'
+import { notFound } from './mount.ts'
+
+export interface ResolvedName {
+  /** The path that the name points to. */
+  readonly path: string
+  /** How long clients may cache the result, in ms. */
+  readonly ttl: number
+  /** When the signature of a record ceases to be valid, in Unix ms. */
+  readonly expiresAt: number
+  /** The signed record, if the name is a key. */
+  readonly record?: Uint8Array | undefined
+}
+
+export interface IpnsComponents {
+  /** Follows an `/ipns/` path until it reaches an `/ipfs/` path. */
+  readonly resolveName: (path: string, options: AbortOptions) => Promise<ResolvedName>
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+type Outcome = ResolvedName | { readonly failure: string }
+
+/** How long results and failures are kept, and the longest time for a lookup, in ms. */
+const cacheTime = 60_000
+const lookupTimeout = 60_000
+const recordType = 'application/vnd.ipfs.ipns-record'
+
+/** Returns the form of a key or domain that the methods of `IpnsNames` expect. */
+export const canonicalName = (name: string): string => canonicalKey(name) ?? name.toLowerCase().replace(/\.$/, '')
+
+export class IpnsNames {
+  readonly #components: IpnsComponents
+  readonly #config: () => GatewayConfig
+  readonly #tasks = new TaskGroup()
+  readonly #outcomes = new Map<string, Outcome & { readonly at: number }>()
+  /** The canonical names of each list that the configuration has had. */
+  readonly #lists = new WeakMap<readonly string[], ReadonlySet<string>>()
+
+  constructor (components: IpnsComponents, config: () => GatewayConfig) {
+    this.#components = components
+    this.#config = config
+  }
+
+  close (): void {
+    this.#tasks.abort()
+  }
+
+  /** Throws ApiError. The cause of a failure is only logged, because it may contain internal addresses. */
+  async resolve (name: string, { signal }: AbortOptions): Promise<ResolvedName> {
+    if (!this.#isListed(name)) {
+      throw new ApiError(501, 'this gateway resolves only the names in its setting gateway.ipns')
+    }
+    const outcome = await raceSignal(this.#current(name), signal)
+    if ('failure' in outcome) throw new ApiError(502, `no valid record was found for ${name}. Try again in a minute`)
+    return outcome
+  }
+
+  /** Returns the last outcome for a listed name without waiting, and starts a lookup if one is due. */
+  peek (name: string): Outcome | undefined {
+    this.#tasks.spawn(`resolving ${name}`, async () => await this.#current(name))
+    return this.#outcomes.get(name)
+  }
+
+  #isListed (name: string): boolean {
+    const { ipns } = this.#config()
+    const names = this.#lists.get(ipns) ?? new Set(ipns.map(canonicalName))
+    this.#lists.set(ipns, names)
+    return names.has(name)
+  }
+
+  async #current (name: string): Promise<Outcome> {
+    const { clock } = this.#components
+    const known = this.#outcomes.get(name)
+    const isFresh = known !== undefined && timeSince(clock, known.at) < cacheTime
+    if (isFresh && ('failure' in known || known.expiresAt > clock.now())) return known
+    // The lookup outlives the request, so that a visitor who disconnects cannot make it start again.
+    return await this.#tasks.singleFlight(name, async () => {
+      const outcome = await this.#lookUp(name)
+      this.#outcomes.set(name, { ...outcome, at: clock.now() })
+      return outcome
+    })
+  }
+
+  async #lookUp (name: string): Promise<Outcome> {
+    const { resolveName, clock, log } = this.#components
+    try {
+      return await within(
+        clock,
+        lookupTimeout,
+        this.#tasks,
+        async (options) => await resolveName(`/ipns/${name}`, options)
+      )
+    } catch (error) {
+      if (!this.#tasks.signal.aborted) log.warn(`failed to resolve /ipns/${name}:`, errorText(error))
+      return { failure: errorText(error) }
+    }
+  }
+}
+
+/** Returns true if the request asks for the signed record instead of the content. */
+export const wantsRecord = ({ query, headers }: Visit): boolean =>
+  query.has('format')
+    ? query.get('format') === 'ipns-record'
+    : mediaRanges(headers.get('accept') ?? '')[0]?.type === recordType
+
+export async function recordResponse (
+  name: string,
+  { record }: ResolvedName,
+  mount: Mount,
+  visit: Visit
+): Promise<ApiResponse> {
+  if (record === undefined || visit.segments.length > mount.prefixLength) {
+    throw badRequest('only /ipns/<key> has an IPNS record. A domain or a path below the key has none')
+  }
+  // The record contains the CID, so it is as private as the content.
+  if (await mount.access() === undefined) throw notFound()
+  return respondWith({
+    type: recordType,
+    etag: `"${base32.baseEncode((await sha256.digest(record)).digest)}"`,
+    cacheControl: mount.cacheControl,
+    saveAs: disposition('attachment', visit.query.get('filename') ?? `${name}.ipns-record`),
+    body: seekable(record)
+  }, visit.headers)
+}
