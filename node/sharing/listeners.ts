@@ -71,6 +71,7 @@ export async function sharingInfo (
     serves_all: servesAll(listeners),
     public_network: listeners.network !== undefined,
     kubo: config.ipfsConnector.kind === 'ipfshttp',
+    private_links: true,
     ...announce === undefined ? {} : { announce }
   }
 }

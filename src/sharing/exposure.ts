@@ -2,8 +2,7 @@
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { withTimeout } from '../async/signals.ts'
-import type { PeerContext } from '../cluster/components.ts'
-import type { AbortOptions } from '../component.ts'
+import type { AbortOptions, Clock } from '../component.ts'
 import { timeSince } from '../component.ts'
 import { CodedError, errorCodeOf } from '../error-codes.ts'
 import { blockKey, inlineBlock, mayHaveLinks } from '../ipfs/block.ts'
@@ -12,12 +11,16 @@ import type { BlockGet } from '../ipfs/dag/resolve.ts'
 import { resolvePath } from '../ipfs/dag/resolve.ts'
 import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
 import type { MemberBlocks } from '../ipfs/embedded/remote-blocks.ts'
+import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import { isVersion } from '../names/record.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { Store } from '../store/store.ts'
 import { BlockIndex } from './block-index.ts'
 import type { Access, PublicContent } from './public-content.ts'
 
-export interface ExposureComponents extends Pick<PeerContext, 'connector' | 'clock'> {
+export interface ExposureComponents {
+  readonly connector: Pick<IpfsConnector, 'blockGetLocal'>
+  readonly clock: Clock
   readonly content: Pick<PublicContent, 'access' | 'roots'>
   readonly members: Pick<MemberBlocks, 'fetchNow'>
   readonly store: Store
@@ -48,7 +51,7 @@ export class Exposure {
   /** Returns the normalized path in a pin, and its CID. Of a version of a name, only the content can be selected. */
   async resolve (pin: Pin, given: string, options: AbortOptions): Promise<{ path: string, content: CID }> {
     const segments = given.split('/').filter((segment) => segment !== '')
-    if (pin.name.startsWith('pinswarm/names/') && (segments[0] ??= 'content') !== 'content') {
+    if (isVersion(pin) && (segments[0] ??= 'content') !== 'content') {
       throw invalid('a path in a version of a name must begin with "content"')
     }
     const path = segments.join('/')

@@ -53,7 +53,7 @@ it('relays shared content from its holder without storing it, until it is unshar
   await vi.waitFor(async () => expect(await collect(relay.pins())).toHaveLength(1), 30_000)
   const ctl = async (peer: NodePeer, ...args: string[]) => await runCtlAt(peer.restAddresses()[0] ?? '', args)
 
-  expect(await ctl(holder, 'share', root)).toMatchObject({ code: 1, error: expect.stringContaining('listen_multi') })
+  expect(await ctl(holder, 'share', root)).toMatchObject({ code: 1, error: expect.stringContaining('--gateway on') })
   expect((await ctl(holder, 'pin', 'add', `/ipns/${relay.peerId}`)).out).toMatch(/400[^]*helia\.network/)
   const link = (await ctl(relay, 'share', root)).out.trim()
   expect(await (await fetch(`${link}/${name}`)).text()).toBe('hello')

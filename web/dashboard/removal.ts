@@ -24,10 +24,11 @@ async function isFolder (session: Session, cid: string): Promise<boolean | undef
 
 async function confirmOne (session: Session, cid: string): Promise<boolean> {
   const [pin, folder] = await Promise.all([session.client.pinGet(cid), isFolder(session, cid)])
-  if (folder === false && !isShared(pin)) return true
+  const hasLink = isShared(pin) || pinListOf(session).links.of({ cid, name: pin.name }).length > 0
+  if (folder === false && !hasLink) return true
   return await ask(`Remove ${folder === true ? 'the folder ' : ''}${titleOf(pin)}?`, [
     folder === true && 'This removes the whole folder, with every file in it, from all machines.',
-    isShared(pin) && 'It is shared, and its link will stop working.'
+    hasLink && 'It is shared, and its link will stop working.'
   ])
 }
 
@@ -38,7 +39,7 @@ export async function confirmRemoval (session: Session, cids: readonly string[])
   const titles = cids.slice(0, 3).map((cid) => titleOf({ cid, name: table.names[table.row(cid) ?? -1] ?? '' }))
   if (cids.length > titles.length) titles.push(plural(cids.length - titles.length, 'other'))
   const folders = cids.filter((cid) => inventory.folders.has(cid)).length
-  const shared = cids.filter((cid) => table.isShared(cid)).length
+  const shared = cids.filter((cid) => pinListOf(session).sharingOf(table.row(cid) ?? -1) !== '').length
   return await ask(`Remove ${plural(cids.length, 'file')}?`, [
     `This removes ${new Intl.ListFormat('en').format(titles)} from all machines.`,
     folders > 0 && `That includes everything in ${plural(folders, 'folder')}.`,

@@ -41,8 +41,11 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
     ls: lazy('List and search files and folders', async () => (await import('./commands/ls.ts')).ls),
     get: lazy('Download a file or directory', async () => (await import('./commands/get.ts')).get),
     cat: lazy('Print the contents of files', async () => (await import('./commands/cat.ts')).cat),
-    share: lazy('Make pins public, and print their links', async () => (await import('./commands/share.ts')).share),
-    unshare: lazy('Make shared pins private again', async () => (await import('./commands/share.ts')).unshare),
+    share: lazy(
+      'Create public or private links to pins',
+      async () => (await import('./commands/share/share.ts')).share
+    ),
+    unshare: lazy('End public and private links', async () => (await import('./commands/share/unshare.ts')).unshare),
     backup: lazy('Copy all files into a folder', async () => (await import('./backup/backup.ts')).backup),
     restore: lazy('Bring back the files of a backup', async () => (await import('./backup/restore.ts')).restore),
     pin: {

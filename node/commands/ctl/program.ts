@@ -115,7 +115,7 @@ async function runCommand (
       : await caller.findApi?.(globals)
     return await run({
       // Other commands do not send the admin token, because pins that are created with a token record its owner.
-      client: await clientOf(flags, streams, local, words[0] === 'settings', (close) => {
+      client: await clientOf(flags, streams, local, words[0] === 'settings' || words[0] === 'share', (close) => {
         closing.push(close)
       }),
       out: new Output(

@@ -17,16 +17,19 @@ import { scopedNames } from './scoped-names.ts'
 import type { Grant } from './tokens.ts'
 import { ownerKey } from './tokens.ts'
 
+/** Throws a 403 error if a token is limited to pins with other names. */
+export function checkNamePrefix (grant: Grant | undefined, pinName: string): void {
+  const name = pinName.startsWith(versionPrefix) ? pinName.slice(versionPrefix.length) : pinName
+  if (grant?.namePrefix !== undefined && !name.startsWith(grant.namePrefix)) {
+    throw forbidden(`this token only allows pins whose name begins with ${JSON.stringify(grant.namePrefix)}`)
+  }
+}
+
 /** Wraps the cluster so that the methods that change the pinset enforce the token's permissions (`grant`). */
 export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   const { owner, namePrefix, maxPins } = grant
 
-  const checkName = (pinName: string): void => {
-    const name = pinName.startsWith(versionPrefix) ? pinName.slice(versionPrefix.length) : pinName
-    if (namePrefix !== undefined && !name.startsWith(namePrefix)) {
-      throw forbidden(`this token only allows pins whose name begins with ${JSON.stringify(namePrefix)}`)
-    }
-  }
+  const checkName = (pinName: string): void => checkNamePrefix(grant, pinName)
   /** Checks the name that a request gives to a pin. A forged version could replace or displace the real ones. */
   const checkNewName = (name = ''): void => {
     if (name.startsWith(versionPrefix)) requireAdminForVersions()

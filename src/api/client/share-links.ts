@@ -1,4 +1,9 @@
 /** Share links, and the notes about them that the command line and the dashboard show. */
+import { plural } from '../../encoding/counts.ts'
+import { percentEncode } from '../../encoding/file-names.ts'
+import { fileNameQuery, innerPath, publishedName, type Shareable, titleOf } from '../../sharing/titles.ts'
+import type { GatewayState } from '../definitions/gateway.ts'
+import type { NewLink } from '../definitions/links.ts'
 import type { AnnounceInfo, SharingInfo } from '../definitions/sharing.ts'
 
 /** Returns true if sharing a pin on this peer gives the public a way to get it. */
@@ -7,20 +12,35 @@ export const canShare = ({ url, public_network }: SharingInfo): boolean => url !
 export const isLoopbackUrl = (url: string): boolean =>
   /^http:\/\/(?:localhost|127(?:\.\d+){3}|0\.0\.0\.0|\[::1?\]):/.test(url)
 
-/** Returns the query that sets the name and type of a download, if `name` looks like a file name. */
-export function fileNameQuery (name: string): string {
-  const file = name.slice(name.lastIndexOf('/') + 1).toWellFormed()
-  return /\.[a-z][a-z\d]{1,4}$/i.test(file) ? `?filename=${encodeURIComponent(file)}` : ''
+/** Returns the public link to a pin, or to a file in it. For a name, `cid` must be the CID of its content. */
+export function shareLink ({ url }: SharingInfo, item: Shareable): string {
+  const name = publishedName(item)
+  const path = innerPath(item).split('/').map((segment) => segment && `/${percentEncode(segment)}`).join('')
+  if (url === '') return `ipfs://${item.cid}${path}`
+  return `${url}/${name === undefined ? `ipfs/${item.cid}` : `name/${percentEncode(name)}`}${
+    path || fileNameQuery(item)
+  }`
 }
 
-/** Returns the public link to a pin. */
-export const shareLink = ({ url }: SharingInfo, cid: string, name: string): string =>
-  url === '' ? `ipfs://${cid}` : `${url}/ipfs/${cid}${fileNameQuery(name)}`
+/** Says who can reach the gateway once it is on. */
+export function gatewayAudience ({ hosts }: GatewayState): string {
+  const reachable = hosts.find(({ is_private }) => !is_private) ?? hosts[0]
+  const audience = reachable === undefined
+    ? 'No other device can reach it now, because this machine has no network address.'
+    : reachable.is_private
+    ? `Every device in your network can reach it at ${reachable.host}, and the internet only if you forward its port.`
+    : `Anyone on the internet can reach it at ${reachable.host}, unless a firewall blocks its port.`
+  return `Links need the gateway, a read-only web server on this machine. ${audience} It does not encrypt connections.`
+}
 
-/** Names a pin, or a file in it, as the user knows it. */
-export function titleOf ({ cid, name, path = '' }: { cid: string, name: string, path?: string }): string {
-  const full = [name || cid, path].filter((part) => part !== '').join('/')
-  return full
+/** Says what the gateway serves once it is on. */
+export function gatewayContent (state: GatewayState): { readonly summary: string, readonly titles: readonly string[] } {
+  const { serves_all, pins, pin_count, link_count } = state
+  if (serves_all) return { summary: 'Every file becomes public, because gateway.serve is "all".', titles: [] }
+  const links = link_count === 0 ? '' : `It will serve ${plural(link_count, 'existing private link')}. `
+  const files = pin_count === 0 ? 'No file becomes public until you share it.' : 'These shared files become public:'
+  const others = pin_count > pins.length ? [`and ${plural(pin_count - pins.length, 'other')}`] : []
+  return { summary: links + files, titles: [...pins.map(titleOf), ...others] }
 }
 
 /** Returns the reasons why content on this peer can be public without being shared. */
@@ -49,11 +69,43 @@ export function networkNotes ({ public_network, announce }: SharingInfo): readon
 export const announceSummary = ({ announced, roots }: AnnounceInfo): string =>
   `Public pins on this peer that are announced on the IPFS network: ${announced} of ${roots}.`
 
-/** Returns the notes that accompany a new link. */
-export const linkNotes = (info: SharingInfo): readonly string[] => [
-  ...isLoopbackUrl(info.url)
+const addressNotes = ({ url }: SharingInfo): readonly string[] =>
+  isLoopbackUrl(url)
     ? ['The link works only on the machine of the peer. For others, set gateway.url to the public address.']
-    : [],
+    : []
+
+/** Returns the notes that accompany a new public link. */
+export const linkNotes = (info: SharingInfo): readonly string[] => [
+  ...addressNotes(info),
   ...networkNotes(info),
   ...exposureNotes(info)
 ]
+
+export const uncheckedNotes = (unchecked: number): readonly string[] =>
+  unchecked === 0
+    ? []
+    : [`This content may also be part of ${plural(unchecked, 'public file')} that could not be read.`]
+
+const machines = (names: readonly string[]): string =>
+  names.length > 5 ? plural(names.length, 'machine') : new Intl.ListFormat('en').format(names)
+
+/** Returns the warnings about a new private link. */
+export const privateLinkNotes = (info: SharingInfo, { kubo, unchecked, unconfirmed }: NewLink): readonly string[] => [
+  ...addressNotes(info),
+  ...kubo
+    ? [
+      'This cluster uses kubo. A kubo on the public IPFS network gives any file that it stores to anyone who knows the CID, even after you revoke the link.'
+    ]
+    : [],
+  ...uncheckedNotes(unchecked),
+  ...unconfirmed.length === 0 ? [] : [`The link has not reached ${machines(unconfirmed)} yet.`]
+]
+
+export const revocationNotes = (unconfirmed: readonly string[]): readonly string[] =>
+  unconfirmed.length === 0
+    ? []
+    : [
+      `The revocation has not reached ${
+        machines(unconfirmed)
+      } yet. Until it does, a gateway there still serves the link.`
+    ]

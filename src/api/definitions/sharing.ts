@@ -24,6 +24,7 @@ export const sharingApi = define({
       serves_all: boolean.about('a listener of this peer also serves pins that are not shared'),
       public_network: boolean.about('the embedded store is on the public IPFS network'),
       kubo: boolean.about('the peer uses kubo, which publishes its content by itself'),
+      private_links: optional(boolean).about('the peer has the routes below `/sharing/`'),
       announce: optional(announce)
     })
   }).about({

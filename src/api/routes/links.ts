@@ -8,7 +8,8 @@ import type { PrivateLinks } from '../../sharing/links/private-links.ts'
 import type { Link } from '../../sharing/links/records.ts'
 import { maxLabel, maxPath } from '../../sharing/links/records.ts'
 import { linkSegment, shortId } from '../../sharing/links/token.ts'
-import { fileNameQuery, titleOf } from '../client/share-links.ts'
+import { fileNameQuery, titleOf } from '../../sharing/titles.ts'
+import { checkNamePrefix } from '../auth/scoped-cluster.ts'
 import type { LinkInfo } from '../definitions/links.ts'
 import { linksApi } from '../definitions/links.ts'
 import { ApiError, badRequest } from '../errors.ts'
@@ -24,14 +25,6 @@ export interface LinksHost {
 
 /** 100 years, in seconds. */
 const maxLifetime = 36_500 * 86_400
-
-function checkPrefix ({ grant }: RouteContext, { name }: Pin): void {
-  if (grant?.namePrefix === undefined || name.startsWith(grant.namePrefix)) return
-  throw new ApiError(
-    403,
-    `forbidden: this token only allows pins whose name begins with ${JSON.stringify(grant.namePrefix)}`
-  )
-}
 
 export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestRoute[] {
   const infoOf = (id: string, link: Link, { name }: Pin): LinkInfo => ({
@@ -66,7 +59,7 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
       await catchUp(context)
       const pin = await log.pinset.get(cidParameter(cid), { signal })
       if (pin === undefined) throw new PinNotFoundError()
-      checkPrefix(context, pin)
+      checkNamePrefix(context.grant, pin.name)
       if (pin.type !== 'pin' && pin.type !== 'meta-pin') {
         throw badRequest('this is a shard. Share the whole file instead')
       }
@@ -81,13 +74,13 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
       const expiresAt = expiresIn === undefined ? undefined : Math.floor(clock.now() + expiresIn * 1000)
       const { id, token, link, ...notes } = await links.create({ ...target, pin: pin.cid, label, expiresAt })
       const info = infoOf(id, link, pin)
-      return { ...info, ...notes, unchecked, urlPath: `/${linkSegment}/${token}${fileNameQuery(titleOf(info))}` }
+      return { ...info, ...notes, unchecked, urlPath: `/${linkSegment}/${token}${fileNameQuery(info)}` }
     }),
 
     handle(linksApi.linkRevoke, async (context, { id }) => {
       for (const { link } of links.list().filter((each) => shortId(each.id) === id)) {
         const pin = await log.pinset.get(link.pin)
-        if (pin !== undefined) checkPrefix(context, pin)
+        if (pin !== undefined) checkNamePrefix(context.grant, pin.name)
       }
       const unconfirmed = await links.revoke(id)
       if (unconfirmed === undefined) throw new ApiError(404, 'this machine knows no such link')

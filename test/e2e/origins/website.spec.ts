@@ -37,7 +37,7 @@ test('a website has its styles and scripts, and cannot use the API', async ({ pa
   }
   await page.goto(`${peer.base}/webui/#/pins/${cid}`)
   await page.getByRole('button', { name: 'Share', exact: true }).click()
-  await page.getByRole('button', { name: 'Create link' }).click()
+  await page.getByRole('button', { name: 'Make public' }).click()
   const link = await page.getByRole('dialog').getByRole('link').innerText()
   await visit(link, 'null')
 

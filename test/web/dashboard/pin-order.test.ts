@@ -30,6 +30,7 @@ function sourceOf (rows: readonly Row[]): RowSource {
     table,
     typeOf: (row) => table.types[row] ?? 'other',
     sizeOf: (row) => rows[row]?.size,
+    sharingOf: (row) => table.isShared(row) ? 'Public' : '',
     healthOf: (row) => rows[row]?.health
   }
 }
@@ -46,6 +47,12 @@ const facts: readonly Row[] = [
   { size: 70, name: 'A.JPG', health: { state: 'unknown', copies: 0, minimum: 1, missing: { c: 'unverified' } } },
   { size: 1000, isPart: true }
 ]
+
+it('counts and filters shared files, and ignores a mark that was copied from another pin', async () => {
+  const rows = [{}, { metadata: 'a=b\npinswarm.share=Cid-1-x' }, { metadata: 'pinswarm.share=Cid-1-x' }]
+  expect(await shown(rows, { filter: 'shared' })).toEqual([1])
+  expect((await listed(sourceOf(rows), {})).counts.shared).toBe(1)
+})
 
 describe('sorting', () => {
   it('is stable in both directions for any number of pins', async () => {

@@ -12,7 +12,7 @@ const types: readonly FileType[] = ['folder', 'image', 'video', 'audio', 'docume
 export interface Criteria {
   /** Words that must all occur in the name, the metadata or the CID. */
   readonly search: string
-  readonly filter: HealthFilter | ''
+  readonly filter: HealthFilter | 'shared' | ''
   readonly type: FileType | ''
   /** The ID of a peer that should hold the pin. */
   readonly peer: string
@@ -34,7 +34,7 @@ export function criteriaOf (query: Query): Criteria {
   const sort = sortKeys.find((key) => key === query['sort']) ?? allPins.sort
   return {
     search: query['q'] ?? '',
-    filter: healthFilterNames.find((name) => name === query['filter']) ?? '',
+    filter: [...healthFilterNames, 'shared' as const].find((name) => name === query['filter']) ?? '',
     type: types.find((type) => type === query['type']) ?? '',
     peer: query['peer'] ?? '',
     sort,

@@ -12,8 +12,9 @@ import { allPins, type Criteria, queryOf } from './criteria.ts'
 import type { FileType } from './file-types.ts'
 import type { Health } from './health.ts'
 import { InventoryFeed } from './inventory-feed.ts'
+import { LinkFeed } from './link-feed.ts'
 import { Pacer } from './pacer.ts'
-import { emptyListing, type Listing, listingOf, type RowSource } from './pin-order.ts'
+import { emptyListing, type Listing, listingOf, type RowSource, type Sharing } from './pin-order.ts'
 import type { PinRow } from './pin-table.ts'
 import { PinTable, rowOf } from './pin-table.ts'
 import { StatusFeed } from './status-feed.ts'
@@ -31,6 +32,7 @@ const longestRetry = 60_000
 export class PinList implements RowSource {
   readonly members: Members
   readonly inventory: InventoryFeed
+  readonly links: LinkFeed
   load: LoadState = { kind: 'loading' }
   table = new PinTable()
   listing: Listing = emptyListing
@@ -69,6 +71,7 @@ export class PinList implements RowSource {
     this.#session = session
     this.members = membersOf(session)
     this.inventory = new InventoryFeed(session, () => this.#inventoryChanged())
+    this.links = new LinkFeed(session, () => this.#healthChanged())
     this.#unsubscribe.push(
       session.live.subscribe(['pin:added', 'pin:removed', 'status:changed', 'pin:progressed'], (event) => {
         this.#onEvent(event)
@@ -110,6 +113,11 @@ export class PinList implements RowSource {
 
   typeOf (row: number): FileType {
     return this.inventory.folders.has(this.table.cids[row] ?? '') ? 'folder' : this.table.types[row] ?? 'other'
+  }
+
+  sharingOf (row: number): Sharing {
+    const [cid = '', name = ''] = [this.table.cids[row], this.table.names[row]]
+    return this.table.isShared(row) ? 'Public' : this.links.of({ cid, name }).length > 0 ? 'Private link' : ''
   }
 
   sizeOf (row: number): number | undefined {
@@ -211,6 +219,7 @@ export class PinList implements RowSource {
     if (!this.inventory.isUnavailable) {
       this.#statuses?.stop()
       this.#statuses = undefined
+      if (!this.inventory.isLoading) this.links.refresh(this.#loading.signal)
     } else if (this.#statuses === undefined) {
       this.#statuses = new StatusFeed(this.#session, this.members, () => this.#healthChanged())
       this.#statuses.setVisible(this.#visible)

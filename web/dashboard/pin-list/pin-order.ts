@@ -6,11 +6,15 @@ import { type Health, type HealthFilter, healthFilterNames, healthFilters } from
 import { Pacer } from './pacer.ts'
 import type { PinTable } from './pin-table.ts'
 
+/** How others can open a file, or a part of it. */
+export type Sharing = 'Public' | 'Private link' | ''
+
 /** The pins, and what the peer reports about them. */
 export interface RowSource {
   readonly table: PinTable
   typeOf: (row: number) => FileType
   sizeOf: (row: number) => number | undefined
+  sharingOf: (row: number) => Sharing
   healthOf: (row: number) => Health | undefined
 }
 
@@ -23,11 +27,11 @@ export interface Listing {
   readonly unsized: number
   /** The number of all pins, without shards and cluster DAGs. */
   readonly files: number
-  /** The number of rows that each health filter would show, together with the other criteria. */
-  readonly counts: Readonly<Record<HealthFilter | '', number>>
+  /** The number of rows that each filter would show, together with the other criteria. */
+  readonly counts: Readonly<Record<Criteria['filter'], number>>
 }
 
-const noCounts = { '': 0, 'at-risk': 0, unavailable: 0, 'one-copy': 0, errors: 0, pending: 0, unknown: 0 }
+const noCounts = { '': 0, 'at-risk': 0, unavailable: 0, 'one-copy': 0, errors: 0, pending: 0, unknown: 0, shared: 0 }
 export const emptyListing: Listing = { rows: new Uint32Array(0), bytes: 0, unsized: 0, files: 0, counts: noCounts }
 
 /** Shorter words are not looked up in CIDs, because they would match many by chance. */
@@ -100,7 +104,9 @@ export async function listingOf (
     filtersByHealth.set(health, filters)
     counts['']++
     for (const name of filters) counts[name]++
-    if (filter !== '' && !filters.includes(filter)) continue
+    const isShared = source.sharingOf(row) !== ''
+    if (isShared) counts.shared++
+    if (filter === 'shared' ? !isShared : filter !== '' && !filters.includes(filter)) continue
     const size = source.sizeOf(row)
     if (size === undefined) unsized++
     else bytes += size

@@ -52,6 +52,7 @@ const naturalKey = (name: string): string =>
 
 const selectedBit = 1
 const goneBit = 2
+const sharedBit = 4
 
 /** Pin columns with an index by CID. Row numbers are stable; removed rows are only flagged. */
 export class PinTable {
@@ -98,6 +99,7 @@ export class PinTable {
       this.#size++
     }
     this.names[row] = pin.name
+    this.#mark(row, sharedBit, pin.metadata.split('\n').includes(`${shareKey}=${pin.cid}`))
     this.created[row] = pin.created
     this.types[row] = pin.isPart ? 'part' : typeByName(pin.name)
     this.searchTexts[row] = folded(pin.metadata === '' ? pin.name : `${pin.name}\n${pin.metadata}`)
@@ -124,9 +126,8 @@ export class PinTable {
   isSelected (row: number): boolean {
     return this.#has(row, selectedBit)
   }
-
-  isShared (cid: string): boolean {
-    return this.searchTexts[this.row(cid) ?? -1]?.includes(folded(`\n${shareKey}=${cid}`)) === true
+  isShared (row: number): boolean {
+    return this.#has(row, sharedBit)
   }
 
   select (row: number, selected: boolean): void {

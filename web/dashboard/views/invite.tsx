@@ -93,7 +93,7 @@ function Links ({ links }: { readonly links: readonly InviteLink[] }): JSX.Eleme
     <>
       {links.length > 1 && <Choice label="Address" value={link.host} options={options} onChange={setHost} />}
       <div class="invite">
-        {reach !== 'this computer' && <QrCode text={url} />}
+        {reach !== 'this computer' && <QrCode text={url} label="The join link as a QR code" />}
         <div class="invite-text">
           <p>{instructions[reach]}</p>
           <p class="invite-link mono" data-testid="join-link" role="region" aria-label="The join link" tabIndex={0}>

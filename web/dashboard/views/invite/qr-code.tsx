@@ -1,4 +1,4 @@
-/** Draws a join link as a QR code. */
+/** Draws a link as a QR code. */
 import type { JSX } from 'preact'
 import { useMemo } from 'preact/hooks'
 import encodeQR from 'qr'
@@ -15,7 +15,7 @@ function rowsOf (text: string): boolean[][] | undefined {
   }
 }
 
-export function QrCode ({ text }: { readonly text: string }): JSX.Element {
+export function QrCode ({ text, label }: { readonly text: string, readonly label: string }): JSX.Element {
   const rows = useMemo(() => rowsOf(text), [text])
   if (rows === undefined) return <p class="muted">This link is too long for a QR code.</p>
   const path = rows.map((row, y) => row.map((dark, x) => dark ? `M${x} ${y}h1v1h-1z` : '').join('')).join('')
@@ -24,7 +24,7 @@ export function QrCode ({ text }: { readonly text: string }): JSX.Element {
       class="qr"
       viewBox={`0 0 ${rows.length} ${rows.length}`}
       role="img"
-      aria-label="The join link as a QR code"
+      aria-label={label}
       shape-rendering="crispEdges"
     >
       <rect width={rows.length} height={rows.length} fill="#fff" />

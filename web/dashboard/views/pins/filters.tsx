@@ -8,14 +8,15 @@ import { setQuery } from '../../route.ts'
 import { Select } from '../../ui/field.tsx'
 import { Icon } from '../../ui/icons.tsx'
 
-const healthChoices: ReadonlyArray<readonly [Criteria['filter'], string]> = [
+const filterChoices: ReadonlyArray<readonly [Criteria['filter'], string]> = [
   ['', 'All'],
   ['at-risk', 'At risk'],
   ['unavailable', 'No copy'],
   ['one-copy', 'One copy'],
   ['errors', 'With errors'],
   ['pending', 'In progress'],
-  ['unknown', 'Unknown']
+  ['unknown', 'Unknown'],
+  ['shared', 'Shared']
 ]
 const typeChoices: ReadonlyArray<readonly [Criteria['type'], string]> = [
   ['', 'Any type'],
@@ -84,7 +85,7 @@ export function SearchBox ({ list }: { readonly list: PinList }): JSX.Element {
 
 export function PinFilters ({ list }: { readonly list: PinList }): JSX.Element {
   const { criteria, listing: { counts }, members, isCounted } = list
-  const offered = healthChoices.filter(([filter]) =>
+  const offered = filterChoices.filter(([filter]) =>
     filter === '' || filter === 'at-risk' || filter === criteria.filter || counts[filter] > 0
   )
   const peers = new Set([...members.all.filter(({ isTab }) => !isTab).map(({ id }) => id), criteria.peer])

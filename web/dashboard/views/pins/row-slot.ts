@@ -17,8 +17,8 @@ const text = (parent: HTMLElement): Text => parent.appendChild(document.createTe
 const svg = 'http://www.w3.org/2000/svg'
 
 /** Number of columns that are filled during fast scrolling. The remaining columns stay blank. */
-const quickColumns = 1
-const columns = ['name', 'status', 'reason', 'copies', 'size', 'added', 'shortCid'] as const
+const quickColumns = 2
+const columns = ['name', 'sharing', 'status', 'reason', 'copies', 'size', 'added', 'shortCid'] as const
 
 export class RowSlot {
   readonly element = document.createElement('div')
@@ -55,6 +55,7 @@ export class RowSlot {
     child(this.#badge, 'i', 'dot').setAttribute('aria-hidden', 'true')
     const parents = [
       this.#name,
+      child(name, 'span', 'sharing'),
       this.#badge,
       child(status, 'span', 'reason'),
       ...['copies num', 'size num', 'added num', 'cid mono'].map((kind) => cell(element, kind))
@@ -79,7 +80,7 @@ export class RowSlot {
     this.element.hidden = true
   }
 
-  /** Updates the row's content. With `isQuick`, writes only the name. */
+  /** Updates the row's content. With `isQuick`, writes only the name and its mark. */
   fill (next: RowText, isActive: boolean, isQuick: boolean): void {
     const shown = this.#shown
     this.cid = next.cid
@@ -94,6 +95,7 @@ export class RowSlot {
       this.#iconPath.setAttribute('d', typeIcons[next.type])
     }
     if (shown?.isNamed !== next.isNamed) this.#name.classList.toggle('unnamed', !next.isNamed)
+    if (shown?.sharing !== next.sharing) this.element.classList.toggle('shared', next.sharing !== '')
     if (shown?.tone !== next.tone) this.#badge.className = `badge ${next.tone}`
     this.#shown = next
   }

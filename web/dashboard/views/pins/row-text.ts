@@ -15,6 +15,7 @@ export interface RowText {
   readonly name: string
   readonly isNamed: boolean
   readonly type: FileType
+  readonly sharing: string
   readonly tone: Tone
   readonly status: string
   /** Why copies are missing. */
@@ -74,6 +75,7 @@ export function rowText (list: PinList, row: number, now: number): RowText {
     name: name === '' ? shorten(cid, 12, 8) : name,
     isNamed: name !== '',
     type: list.typeOf(row),
+    sharing: list.sharingOf(row),
     tone,
     status: totalBytes > 0 ? `${status} ${Math.min(99, Math.floor(100 * bytes / totalBytes))} %` : status,
     reason: health === undefined ? '' : reasonOf(health, list),

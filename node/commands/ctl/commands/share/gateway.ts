@@ -1,0 +1,44 @@
+/** Turns the gateway on and off for `share`. */
+import { clientOf } from '../../../../../src/api/client/client-of.ts'
+import { gatewayAudience, gatewayContent } from '../../../../../src/api/client/share-links.ts'
+import { gatewayApi } from '../../../../../src/api/definitions/gateway.ts'
+import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
+import type { CtlContext } from '../../command.ts'
+import { UsageError } from '../../command.ts'
+import { askToConfirm } from '../../lists/lists.ts'
+import { infoOf, printNotes } from './targets.ts'
+
+function gatewayCalls ({ client, signal }: CtlContext, { private_links }: SharingInfo) {
+  if (private_links === true) return clientOf(gatewayApi, client, { signal })
+  throw new UsageError(
+    'this peer runs an older pinswarm, so its gateway is set only in service.json: add or remove "gateway": { "listen_multiaddress": "/ip4/0.0.0.0/tcp/8090" }, and restart it'
+  )
+}
+
+/** Says what the gateway exposes, and turns it on. Unless `isConfirmed`, asks first. Returns the new settings. */
+export async function enableGateway (
+  context: CtlContext,
+  info: SharingInfo,
+  isConfirmed: boolean
+): Promise<SharingInfo> {
+  const calls = gatewayCalls(context, info)
+  const state = await calls.gateway()
+  if (state.enabled) return info
+  const { summary, titles } = gatewayContent(state)
+  printNotes(context, [gatewayAudience(state), summary, ...titles.map((title) => `  ${title}`)])
+  if (!isConfirmed) {
+    const isAccepted = process.stdin.isTTY && process.stderr.isTTY
+      && await askToConfirm('Turn on the gateway?', context)
+    if (!isAccepted) {
+      throw new UsageError('nothing was shared, because the gateway is off. To turn it on, add --gateway on')
+    }
+  }
+  await calls.gatewayEnable()
+  printNotes(context, [`The gateway is on. To turn it off, run: ${context.program} share --gateway off`])
+  return await infoOf(context)
+}
+
+export async function disableGateway (context: CtlContext, info: SharingInfo): Promise<void> {
+  await gatewayCalls(context, info).gatewayDisable()
+  printNotes(context, ['The gateway of this machine is off. Its links work again when you turn it on.'])
+}

@@ -1,0 +1,199 @@
+/** `share`: creates and lists public and private links. */
+import encodeQR from 'qr'
+import { clientOf } from '../../../../../src/api/client/client-of.ts'
+import { nameCalls } from '../../../../../src/api/client/names.ts'
+import { makePublic } from '../../../../../src/api/client/public-sharing.ts'
+import {
+  canShare,
+  exposureNotes,
+  isLoopbackUrl,
+  linkNotes,
+  networkNotes,
+  privateLinkNotes,
+  shareLink
+} from '../../../../../src/api/client/share-links.ts'
+import { linksApi } from '../../../../../src/api/definitions/links.ts'
+import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
+import { plural } from '../../../../../src/encoding/counts.ts'
+import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
+import type { Infer } from '../../../../../src/encoding/json-codec.ts'
+import { printable } from '../../../../../src/encoding/printable.ts'
+import { versionPrefix } from '../../../../../src/names/syntax.ts'
+import { shareKey } from '../../../../../src/pin/sharing.ts'
+import { contains, innerPath, publishedName, type Shareable, titleOf } from '../../../../../src/sharing/titles.ts'
+import type { CtlContext, Flag } from '../../command.ts'
+import { command, isForPerson, optional, toggle, UsageError } from '../../command.ts'
+import { formatDate, table } from '../../format/table.ts'
+import { failOn } from '../../lists/lists.ts'
+import { namesNote } from '../../names.ts'
+import { duration } from '../../pin-options.ts'
+import { disableGateway, enableGateway } from './gateway.ts'
+import { attempt, failures, infoOf, linksOf, printNotes, requireLinks, targetsOf } from './targets.ts'
+
+function statusText (info: SharingInfo): string {
+  const { url, public_network, announce } = info
+  const lines = [
+    `Gateway:      ${url === '' ? 'none' : url}`,
+    `Public IPFS:  ${info.kubo ? 'managed by kubo' : public_network ? 'on' : 'off'}`,
+    ...announce === undefined ? [] : [
+      `Announced:    ${announce.announced} of ${plural(announce.roots, 'public pin')} on this peer`,
+      `Reachability: ${announce.reachability}`,
+      `Addresses:    ${announce.addresses.join(', ') || 'none'}`
+    ],
+    ...networkNotes(info),
+    ...exposureNotes(info)
+  ]
+  return lines.map((line) => `${printable(line)}\n`).join('')
+}
+
+/** The longest text whose QR code fits a terminal of 80 columns. */
+const maxQrText = 400
+
+const announceNote =
+  'This peer announces the shared pins that it holds in the public DHT. `share --status` shows the progress.'
+
+async function listPublic (context: CtlContext, info: SharingInfo): Promise<void> {
+  const { client, out, program, signal } = context
+  const print = async (cid: string, name: string): Promise<void> => {
+    const url = shareLink(info, { cid, name })
+    await out.value({ cid, name, url }, () => `${printable(`${url} | ${publishedName({ cid, name }) ?? name}`)}\n`)
+  }
+  let hasNames = false
+  for await (const pin of client.allocations({ filter: 'all', signal })) {
+    if (asObject(pin['metadata'] ?? {}, 'metadata')[shareKey] !== pin['cid']) continue
+    const [cid, name] = [asText(pin['cid'], 'cid'), asText(pin['name'], 'name')]
+    // A replaced version keeps its mark, but only earlier releases still serve it.
+    if (info.private_links === true && name.startsWith(versionPrefix)) hasNames = true
+    else await print(cid, name)
+  }
+  for await (const { name, current } of hasNames ? nameCalls(client).list({ signal }) : []) {
+    if (current.shared) await print(current.content, versionPrefix + name)
+  }
+  const { length } = await linksOf(context, info)
+  const hint = length === 0 ? [] : [`To list the ${plural(length, 'private link')}, run: ${program} share --links`]
+  printNotes(context, [...hint, ...networkNotes(info), ...exposureNotes(info)])
+}
+
+async function listPrivate (context: CtlContext, info: SharingInfo, targets: readonly Shareable[]): Promise<void> {
+  const { out } = context
+  const links = (await linksOf(context, info)).filter((link) =>
+    targets.length === 0 || targets.some((target) => contains(target, link) || contains(link, target))
+  )
+  if (out.encoding === 'json') return await out.value(links.map(linksApi.links.lines.encode), () => '')
+  if (links.length === 0) return printNotes(context, ['There are no private links.'])
+  const rows = links.map(({ id, expired, expiresAt, label, ...item }) => [
+    titleOf(item),
+    id,
+    expired ? 'expired' : expiresAt === undefined ? 'never' : formatDate(expiresAt),
+    label
+  ])
+  await out.text([...table(['FILE', 'ID', 'EXPIRES', 'LABEL'], rows)].join(''))
+}
+
+/** Makes a pin public, and prints its link. Returns the notes about it. */
+async function sharePublicly (
+  { client, out, signal }: CtlContext,
+  info: SharingInfo,
+  pin: Shareable
+): Promise<readonly string[]> {
+  const shared = { cid: await makePublic(client, pin, { signal }), name: pin.name }
+  await out.value({ ...shared, url: shareLink(info, shared) }, ({ url }) => `${url}\n`)
+  return [...info.announce === undefined ? [] : [announceNote], ...linkNotes(info)]
+}
+
+/** Creates a private link, and prints it. Returns the notes about it. */
+async function sharePrivately (
+  context: CtlContext,
+  info: SharingInfo,
+  body: Infer<typeof linksApi.linkCreate.body>
+): Promise<readonly string[]> {
+  const { client, out, program, signal } = context
+  const link = await clientOf(linksApi, client, { signal }).linkCreate({ body })
+  const url = info.url + link.urlPath
+  if (isForPerson(context) && !isLoopbackUrl(url) && url.length <= maxQrText) {
+    await out.text(encodeQR(url, 'ascii', { ecc: 'low', border: 2 }))
+  }
+  await out.value({ ...asObject(linksApi.linkCreate.response.encode(link), 'link'), url }, () => `${printable(url)}\n`)
+  const expiry = link.expiresAt === undefined ? 'does not expire' : `expires on ${formatDate(link.expiresAt)}`
+  return [
+    `This private link ${expiry}, and cannot be shown again.`,
+    `To revoke it, run: ${program} unshare --link ${link.id}`,
+    ...privateLinkNotes(info, link)
+  ]
+}
+
+export const share = command({
+  usage: '[NAME|CID][/path]…',
+  notes: namesNote,
+  description:
+    `Makes pins public, and prints their links. Anyone who knows the CID can then read the pin and everything that it links
+to, through the gateway of any peer. Without arguments, lists the public links.
+
+With --private, creates a secret link instead, which can expire and be revoked. A path inside a folder always gets a
+private link, which opens nothing else in that folder.
+
+Links need a gateway. If there is none, the command offers to turn it on, which needs admin rights. On the public IPFS
+network, other nodes find a public pin by its CID if a peer that holds it has ipfs_connector.helia.announce enabled.
+
+A scoped token needs the scopes read and share, and for public links also pin. A kubo publishes everything that it
+stores, independently of this command.`,
+  examples: [
+    ['share --expire-in 7d photos/beach.jpg', 'create a private link to one photo'],
+    ['share --links', 'list the private links'],
+    ['share photos', 'make a pin public, and print its link'],
+    ['share --status', 'show whether other IPFS nodes can find and reach this peer']
+  ],
+  flags: {
+    private: toggle('create a private link, instead of making the pin public'),
+    expireIn: {
+      ...duration('end the link after this duration, such as 2h or 7d. Implies --private'),
+      initial: undefined
+    } as Flag<number | undefined>,
+    label: optional('text', 'a note for yourself, such as who the link is for. Implies --private'),
+    links: toggle('list the private links'),
+    gateway: optional('on|off', 'turn the gateway of this peer on or off, without asking'),
+    status: toggle('show the gateway, the number of announced pins, and whether the peer is reachable')
+  },
+  run: async (context) => {
+    const { args, flags, out } = context
+    const { gateway, label, expireIn } = flags
+    const wantsPrivate = flags.private || label !== undefined || expireIn !== undefined
+    if (flags.status && args.length > 0) throw new UsageError('--status takes no CID')
+    if (![undefined, 'on', 'off'].includes(gateway)) throw new UsageError('--gateway must be on or off')
+    if (gateway === 'off' && args.length > 0) throw new UsageError('--gateway off takes no name or CID')
+    if (expireIn !== undefined && expireIn < 1000) throw new UsageError('--expire-in must be at least 1s')
+    if (wantsPrivate && args.length === 0 && !flags.links) {
+      throw new UsageError('give the name or CID to create a link to')
+    }
+    const targets = await targetsOf(context, args)
+    const isPrivate = (target: Shareable): boolean => wantsPrivate || innerPath(target) !== ''
+
+    let info = await infoOf(context)
+    if (flags.links || targets.some(isPrivate)) requireLinks(info)
+    if (gateway === 'off') return await disableGateway(context, info)
+    if (gateway === 'on') info = await enableGateway(context, info, true)
+    if (flags.links) return await listPrivate(context, info, targets)
+    if (targets.length === 0) {
+      return await (flags.status || gateway === 'on'
+        ? out.value(info, () => statusText(info))
+        : listPublic(context, info))
+    }
+    if (targets.some(isPrivate) ? info.url === '' : !canShare(info)) {
+      info = await enableGateway(context, info, false)
+      if (info.url === '') throw new UsageError('the gateway has no address for links. Set gateway.url in service.json')
+    }
+
+    const notes: string[] = []
+    let failed = 0
+    for (const target of targets) {
+      const request = { ...target, label, expiresIn: expireIn && Math.round(expireIn / 1000) }
+      const isDone = await attempt(context, titleOf(target), async () => {
+        if (isPrivate(target)) printNotes(context, await sharePrivately(context, info, request))
+        else notes.push(...await sharePublicly(context, info, target))
+      })
+      if (!isDone) failed++
+    }
+    printNotes(context, notes)
+    failOn(failures(failed, 'pin'), 'was shared')
+  }
+})

@@ -1,0 +1,49 @@
+/** Makes a pin or a name public, and private again. */
+import type { AbortOptions } from '../../component.ts'
+import { asText } from '../../encoding/go/json.ts'
+import { shareKey } from '../../pin/sharing.ts'
+import type { Shareable } from '../../sharing/titles.ts'
+import { publishedName } from '../../sharing/titles.ts'
+import type { JsonClient } from './json-client.ts'
+import { nameCalls } from './names.ts'
+
+/** The peer did not change this pin. Other pins of the same command may still succeed. */
+export class SharingRefusedError extends Error {
+  override name = 'SharingRefusedError'
+}
+
+/** Sets or removes the share mark. Returns true if that changed the pin. */
+async function mark (client: JsonClient, cid: string, value: string | null, options: AbortOptions): Promise<boolean> {
+  let isChanged = false
+  for await (const { outcome, error } of client.pinSet([cid], { metadata: { [shareKey]: value } }, options)) {
+    if (outcome === 'failed') throw new SharingRefusedError(asText(error, 'error'))
+    isChanged = outcome === 'changed'
+  }
+  return isChanged
+}
+
+/** Returns the CID that became public. A version cannot gain the mark, so a name is published again with it. */
+export async function makePublic (client: JsonClient, pin: Shareable, options: AbortOptions = {}): Promise<string> {
+  const [name, names] = [publishedName(pin), nameCalls(client)]
+  const state = name === undefined ? undefined : await names.get(name, options)
+  if (state === undefined) {
+    await mark(client, pin.cid, pin.cid, options)
+    return pin.cid
+  }
+  const { current: { cid, content }, conflicts } = state
+  if (cid !== pin.cid) throw new SharingRefusedError('only the current version can be public. Use a private link')
+  if (conflicts.length > 0) throw new SharingRefusedError('this name has conflicts. Publish the right version first')
+  await names.publish(
+    state.name,
+    { kind: 'path', path: `/ipfs/${content}` },
+    { ...options, share: true, replaces: [cid] }
+  )
+  return content
+}
+
+/** Returns false if the pin or name was not shared. */
+export async function makePrivate (client: JsonClient, pin: Shareable, options: AbortOptions = {}): Promise<boolean> {
+  const name = publishedName(pin)
+  const isChanged = await mark(client, pin.cid, null, options)
+  return (name !== undefined && (await nameCalls(client).unshare(name, options)).length > 0) || isChanged
+}

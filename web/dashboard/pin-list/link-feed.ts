@@ -1,0 +1,46 @@
+/** Tracks which files have private links. Links are not part of the pinset, so no pin event reports them. */
+import { decodedLines } from '../../../src/api/client/route-call.ts'
+import { toArray } from '../../../src/async/to-array.ts'
+import { fileKey, type Shareable } from '../../../src/sharing/titles.ts'
+import type { Session } from '../session/session.ts'
+
+/** The shortest time between two background loads, in ms. */
+const minInterval = 30_000
+
+export class LinkFeed {
+  readonly #session: Session
+  readonly #onChange: () => void
+  #byFile: ReadonlyMap<string, readonly Shareable[]> = new Map()
+  #loadedAt = -Infinity
+
+  constructor (session: Session, onChange: () => void) {
+    this.#session = session
+    this.#onChange = onChange
+  }
+
+  /** Returns the targets of a file's links, without the expired ones. */
+  of (file: Shareable): readonly Shareable[] {
+    return this.#byFile.get(fileKey(file)) ?? []
+  }
+
+  set (links: ReadonlyArray<Shareable & { readonly expired: boolean }>): void {
+    if (links.length + this.#byFile.size === 0) return
+    this.#byFile = Map.groupBy(links.filter(({ expired }) => !expired), fileKey)
+    this.#onChange()
+  }
+
+  /** Keeps the known links if the request fails, as it does on a peer of an earlier release. */
+  refresh (signal: AbortSignal): void {
+    if (this.#session.mode === 'tab' || performance.now() - this.#loadedAt < minInterval) return
+    this.#loadedAt = performance.now()
+    this.#load(signal).catch(() => {})
+  }
+
+  /** Imports the route on demand, to keep it out of the first page. */
+  async #load (signal: AbortSignal): Promise<void> {
+    const { linksApi: { links: route } } = await import('../../../src/api/definitions/links.ts')
+    this.set(
+      await toArray(decodedLines(route, this.#session.client.json.requestLines(route.method, route.path, { signal })))
+    )
+  }
+}

@@ -1,0 +1,116 @@
+/** The dialog that turns the gateway on, and manages the private and public links of a file. */
+import type { JSX } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import {
+  canShare,
+  exposureNotes,
+  gatewayAudience,
+  gatewayContent,
+  linkNotes
+} from '../../../../src/api/client/share-links.ts'
+import { gatewayApi } from '../../../../src/api/definitions/gateway.ts'
+import { type Shareable, titleOf } from '../../../../src/sharing/titles.ts'
+import type { Session } from '../../session/session.ts'
+import { asAdmin } from '../../ui/admin.tsx'
+import { Button, Dialog, Failure, Loading, Notice, useLoaded, valueOf } from '../../ui/index.ts'
+import { PrivateLinks } from './private-links.tsx'
+import { PublicLink } from './public-link.tsx'
+import { loadShareState, type ShareSectionProps } from './state.ts'
+import '../../styles/share.css'
+
+/** Time between updates of the announcement status, in ms. */
+const refreshInterval = 3000
+
+interface ShareDialogProps {
+  readonly session: Session
+  readonly item: Shareable
+  /** Called after each change. */
+  readonly onChange: () => void
+  readonly onClose: () => void
+}
+
+function GatewayOffer ({ session, info, offer, isBusy, act }: ShareSectionProps): JSX.Element | null {
+  if (offer === undefined) {
+    return canShare(info) ? null : <p>This machine has no gateway. To turn it on here, upgrade its pinswarm.</p>
+  }
+  if (offer.enabled) {
+    return (
+      <p>
+        The gateway has no address for links. Set <code>gateway.url</code> in service.json.
+      </p>
+    )
+  }
+  const { summary, titles } = gatewayContent(offer)
+  const enable = (): void =>
+    act('Could not turn on the gateway', async () => {
+      await asAdmin(session, async ({ json }) => await clientOf(gatewayApi, json).gatewayEnable())
+      return []
+    })
+  return (
+    <section class="share-section">
+      <p>{gatewayAudience(offer)}</p>
+      <p>{summary}</p>
+      {titles.length > 0 && (
+        <ul class="share-titles" aria-label="Files that become public" tabIndex={0}>
+          {titles.map((title, at) => (
+            <li key={at}>
+              <bdi>{title}</bdi>
+            </li>
+          ))}
+        </ul>
+      )}
+      <div>
+        <Button tone="primary" busy={isBusy} onClick={enable}>Turn on the gateway</Button>
+      </div>
+    </section>
+  )
+}
+
+export function ShareDialog ({ session, item, onChange, onClose }: ShareDialogProps): JSX.Element {
+  const [loaded, reload] = useLoaded(
+    session,
+    titleOf(item),
+    async (signal) => await loadShareState(session, item, signal)
+  )
+  const [isBusy, setBusy] = useState(false)
+  const [failure, setFailure] = useState<{ readonly what: string, readonly error: unknown }>()
+  const [warnings, setWarnings] = useState<readonly string[]>([])
+  const state = valueOf(loaded)
+  const isPublic = state?.publicCid !== undefined
+  const isAnnouncing = isPublic && state.info.announce !== undefined
+  useEffect(() => {
+    const timer = isAnnouncing ? setInterval(reload, refreshInterval) : undefined
+    return () => clearInterval(timer)
+  }, [isAnnouncing, reload])
+  const act: ShareSectionProps['act'] = (what, work) => {
+    setBusy(true)
+    setFailure(undefined)
+    setWarnings([])
+    void work().then(setWarnings, (error: unknown) => setFailure({ what, error })).finally(() => {
+      setBusy(false)
+      reload()
+      onChange()
+    })
+  }
+  const props = state && { ...state, session, item, isBusy, act }
+  const notes = state === undefined ? [] : isPublic ? linkNotes(state.info) : exposureNotes(state.info)
+  return (
+    <Dialog title={`Share “${titleOf(item)}”`} onClose={onClose}>
+      {loaded.kind === 'loading' && <Loading text="Loading…" />}
+      {loaded.kind === 'failed' && <Failure what="Could not load the links" error={loaded.error} />}
+      {loaded.kind === 'loaded' && state === undefined && (
+        <p>To manage share links, open the dashboard of a machine that has a current pinswarm installed.</p>
+      )}
+      {failure !== undefined && <Failure {...failure} />}
+      {[...new Set([...warnings, ...notes])].map((note) => <Notice key={note} tone="warning">{note}</Notice>)}
+      {props !== undefined && (
+        <>
+          <GatewayOffer {...props} />
+          <PrivateLinks {...props} />
+          <PublicLink {...props} />
+        </>
+      )}
+    </Dialog>
+  )
+}

@@ -1,0 +1,96 @@
+/** The part of the Share dialog that creates, lists and revokes private links. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { privateLinkNotes, revocationNotes } from '../../../../src/api/client/share-links.ts'
+import { type LinkInfo, linksApi, type NewLink } from '../../../../src/api/definitions/links.ts'
+import { innerPath, publishedName, type Shareable, titleOf } from '../../../../src/sharing/titles.ts'
+import { Select } from '../../ui/field.tsx'
+import { Button, Field, formatTime } from '../../ui/index.ts'
+import { LinkCard } from './link-card.tsx'
+import type { ShareSectionProps } from './state.ts'
+
+/** The values are hours. */
+const lifetimes = [
+  ['1', 'In 1 hour'],
+  ['24', 'In 1 day'],
+  ['168', 'In 7 days'],
+  ['720', 'In 30 days'],
+  ['', 'Never']
+] as const
+
+const detailsOf = (link: LinkInfo, item: Shareable): string =>
+  [
+    ...innerPath(link) === innerPath(item) ? [] : [`Opens ${titleOf(link)}`],
+    ...link.cid === item.cid ? [] : ['Another version'],
+    link.expiresAt === undefined
+      ? 'Never expires'
+      : `${link.expired ? 'Expired' : 'Expires'} ${formatTime(link.expiresAt)}`
+  ].join(' · ')
+
+export function PrivateLinks (
+  { session, item, info, links, publicCid, isBusy, act }: ShareSectionProps
+): JSX.Element | null {
+  const [label, setLabel] = useState('')
+  const [hours, setHours] = useState<string>('168')
+  const [created, setCreated] = useState<NewLink>()
+  const calls = clientOf(linksApi, session.client.json)
+  const canCreate = info.private_links === true && info.url !== '' && !info.serves_all && publicCid === undefined
+  if (!canCreate && links.length === 0) return null
+
+  const create = (event: Event): void => {
+    event.preventDefault()
+    act('Could not create the link', async () => {
+      const link = await calls.linkCreate({ body: { ...item, label, expiresIn: Number(hours) * 3600 || undefined } })
+      setCreated(link)
+      setLabel('')
+      return privateLinkNotes(info, link)
+    })
+  }
+  const revoke = ({ id }: LinkInfo): void =>
+    act('Could not revoke the link', async () => {
+      const { unconfirmed } = await calls.linkRevoke({ id })
+      if (id === created?.id) setCreated(undefined)
+      return revocationNotes(unconfirmed)
+    })
+  return (
+    <section class="share-section">
+      <h3>Private links</h3>
+      {canCreate && created !== undefined && (
+        <>
+          <p class="muted" role="status">Copy or scan this link now. It cannot be shown again.</p>
+          <LinkCard url={info.url + created.urlPath}>
+            <Button onClick={() => setCreated(undefined)}>Another link</Button>
+          </LinkCard>
+        </>
+      )}
+      {canCreate && created === undefined && (
+        <>
+          <p class="muted">
+            Only people who have the link can open it, until it expires or you revoke it.
+            {innerPath(item) !== '' && ' The rest of the folder stays private.'}
+            {publishedName(item) !== undefined && ' It shows this version, for as long as that is kept.'}
+          </p>
+          <form class="share-form" onSubmit={create}>
+            <Field label="Who is it for?" placeholder="Optional" value={label} onInput={setLabel} />
+            <Select label="Expires" value={hours} options={lifetimes} onChange={setHours} />
+            <Button tone="primary" type="submit" disabled={isBusy}>Create private link</Button>
+          </form>
+        </>
+      )}
+      {links.length > 0 && (
+        <ul class="share-links" aria-label="Private links">
+          {links.toReversed().map((link) => (
+            <li key={link.id}>
+              <div>
+                <bdi>{link.label || `Created ${formatTime(link.createdAt)}`}</bdi>
+                <p class="field-note">{detailsOf(link, item)}</p>
+              </div>
+              <Button disabled={isBusy} onClick={() => revoke(link)}>{link.expired ? 'Remove' : 'Revoke'}</Button>
+            </li>
+          ))}
+        </ul>
+      )}
+    </section>
+  )
+}

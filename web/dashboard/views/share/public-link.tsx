@@ -1,0 +1,54 @@
+/** The part of the Share dialog that makes a whole pin public, and private again. */
+import type { JSX } from 'preact'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { makePrivate, makePublic } from '../../../../src/api/client/public-sharing.ts'
+import { announceSummary, canShare, shareLink, uncheckedNotes } from '../../../../src/api/client/share-links.ts'
+import { linksApi } from '../../../../src/api/definitions/links.ts'
+import { innerPath, publishedName, titleOf } from '../../../../src/sharing/titles.ts'
+import { Button, toast } from '../../ui/index.ts'
+import { LinkCard } from './link-card.tsx'
+import type { ShareSectionProps } from './state.ts'
+
+export function PublicLink (
+  { session, item, pin, info, publicCid, isBusy, act }: ShareSectionProps
+): JSX.Element | null {
+  const client = session.client.json
+  const isPart = innerPath(item) !== ''
+  if (publicCid === undefined && (isPart || !canShare(info))) return null
+
+  const share = (): void =>
+    act('Could not share', async () => {
+      await makePublic(client, pin)
+      return []
+    })
+  const unshare = (): void =>
+    act('Could not stop sharing', async () => {
+      await makePrivate(client, pin)
+      const { parents: [parent], unchecked } = info.private_links === true
+        ? await clientOf(linksApi, client).sharedParents({ body: { targets: [pin] } })
+        : { parents: [], unchecked: 0 }
+      if (parent !== undefined) {
+        return [`It is still public, because it is part of “${titleOf(parent)}”. Stop sharing that too.`]
+      }
+      toast({ text: 'No longer public. Copies that were already downloaded remain.' })
+      return uncheckedNotes(unchecked)
+    })
+  const subject = `${publishedName(pin) === undefined ? 'all' : 'the current version'} of “${titleOf(pin)}”`
+  const stop = (
+    <Button disabled={isBusy} onClick={unshare}>{isPart ? 'Stop sharing the folder' : 'Stop sharing'}</Button>
+  )
+  return (
+    <section class="share-section">
+      <h3>Public link</h3>
+      <p class="muted">
+        {publicCid === undefined
+          ? `Lets anyone read ${subject}, also by its CID. Search engines and caches may keep copies.`
+          : `Anyone can read ${subject}.`}
+      </p>
+      {publicCid !== undefined && canShare(info)
+        ? <LinkCard url={shareLink(info, { ...item, cid: publicCid })}>{stop}</LinkCard>
+        : <div>{publicCid === undefined ? <Button disabled={isBusy} onClick={share}>Make public</Button> : stop}</div>}
+      {publicCid !== undefined && info.announce !== undefined && <p class="muted">{announceSummary(info.announce)}</p>}
+    </section>
+  )
+}

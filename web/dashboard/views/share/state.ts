@@ -1,0 +1,60 @@
+/** Loads what the Share dialog shows. */
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { nameCalls } from '../../../../src/api/client/names.ts'
+import { gatewayApi, type GatewayState } from '../../../../src/api/definitions/gateway.ts'
+import { type LinkInfo, linksApi } from '../../../../src/api/definitions/links.ts'
+import { sharingApi, type SharingInfo } from '../../../../src/api/definitions/sharing.ts'
+import { toArray } from '../../../../src/async/to-array.ts'
+import { isShared } from '../../../../src/pin/sharing.ts'
+import { contains, publishedName, type Shareable } from '../../../../src/sharing/titles.ts'
+import { pinListOf } from '../../pin-list/pin-list.ts'
+import { unlessNotFound } from '../../session/optional-route.ts'
+import type { Session } from '../../session/session.ts'
+
+export interface ShareState {
+  readonly info: SharingInfo
+  /** Set if links need the gateway, and this peer can turn it on. */
+  readonly offer: GatewayState | undefined
+  /** The pin that a public link is for. For a name, this is its current version. */
+  readonly pin: Shareable
+  /** The CID under which the pin is public, if it is. */
+  readonly publicCid: string | undefined
+  /** The private links that give access to the item, or to a part of it. */
+  readonly links: readonly LinkInfo[]
+}
+
+export interface ShareSectionProps extends ShareState {
+  readonly session: Session
+  readonly item: Shareable
+  readonly isBusy: boolean
+  /** Runs a change, and loads the state again. Shows the warnings that it returns, or its error under `failure`. */
+  readonly act: (failure: string, work: () => Promise<readonly string[]>) => void
+}
+
+/** Returns undefined if the connected peer does not support sharing. */
+export async function loadShareState (
+  session: Session,
+  item: Shareable,
+  signal: AbortSignal
+): Promise<ShareState | undefined> {
+  const { client } = session
+  const calls = clientOf({ ...sharingApi, ...linksApi, ...gatewayApi }, client.json, { signal })
+  const info = await unlessNotFound(calls.sharing())
+  if (info === undefined) return undefined
+  const [hasLinks, name] = [info.private_links === true, publishedName(item)]
+  const [pin, state, links, offer] = await Promise.all([
+    client.pinGet(item.cid, { signal }),
+    hasLinks && name !== undefined ? nameCalls(client.json).get(name, { signal }) : undefined,
+    hasLinks ? toArray(calls.links()) : [],
+    hasLinks && info.url === '' ? calls.gateway() : undefined
+  ])
+  pinListOf(session).links.set(links)
+  const { cid, content, shared } = state?.current ?? { cid: item.cid, content: item.cid, shared: isShared(pin) }
+  return {
+    info,
+    offer,
+    pin: { cid, name: item.name },
+    publicCid: shared ? content : undefined,
+    links: links.filter((link) => contains(link, item) || contains(item, link))
+  }
+}
