@@ -10,8 +10,8 @@ import { startAll, stopAll } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
 import type { MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
+import { PrivateLinks } from '../../src/private-links/private-links.ts'
 import { Exposure } from '../../src/sharing/exposure.ts'
-import { PrivateLinks } from '../../src/sharing/links/private-links.ts'
 import { publicBlocks } from '../../src/sharing/public-blocks.ts'
 import { PublicContent } from '../../src/sharing/public-content.ts'
 import type { Store } from '../../src/store/store.ts'
@@ -42,22 +42,33 @@ export interface Sharing extends Startable {
   readonly routes: readonly RestRoute[]
 }
 
-/** Keeps the index of public blocks up to date. It starts with the first public listener, and later starts do nothing. */
-function indexing (peer: ClusterPeer, content: PublicContent): Startable {
+/**
+ * Reports the changes of the pinset to `content`. Indexing blocks is left to the first public listener, so that other
+ * peers do not scan their pinset.
+ */
+function tracking (
+  peer: ClusterPeer,
+  content: PublicContent,
+  isPublic: boolean
+): Startable & { readonly startIndexing: () => Promise<void> } {
   let started: Promise<void> | undefined
+  const startIndexing = async (): Promise<void> => await (started ??= content.start())
   const onPin = ({ detail }: ClusterEvents['pin:added']): void => content.changed(detail)
+  const onRemoved = ({ detail }: ClusterEvents['pin:removed']): void => content.removed(detail)
   const onStatus = ({ detail }: ClusterEvents['status:changed']): void => {
     if (detail.status === 'pinned') content.changed(detail)
   }
-  const start = async (): Promise<void> => {
-    peer.addEventListener('pin:added', onPin)
-    peer.addEventListener('status:changed', onStatus)
-    await content.start()
-  }
   return {
-    start: async () => await (started ??= start()),
+    startIndexing,
+    start: async () => {
+      peer.addEventListener('pin:added', onPin)
+      peer.addEventListener('pin:removed', onRemoved)
+      peer.addEventListener('status:changed', onStatus)
+      if (isPublic) await startIndexing()
+    },
     stop: async () => {
       peer.removeEventListener('pin:added', onPin)
+      peer.removeEventListener('pin:removed', onRemoved)
       peer.removeEventListener('status:changed', onStatus)
       await content.stop()
     }
@@ -74,7 +85,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     { self, pinset: consensus.log.pinset, connector, store, clock, log },
     servesAll({ network, gateway: config().gateway }) ? 'all' : 'shared'
   )
-  const index = indexing(peer, content)
+  const tracker = tracking(peer, content, network !== undefined)
   const exposure = new Exposure({ content, connector, members, store, clock })
   const links = new PrivateLinks({
     peer,
@@ -87,7 +98,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
       const { gatewayServer } = await import('./gateway-server.ts')
       const { nameResolver } = await import('../ipfs/names/sources.ts')
       const resolveName = nameResolver(config().ipfsConnector, publicNode)
-      await index.start()
+      await tracker.startIndexing()
       return gatewayServer(
         { content, links, connector, members, upload, resolveName, clock, log, logger },
         () => config().gateway ?? initial
@@ -102,13 +113,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     addresses: () => gateway.addresses(),
     announceInfo: async () => await announcing?.info()
   }
-  const services = [
-    // Without the public network, only the gateway starts the index.
-    network === undefined ? { ...index, start: async () => {} } : index,
-    links,
-    gateway,
-    announcing
-  ].filter((service) => service !== undefined)
+  const services = [tracker, links, gateway, announcing].filter((service) => service !== undefined)
   return {
     publicBlocks: network && publicBlocks({ content, connector, members, clock }, network),
     gateway,

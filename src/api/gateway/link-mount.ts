@@ -1,5 +1,5 @@
 /** Serves a private link, at `/s/TOKEN`. */
-import type { PrivateLinks } from '../../sharing/links/private-links.ts'
+import type { PrivateLinks } from '../../private-links/private-links.ts'
 import type { Mount, Visit } from './mount.ts'
 import { notFound } from './mount.ts'
 

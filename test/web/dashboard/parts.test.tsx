@@ -93,8 +93,8 @@ it('reports an unreachable peer without the details of the failed request', asyn
 })
 
 it('shows a QR code for a join link, or a notice if the link is too long', () => {
-  expect(find(draw(<QrCode text="https://peer.example/#join=x" />), 'svg')).toBeDefined()
-  expect(draw(<QrCode text={`https://peer.example/#join=${'x'.repeat(4000)}`} />).textContent).toContain(
+  expect(find(draw(<QrCode label="A link" text="https://peer.example/#join=x" />), 'svg')).toBeDefined()
+  expect(draw(<QrCode label="A link" text={`https://peer.example/#join=${'x'.repeat(4000)}`} />).textContent).toContain(
     'too long for a QR code'
   )
 })

@@ -5,7 +5,7 @@ import { exposureNotes, revocationNotes, uncheckedNotes } from '../../../../../s
 import { linksApi, maxTargets } from '../../../../../src/api/definitions/links.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
 import { printable } from '../../../../../src/encoding/printable.ts'
-import { idOfToken, shortId, tokenIn } from '../../../../../src/sharing/links/token.ts'
+import { idOfToken, shortId, tokenIn } from '../../../../../src/private-links/token.ts'
 import type { Shareable } from '../../../../../src/sharing/titles.ts'
 import { contains, innerPath, titleOf } from '../../../../../src/sharing/titles.ts'
 import type { CtlContext } from '../../command.ts'

@@ -1,11 +1,11 @@
 /** The JSON forms in which private links are stored and sent to other servers (docs/contributors/protocol.md). */
 import { CID } from 'multiformats/cid'
-import type { Json } from '../../encoding/go/json.ts'
-import { asText } from '../../encoding/go/json.ts'
-import { maxTime } from '../../encoding/go/time.ts'
-import type { Codec, Infer } from '../../encoding/json-codec.ts'
-import { boolean, checked, codec, integer, listOf, optional, struct, text } from '../../encoding/json-codec.ts'
-import { DecodeError } from '../../errors.ts'
+import type { Json } from '../encoding/go/json.ts'
+import { asText } from '../encoding/go/json.ts'
+import { maxTime } from '../encoding/go/time.ts'
+import type { Codec, Infer } from '../encoding/json-codec.ts'
+import { boolean, checked, codec, integer, listOf, optional, struct, text } from '../encoding/json-codec.ts'
+import { DecodeError } from '../errors.ts'
 
 export const maxPath = 4096
 export const maxLabel = 200

@@ -3,10 +3,10 @@
  * back. The result is therefore the same in whatever order, and however often, the records arrive.
  */
 import type { CID } from 'multiformats/cid'
-import { Mutex } from '../../async/mutex.ts'
-import type { Logger } from '../../component.ts'
-import type { Store } from '../../store/store.ts'
-import { prefixRange } from '../../store/store.ts'
+import { Mutex } from '../async/mutex.ts'
+import type { Logger } from '../component.ts'
+import type { Store } from '../store/store.ts'
+import { prefixRange } from '../store/store.ts'
 import type { Link, LinkRecord } from './records.ts'
 import { decodeAs, encodeAs, linkRecord } from './records.ts'
 
