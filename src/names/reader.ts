@@ -4,10 +4,24 @@ import { PinRefusedError } from '../errors.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
 import { stateOf } from './history.ts'
 import type { Names, NameState, NameVersion } from './names.ts'
-import { hasUnknownFormat, versionOf } from './record.ts'
+import { hasUnknownFormat, versionOf, type VersionPin } from './record.ts'
 import { parseName, versionPrefix } from './syntax.ts'
 
 type Pinset = Pick<PinsetReader, 'listed'>
+
+export type ListedPin = VersionPin & { readonly max_depth: number }
+
+/** Returns the state of a name as `readName` does, given all pins that have its pin name. */
+export function stateOfPins (pins: Iterable<ListedPin>): NameState | 'unknown' | undefined {
+  const versions: NameVersion[] = []
+  for (const pin of pins) {
+    const version = versionOf(pin)
+    if (version === undefined && hasUnknownFormat(pin)) return 'unknown'
+    // A direct pin does not keep the content.
+    if (version !== undefined && pin.max_depth < 0) versions.push(version)
+  }
+  return stateOf(versions)
+}
 
 /** Returns the state of a name, or undefined if it has no version. Returns `unknown` if a later release wrote it. */
 export async function readName (
@@ -15,16 +29,9 @@ export async function readName (
   name: string,
   { signal }: AbortOptions = {}
 ): Promise<NameState | 'unknown' | undefined> {
-  const versions: NameVersion[] = []
-  for await (const pins of pinset.listed({ name: versionPrefix + name, signal })) {
-    for (const pin of pins) {
-      const version = versionOf(pin)
-      if (version === undefined && hasUnknownFormat(pin)) return 'unknown'
-      // A direct pin does not keep the content.
-      if (version !== undefined && pin.max_depth < 0) versions.push(version)
-    }
-  }
-  return stateOf(versions)
+  const pins: ListedPin[] = []
+  for await (const chunk of pinset.listed({ name: versionPrefix + name, signal })) pins.push(...chunk)
+  return stateOfPins(pins)
 }
 
 /** Yields the state of each name in alphabetical order, except for the names that a later release wrote. */

@@ -92,6 +92,9 @@ export function assessShards (shards: readonly Assessment[]): Assessment {
   }
 }
 
-/** `data` is any DAG that is not UnixFS. A `part` is a shard or a cluster DAG, and is left out of all totals. */
+/**
+ * `data` is any DAG that is not UnixFS. A `part` is a shard, a cluster DAG, or a version of a name other than the current
+ * one. Parts are left out of all totals.
+ */
 export const fileKinds = ['file', 'folder', 'data', 'part'] as const
 export type FileKind = typeof fileKinds[number]

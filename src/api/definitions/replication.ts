@@ -60,7 +60,14 @@ const inventoryFile: Codec<InventoryFile> = object({
   state: choice(fileStates),
   copies: integer.about('number of reachable copies'),
   minimum: integer,
-  missing: mapOf(choice(missingReasons)).about('the holders whose copies do not count')
+  missing: mapOf(choice(missingReasons)).about('the holders whose copies do not count'),
+  named: optional(object({
+    name: text,
+    content: cid,
+    versions: integer,
+    conflicts: integer,
+    degraded: integer.about('number of versions in a worse state than the current one. The worst decides the state')
+  })).about('set for the current version of a name. Its other versions have the kind `part`')
 }).about({ title: 'InventoryFile' })
 
 export const replicationApi = define({

@@ -1,11 +1,13 @@
 /** Holds the size and the assessment of every pin, and remembers in which version of the table each last changed. */
 import type { AbortOptions } from '../../component.ts'
+import { versionPrefix } from '../../names/syntax.ts'
 import { type PinJson, timeOfPinJson } from '../../pin/pin-json.ts'
 import { type Assessment, assessShards } from '../assessment.ts'
 import type { FileSizes, Measurement, Unmeasured } from '../file-sizes.ts'
 import { isLiveRoot, needsReplicas, propagationTime } from '../scanner.ts'
 import type { Timing } from '../timing.ts'
 import { CopySurvey, type SurveyHost } from './copy-survey.ts'
+import { asOneFile, type AssessedPin } from './named-files.ts'
 import type { InventoryFile } from './report.ts'
 import { type AssessedFile, type Totals, totalsOf } from './totals.ts'
 
@@ -13,6 +15,9 @@ interface Entry extends Pick<AssessedFile, 'stored'> {
   kind: InventoryFile['kind']
   size: InventoryFile['size']
   assessment: Assessment
+  /** The holders of this pin. The assessment of a name can include those of its other versions. */
+  holders: readonly string[]
+  named: InventoryFile['named']
   version: number
   /** The number of the last scan that found the pin. */
   scan: number
@@ -44,10 +49,11 @@ export class FileTable {
   async scan (options: AbortOptions): Promise<readonly Unmeasured[]> {
     const now = this.#host.clock.now()
     const sharded: PinJson[] = []
+    const versions: AssessedPin[] = []
     const unmeasured: Unmeasured[] = []
     const isNew = (pin: PinJson, peer: string): boolean => {
       if (!this.#isFilled) return (timeOfPinJson(pin) ?? 0) > now - propagationTime
-      return this.#entries.get(pin.cid)?.assessment.holders.includes(peer) !== true
+      return this.#entries.get(pin.cid)?.holders.includes(peer) !== true
     }
     this.#scans++
     await this.survey.begin(options)
@@ -55,13 +61,17 @@ export class FileTable {
       const pins = chunk.filter((pin) => needsReplicas(pin, now))
       sharded.push(...chunk.filter((pin) => isLiveRoot(pin, now)))
       await this.survey.confirm(pins, isNew, options)
-      unmeasured.push(...await this.#update(pins, (pin) => this.survey.view.assess(pin), options))
+      const assessed = pins.map((pin) => ({ pin, assessment: this.survey.view.assess(pin) }))
+      versions.push(...assessed.filter(mayBeVersion))
+      unmeasured.push(...await this.#update(assessed.filter((each) => !mayBeVersion(each)), options))
     }
     this.survey.end()
     for (const pin of sharded) {
       const assessment = assessShards((await this.survey.view.assessParts(pin, options)).map((part) => part.assessment))
-      unmeasured.push(...await this.#update([pin], () => assessment, options))
+      unmeasured.push(...await this.#update([{ pin, assessment }], options))
     }
+    const named = [...Map.groupBy(versions, ({ pin }) => pin.name).values()].flatMap(asOneFile)
+    for (const each of await this.#update(named, options)) unmeasured.push(each)
     for (const [cid, { scan }] of this.#entries) {
       if (scan === this.#scans) continue
       this.#entries.delete(cid)
@@ -73,13 +83,18 @@ export class FileTable {
 
   /** Reads the sizes of these pins, and deletes the stored sizes of removed pins. */
   async measure (pins: readonly Unmeasured[], options: AbortOptions): Promise<void> {
-    await this.#sizes.measure(pins, (cid, measurement) => {
-      const entry = this.#entries.get(cid)
-      if (entry !== undefined) Object.assign(entry, measurement, { version: ++this.#version })
+    const names = [...this.#entries.keys()].filter((cid) => this.#entries.get(cid)?.named !== undefined)
+    const namesByContent = Map.groupBy(names, (cid) => this.#entries.get(cid)?.named?.content)
+    await this.#sizes.measure(pins, (measured, { kind, size }) => {
+      for (const cid of [measured, ...namesByContent.get(measured) ?? []]) {
+        const entry = this.#entries.get(cid)
+        if (entry?.kind !== null || (entry.named?.content ?? cid) !== measured) continue
+        Object.assign(entry, { kind, size: size ?? entry.size, version: ++this.#version })
+      }
     }, options)
     if (!this.#hasRemovals) return
     this.#hasRemovals = false
-    await this.#sizes.prune((cid) => this.#entries.has(cid), options)
+    await this.#sizes.prune((cid) => this.#entries.has(cid) || namesByContent.has(cid), options)
   }
 
   totals (): Totals {
@@ -87,41 +102,59 @@ export class FileTable {
   }
 
   *changedSince (since: number): Generator<InventoryFile> {
-    for (const [cid, { kind, size, version, assessment: { state, copies, minimum, missing } }] of this.#entries) {
-      if (version > since) yield { cid, kind, size, state, copies, minimum, missing }
+    for (
+      const [cid, { kind, size, named, version, assessment: { state, copies, minimum, missing } }] of this.#entries
+    ) {
+      if (version > since) yield { cid, kind, size, state, copies, minimum, missing, ...named && { named } }
     }
   }
 
-  async #update (
-    pins: readonly PinJson[],
-    assess: (pin: PinJson) => Assessment,
-    options: AbortOptions
-  ): Promise<readonly Unmeasured[]> {
+  /** Returns the entry of a pin, unless the pin has since become or ceased to be the current version of a name. */
+  #known ({ pin, named, isPart }: AssessedPin): Entry | undefined {
+    const entry = this.#entries.get(pin.cid)
+    const wasPart = entry?.kind === 'part' && pin.type === 'pin'
+    return entry?.named?.content === named?.content && wasPart === (isPart === true) ? entry : undefined
+  }
+
+  async #update (pins: readonly AssessedPin[], options: AbortOptions): Promise<readonly Unmeasured[]> {
     const { self } = this.#host
-    const added = pins.filter(({ cid }) => !this.#entries.has(cid)).map(({ cid }) => cid)
+    const added = pins.filter((each) => this.#known(each) === undefined).map(contentOf)
     const stored = new Map((await this.#sizes.stored(added, options)).map((size, at) => [added[at], size]))
     const unmeasured: Unmeasured[] = []
-    for (const pin of pins) {
-      const assessment = assess(pin)
-      const known = this.#entries.get(pin.cid)
-      const { kind, size } = fixedMeasurement(pin) ?? known ?? stored.get(pin.cid) ?? { kind: null, size: null }
-      const version = known?.assessment.key === assessment.key ? known.version : ++this.#version
-      this.#entries.set(pin.cid, { kind, size, stored: storedBytes(pin), assessment, version, scan: this.#scans })
+    for (const each of pins) {
+      const { pin, assessment, combined = assessment, named, recordedSize = null } = each
+      const known = this.#known(each)
+      const { kind, size } = fixedMeasurement(each) ?? known ?? stored.get(contentOf(each))
+        ?? { kind: null, size: null }
+      const isSame = known?.assessment.key === combined.key && JSON.stringify(known.named) === JSON.stringify(named)
+      this.#entries.set(pin.cid, {
+        kind,
+        size: size ?? recordedSize,
+        stored: storedBytes(pin),
+        assessment: combined,
+        holders: assessment.holders,
+        named,
+        version: isSame ? known.version : ++this.#version,
+        scan: this.#scans
+      })
       if (kind !== null) continue
       // This peer comes first, because reading its own block needs no request.
       const sources = assessment.holders.filter((peer) => assessment.missing[peer] === undefined)
         .sort((one, other) => Number(other === self) - Number(one === self))
-      if (sources.length > 0) unmeasured.push({ cid: pin.cid, sources })
+      if (sources.length > 0) unmeasured.push({ cid: contentOf(each), sources })
     }
     return unmeasured
   }
 }
 
+const mayBeVersion = ({ pin }: AssessedPin): boolean => pin.name.startsWith(versionPrefix)
+const contentOf = ({ pin, named }: AssessedPin): string => named?.content ?? pin.cid
+
 const storedBytes = ({ type, shard_size: size }: PinJson): number | undefined =>
   type === 'shard-pin' ? size : type === 'meta-pin' ? 0 : undefined
 
 /** Returns the measurement of a pin whose root block would declare more than the pin holds. */
-function fixedMeasurement ({ type, max_depth: depth }: PinJson): Measurement | undefined {
-  if (type === 'shard-pin' || type === 'clusterdag-pin') return { kind: 'part', size: null }
+function fixedMeasurement ({ pin: { type, max_depth: depth }, isPart }: AssessedPin): Measurement | undefined {
+  if (isPart === true || type === 'shard-pin' || type === 'clusterdag-pin') return { kind: 'part', size: null }
   return type === 'pin' && depth === 0 ? { kind: 'data', size: null } : undefined
 }

@@ -24,6 +24,20 @@ export interface InventoryFile {
   readonly minimum: number
   /** The holders whose copies do not count, by peer ID. A safe file can have some too. */
   readonly missing: Readonly<Record<string, MissingReason>>
+  /** Set for the current version of a name. `kind` and `size` then describe its content. */
+  readonly named?: {
+    readonly name: string,
+    /** The CID of the content. */
+    readonly content: string,
+    /** The number of versions, including the current one and the conflicts. */
+    readonly versions: number,
+    readonly conflicts: number,
+    /**
+     * The number of versions whose state is worse than that of the current one. If there are any, the file has the
+     * copies and the state of the worst, with `at_risk` in place of `unavailable`.
+     */
+    readonly degraded: number
+  } | undefined
 }
 
 export interface FileTotal {
@@ -59,7 +73,7 @@ export interface InventoryPeer extends FileTotal {
   readonly held?: FileTotal | undefined
 }
 
-/** `files` counts ordinary and sharded pins that have not expired. */
+/** `files` counts ordinary and sharded pins that have not expired, and each name once. */
 export interface Inventory extends FileTotal {
   /** The server that made the inventory. A browser tab forwards requests to a server. */
   readonly source: string

@@ -1,17 +1,22 @@
 /** Tests the inventory and its routes with in-memory peers. */
 import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
 import { expect, it } from 'vitest'
 import type { AddEntry } from '../../../src/adder/adder.ts'
 import { createApi } from '../../../src/api/api.ts'
 import { ClusterClient, type InventoryFile, localTransport } from '../../../src/api/client.ts'
+import { nameCalls } from '../../../src/api/client/names.ts'
 import { inventoryRoutes } from '../../../src/api/routes/inventory.ts'
+import { nameRoutes } from '../../../src/api/routes/names.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
+import { headlineOf } from '../../../src/overview/headline.ts'
 import { defaultPinOptions, pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { prefixRange } from '../../../src/store/store.ts'
 import { keepWithin } from '../../../src/tracker/budget/budget-keeper.ts'
 import { forwardedInventory } from '../../../web/forwarded-inventory.ts'
 import { collect, testCid, testPeer } from '../../contract/values.ts'
+import { EditingCluster } from '../editing/editing-cluster.ts'
 import { type Member, runningCluster, TestCluster } from '../test-cluster.ts'
 import { watched } from './watched.ts'
 
@@ -20,7 +25,7 @@ const minute = 60_000
 const serving = { disableRepinning: false }
 
 async function clientOf (member: Member): Promise<ClusterClient> {
-  const routes = inventoryRoutes((await watched(member)).inventory)
+  const routes = [...inventoryRoutes((await watched(member)).inventory), ...nameRoutes]
   return new ClusterClient({ transport: localTransport(createApi(member.peer, { routes })) })
 }
 
@@ -188,4 +193,38 @@ it('a tab gets the inventory from a server, and fails if none responds', async (
   await server.peer.stop()
   await cluster.clock.advance(minute)
   await expect(client.inventory()).rejects.toMatchObject({ code: 503 })
+})
+
+it('counts a name once, and does not call it safe while an old version lacks copies', async () => {
+  const cluster = await EditingCluster.of(serving, serving)
+  const [a, b] = [cluster.at(0), cluster.at(1)]
+  const client = await clientOf(a)
+  const names = nameCalls(client.json)
+  const publish = async (name: string, kind: 'file' | 'folder', size: number) => {
+    const entries = [{ kind: 'file', path: 'a', content: new Uint8Array(size) }] as const
+    const { version } = await names.publish(name, { kind, entries })
+    await cluster.clock.advance(minute)
+    return version
+  }
+  const old = await publish('notes', 'folder', 10)
+  const before = await client.inventory()
+  const current = await publish('notes', 'file', 300)
+  await publish('same content', 'file', 300)
+  expect(await client.inventory()).toMatchObject({ files: 2, bytes: 600, states: { safe: { files: 2 } } })
+  expect(await collect(client.inventoryFiles(before.version)))
+    .toContainEqual(expect.objectContaining({ cid: old.cid, kind: 'part' }))
+  const named = { name: 'notes', content: current.content, versions: 2, conflicts: 0, degraded: 0 }
+  expect((await filesOf(client)).get(current.cid)).toMatchObject({ kind: 'file', size: 300, named })
+
+  for (const { connector } of [a, b]) connector.losePin(CID.parse(old.cid))
+  await cluster.clock.advance(minute)
+  const files = await filesOf(client)
+  expect(files.get(old.cid)).toMatchObject({ state: 'unavailable' })
+  expect(files.get(current.cid)).toMatchObject({ state: 'at_risk', named: { degraded: 1 } })
+  expect(headlineOf({ kind: 'loaded', inventory: await client.inventory() }).sentence).toBe('1 file has too few copies')
+
+  await names.remove('notes', { version: current.cid })
+  await a.peer.recover(CID.parse(old.cid))
+  await cluster.clock.advance(minute)
+  expect((await filesOf(client)).get(old.cid)).toMatchObject({ kind: 'folder', size: old.size, named: { versions: 1 } })
 })
