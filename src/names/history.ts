@@ -44,10 +44,13 @@ export function successorOf (
   state: NameState | undefined,
   now: number,
   lastNumber = 0
-): Pick<VersionRecord, 'number' | 'seen'> {
+): Pick<VersionRecord, 'number' | 'time' | 'seen'> {
   const versions = state?.versions ?? []
+  const time = Math.max(0, Math.floor(now))
+  const number = Math.max(time, (state?.current.number ?? 0) + 1, lastNumber + 1)
   return {
-    number: Math.max(Math.floor(now), (state?.current.number ?? 0) + 1, lastNumber + 1),
-    seen: highest(versions.flatMap(({ author, number, seen }) => [[author, number] as const, ...Object.entries(seen)]))
+    number,
+    time: time === number ? undefined : time,
+    seen: highest(versions.flatMap((each) => [[each.author, each.number] as const, ...Object.entries(each.seen)]))
   }
 }

@@ -24,6 +24,8 @@ export interface VersionRecord extends NameSettings {
   readonly author: string
   /** Orders the versions. It is the Unix time in ms, unless an earlier version already has a higher number. */
   readonly number: number
+  /** The Unix time in ms according to the author. It is omitted if it equals `number`. */
+  readonly time?: number | undefined
   /** For each author, the highest number among the versions that this one replaces, directly or indirectly. */
   readonly seen: Readonly<Record<string, number>>
   /** The ID of the request that created the version. */

@@ -26,8 +26,8 @@ export interface VersionPin {
 }
 
 export const encodeRecord = (
-  { name, content, size, author, number, seen, request, keep, keepFor, hidden }: VersionRecord
-): string => JSON.stringify({ format, name, content, size, author, number, seen, request, keep, keepFor, hidden })
+  { name, content, size, author, number, time, seen, request, keep, keepFor, hidden }: VersionRecord
+): string => JSON.stringify({ format, name, content, size, author, number, time, seen, request, keep, keepFor, hidden })
 
 const blockOf = (codec: number, bytes: Uint8Array): Block => ({
   cid: CID.createV1(codec, create(sha256Code, sha256(bytes))),
@@ -74,15 +74,16 @@ export function hasUnknownFormat (pin: VersionPin): boolean {
 export function versionOf (pin: VersionPin): NameVersion | undefined {
   const fields = fieldsOf(pin)
   if (fields?.['format'] !== format) return undefined
-  const { name, content, size, author, number, seen, request, keep, keepFor, hidden } = fields
+  const { name, content, size, author, number, time, seen, request, keep, keepFor, hidden } = fields
   const isValid = isText(name) && isValidName(name) && pin.name === versionPrefix + name
     && isText(content) && isText(author) && isText(request)
-    && isCount(size) && isCount(number) && isCount(keep) && keep > 0 && isCount(keepFor)
+    && isCount(size) && isCount(number) && (time === undefined || isCount(time)) && isCount(keep) && keep > 0
+    && isCount(keepFor)
     && Array.isArray(hidden) && hidden.every(isText)
     // A version can replace only lower numbers, so the current version is always a head.
     && typeof seen === 'object' && seen !== null && Object.values(seen).every((each) => isCount(each, number))
   if (!isValid) return undefined
-  const record = { name, content, size, author, number, seen: { ...seen }, request, keep, keepFor, hidden }
+  const record = { name, content, size, author, number, time, seen: { ...seen }, request, keep, keepFor, hidden }
   try {
     const cid = versionBlocks(pin.metadata?.[recordKey] ?? '', record).root.cid.toString()
     return cid === pin.cid.toString() ? { cid, ...record, shared: isShared(pin) } : undefined

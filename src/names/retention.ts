@@ -17,9 +17,6 @@ export interface Expendable {
   readonly duplicateOf?: NameVersion | undefined
 }
 
-/** Returns false if the author's clock was behind the previous number, so that the number is not a time. */
-const hasTime = ({ number, seen }: NameVersion): boolean => Object.values(seen).every((each) => each + 1 < number)
-
 /** Returns the versions that the settings do not protect, oldest first. A head is never among them. */
 export function expendableVersions (
   state: NameState,
@@ -27,7 +24,8 @@ export function expendableVersions (
 ): readonly Expendable[] {
   const { keep, keepFor } = settingsOf(state)
   const heads = new Set(headsOf(state))
-  const oldEnough = state.versions.filter((version) => hasTime(version) && version.number + keepFor <= now)
+  // If the time of a version differs from its number, some clock was wrong, and neither value tells its age.
+  const oldEnough = state.versions.filter(({ number, time }) => time === undefined && number + keepFor <= now)
   // The server's own observation also counts, so that a number in the future does not stop retention forever.
   const isDue = (version: NameVersion): boolean =>
     replacedFor(version) >= delay

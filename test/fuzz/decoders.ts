@@ -72,6 +72,7 @@ import { decodeBinKey } from '../../src/ipfs/space/bin.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../src/join/join-link.ts'
 import { decodeMetric, encodeMetric } from '../../src/monitor/metric-codec.ts'
 import { decodePingValue, encodePingValue } from '../../src/monitor/ping-value.ts'
+import { encodeRecord as encodeVersion, isVersion } from '../../src/names/record.ts'
 import { encodePinLine, parseLines, pinFromJson, summaryOfPinJson } from '../../src/pin/pin-json.ts'
 import { decodePin, encodePin } from '../../src/pin/pin-proto.ts'
 import { pinWith } from '../../src/pin/pin.ts'
@@ -85,6 +86,7 @@ import { applyRedirects, parseRedirects } from '../../src/sharing/redirects.ts'
 import { decodeProofFrame, encodeProofFrame } from '../../src/transport/webrtc/member-proof.ts'
 import { testCid, testMetric, testPeer } from '../contract/values.ts'
 import { gitDag, jwe, jws } from '../ipfs/codec-blocks.ts'
+import { sampleRecord, versionPin } from '../names/versions.ts'
 import crdt from '../vectors/wire/crdt.json' with { type: 'json' }
 import live from '../vectors/wire/live-capture.json' with { type: 'json' }
 import values from '../vectors/wire/msgpack.json' with { type: 'json' }
@@ -762,6 +764,12 @@ export const decoders: readonly Decoder[] = [
     seeds: () => [encodeProposal({ key: new Uint8Array(32).fill(7), offset: 2 ** 40, stream: '17' })],
     decode: decodeProposal,
     encode: encodeProposal
+  },
+  {
+    name: 'name-record',
+    errors: [],
+    seeds: () => [encoder.encode(encodeVersion(sampleRecord))],
+    decode: (bytes) => isVersion(versionPin({}, () => new TextDecoder().decode(bytes)))
   },
   ...raftDecoders,
   ...relayDecoders,

@@ -84,6 +84,9 @@ const slow = [
   'chaos/processes/*'
 ]
 
+/** The scenarios of the content simulation for which `npm test` has no time. */
+const moreContent = ['chaos/content/{more-seeds,name*}']
+
 const mainFlows = ['e2e/dashboard/{remote,tab}', 'e2e/tabs/{tab-and-node,tab-and-tab}', 'e2e/origins/*']
 /** Playwright tests that keep all cores busy. */
 const crowds = ['e2e/tabs/{many-tabs,tab-and-go}']
@@ -111,7 +114,8 @@ export const suites: readonly Suite[] = [
     sharesModules: true
   },
   // This simulation replaces the global timers, so it cannot share a process with other tests.
-  { ...vitest, name: 'content', tier: 'quick', include: ['chaos/content/*'] },
+  { ...vitest, name: 'content', tier: 'quick', include: ['chaos/content/*'], exclude: moreContent },
+  { ...vitest, name: 'more-content', tier: 'ci', include: moreContent },
   {
     ...vitest,
     name: 'processes',

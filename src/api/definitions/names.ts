@@ -24,6 +24,7 @@ export const versionJson: Codec<NameVersion> = struct({
   size: int64.about("the size of the content's blocks in bytes"),
   author: text.about('the ID of the server that wrote the version'),
   number: int64.about('orders the versions. It is usually the Unix time in ms'),
+  time: optional(int64).about('the Unix time in ms according to the author, if it differs from `number`'),
   seen: mapOf(int64).about('for each author, the highest number that this version replaces'),
   request: text,
   keep: integer,

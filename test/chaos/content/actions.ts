@@ -63,7 +63,7 @@ export class Actions {
       ...local ? ['local'] : [],
       ...expiry.expireAt === undefined ? [] : [`for ${(expiry.expireAt - clock.now()) / minute} min`]
     ]
-    this.#run(member, `add ${file.name} (${details.join(', ')})`, async ({ peer, life }) => {
+    this.run(member, `add ${file.name} (${details.join(', ')})`, async ({ peer, life }) => {
       this.adds.begun++
       const wasPinned = await hasPin(member, file)
       const acknowledge = this.#oracle.beginAdd(file, { wasPinned, ...expiry })
@@ -84,7 +84,7 @@ export class Actions {
 
   set (member: Member): void {
     const [file, { text, options }] = [this.#cluster.dice.of(this.#files), this.#factors()]
-    this.#run(
+    this.run(
       member,
       `set ${text} for ${file.name}`,
       async ({ peer }) => await collect(editorOf(peer).pinSet([file.root], options))
@@ -93,7 +93,7 @@ export class Actions {
 
   remove (member: Member): void {
     const file = this.#cluster.dice.of(this.#files)
-    this.#run(member, `remove ${file.name}`, async ({ peer }) => {
+    this.run(member, `remove ${file.name}`, async ({ peer }) => {
       const end = this.#oracle.beginRemoval(file)
       await peer.unpin(file.root).then(async () => await peer.settled()).finally(end)
     })
@@ -101,14 +101,14 @@ export class Actions {
 
   erase (member: Member): void {
     const file = this.#cluster.dice.of(this.#files)
-    this.#run(member, `remove and erase ${file.name}`, async ({ peer }) => {
+    this.run(member, `remove and erase ${file.name}`, async ({ peer }) => {
       const end = this.#oracle.beginRemoval(file)
       await peer.unpin(file.root).then(async () => await collect(peer.pinErase?.([file.root]) ?? each([]))).finally(end)
     })
   }
 
   dropOrphans (member: Member): void {
-    this.#run(
+    this.run(
       member,
       'drop orphans',
       async ({ peer }) => await collect(peer.orphanedPins?.({ drop: true }) ?? each([]))
@@ -118,12 +118,12 @@ export class Actions {
   /** A restored pin promises no content, so the oracle does not count on it. */
   restore (member: Member): void {
     const file = this.#cluster.dice.of(this.#files)
-    this.#run(member, `restore ${file.name}`, async ({ peer }) => await collect(editorOf(peer).pinRestore([file.root])))
+    this.run(member, `restore ${file.name}`, async ({ peer }) => await collect(editorOf(peer).pinRestore([file.root])))
   }
 
   backUp (member: Member): void {
     for (const file of this.#files) {
-      this.#run(member, `back up ${file.name}`, async ({ peer }) => {
+      this.run(member, `back up ${file.name}`, async ({ peer }) => {
         if (!await this.#backup.save(peer, file)) this.#cluster.fail(`the backup of ${file.name} lacks blocks`)
       })
     }
@@ -132,7 +132,7 @@ export class Actions {
   /** A file that comes back from a backup is promised like one that is added. */
   restoreBackup (member: Member): void {
     for (const file of this.#backup.files.keys()) {
-      this.#run(member, `restore ${file.name} from the backup`, async ({ peer, life }) => {
+      this.run(member, `restore ${file.name} from the backup`, async ({ peer, life }) => {
         const acknowledge = this.#oracle.beginAdd(file)
         const outcome = await this.#backup.restore(peer, file)
         await peer.settled()
@@ -143,11 +143,11 @@ export class Actions {
   }
 
   collectGarbage (member: Member): void {
-    this.#run(member, 'collect garbage everywhere', async ({ peer }) => await peer.repoGc())
+    this.run(member, 'collect garbage everywhere', async ({ peer }) => await peer.repoGc())
   }
 
   emptyBin (member: Member): void {
-    this.#run(member, 'empty the bin', async ({ ipfs }) => await ipfs.peer.context.connector.emptyBin?.())
+    this.run(member, 'empty the bin', async ({ ipfs }) => await ipfs.peer.context.connector.emptyBin?.())
   }
 
   /** Sets a storage limit that holds only some of the files. */
@@ -161,7 +161,7 @@ export class Actions {
     const { dice, clock } = this.#cluster
     const leaving = dice.of(this.members)
     if (leaving === member || this.draining.has(leaving) || this.draining.has(member)) return
-    this.#run(member, `drain ${leaving.name}`, async ({ peer, life, ipfs: { replication: { drains } } }) => {
+    this.run(member, `drain ${leaving.name}`, async ({ peer, life, ipfs: { replication: { drains } } }) => {
       const begun = clock.now()
       this.#oracle.beginDrain(leaving.name)
       await drains.drain(leaving.id)
@@ -188,7 +188,7 @@ export class Actions {
       network.partition([member.id])
       for (const file of this.#files) {
         const name = `renamed by ${member.name}`
-        this.#run(
+        this.run(
           member,
           `rename ${file.name}`,
           async ({ peer }) => await collect(editorOf(peer).pinSet([file.root], { name }))
@@ -204,7 +204,7 @@ export class Actions {
     }
     await this.#discard(member, 'damaged')
     if (!dice.chance(0.5)) return
-    this.#run(dice.of(this.members), `remove ${member.name}`, async ({ peer }) => {
+    this.run(dice.of(this.members), `remove ${member.name}`, async ({ peer }) => {
       await clock.sleep(2 * minute)
       await peer.peerRemove(member.id)
     })
@@ -220,7 +220,7 @@ export class Actions {
 
   /** Restarts a peer gracefully. `change` runs while it is down. */
   restart (member: Member, text = 'restart', change: () => unknown = () => {}): void {
-    this.#run(member, text, async () => {
+    this.run(member, text, async () => {
       await member.stop()
       await change()
       if (this.members.includes(member)) await member.start()
@@ -250,7 +250,7 @@ export class Actions {
 
   /** Gives up the changes of a dead peer, as the alert advises. */
   giveUp (member: Member): void {
-    this.#run(member, 'give up missing changes', async ({ ipfs }) => await ipfs.replication.gaps.giveUp())
+    this.run(member, 'give up missing changes', async ({ ipfs }) => await ipfs.replication.gaps.giveUp())
   }
 
   corrupt (member: Member): void {
@@ -278,7 +278,7 @@ export class Actions {
     this.members.splice(this.members.indexOf(member), 1)
     this.draining.delete(member)
     // A pin that has not reached all other peers may be lost with this one. That is no fault of the product.
-    for (const file of this.#files) {
+    for (const file of new Set([...this.#files, ...this.#oracle.kept()])) {
       const isKnown = await Promise.all(this.members.map(async (other) => await hasPin(other, file)))
       if (cause === 'damaged' && isKnown.includes(false)) this.#oracle.beginRemoval(file)()
     }
@@ -292,7 +292,7 @@ export class Actions {
   }
 
   /** Starts a command on a running peer, without waiting for it. The command ends if the peer is killed. */
-  #run (member: Member, text: string, work: (member: Member) => Promise<unknown>): void {
+  run (member: Member, text: string, work: (member: Member) => Promise<unknown>): void {
     if (!member.isUp || member.life.isPaused) return
     this.#cluster.note(`${member.name}: ${text}`)
     this.#cluster.spawn(`${member.name}: ${text}`, Promise.race([work(member), member.life.died]))

@@ -31,6 +31,8 @@ export class EmbeddedIpfs implements SimIpfs {
   readonly settings = { repair: true, budget: 0 }
   /** Whether the next start resumes pending unpins as a tab does, without the pin editor. */
   unpinsLikeTab = false
+  /** Called with the peer of each start, before it starts. */
+  onCreated: (peer: ClusterPeer) => void = () => {}
   /** Called when the peer unpins a CID from its store, or stops protecting an upload that others hold. */
   onUnpin: (cid: CID) => void = () => {}
   /** Called when the store unpins a complete pin that has left the pinset. */
@@ -99,6 +101,7 @@ export class EmbeddedIpfs implements SimIpfs {
       (parts) => new Replication(parts),
       statelessTracker
     )
+    this.onCreated(peer)
     const ready = async (): Promise<void> => await peer.ready()
     const scrub = new Scrub({ ...peer.context, store, measures: newMeasures(), ready }, scrubInterval)
     return { peer, services: [scrub, ...this.unpinsLikeTab ? [tabUnpins(peer.context)] : []] }

@@ -14,6 +14,7 @@ export type Rule =
   | 'add failed'
   | 'options reset'
   | 'bin'
+  | 'names'
   | 'traffic'
 export type Violate = (rule: Rule, text: string) => void
 
@@ -32,7 +33,7 @@ export class Oracle {
   readonly #disks: ReadonlyMap<string, BlockDisk>
   readonly #now: () => number
   readonly #violate: Violate
-  readonly #files: ReadonlyMap<SimFile, Promised>
+  readonly #files = new Map<SimFile, Promised>()
   /** The last time at which a fault destroyed a copy, by block. */
   readonly #damagedAt = new Map<string, number>()
   readonly #draining = new Set<string>()
@@ -47,17 +48,7 @@ export class Oracle {
     this.#disks = disks
     this.#now = now
     this.#violate = violate
-    this.#files = new Map(
-      files.map((
-        file
-      ) => [file, {
-        isKept: false,
-        removals: 0,
-        runningRemovals: 0,
-        expiresAt: Infinity,
-        releasedAt: new Map<string, number>()
-      }])
-    )
+    for (const file of files) this.#of(file)
     for (const [peer, disk] of disks) disk.onLoss = (key, cause) => this.#lost(peer, key, cause)
   }
 
@@ -79,11 +70,16 @@ export class Oracle {
     promised.expiresAt = Math.min(promised.expiresAt, expireAt)
     return () => {
       if (promised.removals !== removals || runningRemovals > 0 || (wasPinned && removals > 0)) return
-      const missing = file.blocks.filter((key) => this.#holders(key).length === 0)
-      if (missing.length === 0) promised.isKept = true
-      else if (missing.some((key) => (this.#damagedAt.get(key) ?? 0) < begun)) {
-        this.#violate('lost', `the add of ${file.name} was acknowledged, but no disk has all of its blocks`)
-      }
+      this.acknowledge(file, begun)
+    }
+  }
+
+  /** Records that the cluster must keep a file. Its blocks must exist, unless a fault destroyed them after `begun`. */
+  acknowledge (file: SimFile, begun: number): void {
+    const missing = file.blocks.filter((key) => this.#holders(key).length === 0)
+    if (missing.length === 0) this.#of(file).isKept = true
+    else if (missing.some((key) => (this.#damagedAt.get(key) ?? 0) < begun)) {
+      this.#violate('lost', `the add of ${file.name} was acknowledged, but no disk has all of its blocks`)
     }
   }
 
@@ -153,7 +149,8 @@ export class Oracle {
 
   #of (file: SimFile): Promised {
     const promised = this.#files.get(file)
-    if (promised === undefined) throw new Error(`unknown file: ${file.name}`)
+      ?? { isKept: false, removals: 0, runningRemovals: 0, expiresAt: Infinity, releasedAt: new Map<string, number>() }
+    this.#files.set(file, promised)
     return promised
   }
 }

@@ -13,6 +13,7 @@ import { EmbeddedIpfs } from './embedded-ipfs.ts'
 import { createFile, type SimFile } from './files.ts'
 import { withSimulatedGlobals } from './globals.ts'
 import { HealthCheck } from './health-check.ts'
+import { NameActions } from './names.ts'
 import { Oracle, type Rule, type Violate } from './oracle.ts'
 import { Rotation } from './rotation.ts'
 
@@ -45,19 +46,30 @@ export const features = [
   'small-store',
   'rotation',
   'erase',
-  'backup'
+  'backup',
+  'names'
 ] as const
 export type Feature = typeof features[number]
 
 type Step = (member: Member) => void | Promise<void>
 
 /** Returns the steps that each feature adds. The other features change how files are added. */
-function stepsOf (cluster: SimCluster<EmbeddedIpfs>, actions: Actions): Partial<Record<Feature, readonly Step[]>> {
+function stepsOf (
+  cluster: SimCluster<EmbeddedIpfs>,
+  actions: Actions,
+  names: NameActions
+): Partial<Record<Feature, readonly Step[]>> {
   const { dice } = cluster
-  const shared = (...names: ReadonlyArray<Parameters<typeof cluster.act>[0]>): Step[] =>
-    names.map((name) => (member) => cluster.act(name, member))
+  const shared = (...acts: ReadonlyArray<Parameters<typeof cluster.act>[0]>): Step[] =>
+    acts.map((name) => (member) => cluster.act(name, member))
   const gc: Step = (member) => actions.collectGarbage(member)
+  const publish: Step = (member) => names.publish(member)
   return {
+    names: [
+      ...Array.from({ length: 8 }, () => publish),
+      (member) => names.removeCurrent(member),
+      (member) => names.restore(member)
+    ],
     set: [(member) => actions.set(member)],
     remove: [(member) => actions.remove(member), (member) => actions.restore(member)],
     erase: [(member) => actions.erase(member), (member) => actions.dropOrphans(member)],
@@ -119,9 +131,10 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
   for (const { name, ipfs } of cluster.members) ipfs.onUnpin = (cid) => oracle.unpinned(name, cid)
   for (const member of cluster.members) watchBin(member, clock, violate)
   const actions = new Actions(cluster, oracle, files)
+  const names = new NameActions(cluster, oracle, actions, violate)
   const health = new HealthCheck(cluster, oracle, actions, violate)
   const add: Step = (member) => actions.add(member, used.includes('expiry'))
-  const optional = stepsOf(cluster, actions)
+  const optional = stepsOf(cluster, actions, names)
   const others = used.flatMap((name) => optional[name] ?? [])
   const step = async (): Promise<void> =>
     await (others.length === 0 || dice.chance(0.3) ? add : dice.of(others))(dice.of(actions.members))
@@ -147,6 +160,7 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
       await health.expectRepair()
       agreedAfter = clock.now() - healedAt
       await health.expectQuiet()
+      await names.expectKept()
       // Whatever is unpinned by mistake is lost at the next collection.
       cluster.note('collect garbage on each peer')
       const errors: string[] = []

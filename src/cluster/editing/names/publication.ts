@@ -25,7 +25,7 @@ import { defaultPinOptions, isAllocatedTo, type Pin, type PinOptions, pinWith } 
 import { shareKey } from '../../../pin/sharing.ts'
 import { timedCall } from '../../../rpc/timed-call.ts'
 import type { PeerAdderComponents, PinEditorComponents } from '../../components.ts'
-import { clockLead } from '../../members/clock-skew.ts'
+import { wrongClocks } from '../../members/clock-skew.ts'
 import { isHeld } from './held.ts'
 import { checkLimits, isUnchanged, settingsFor } from './publish-rules.ts'
 import { SharedContentCheck } from './shared-content.ts'
@@ -181,7 +181,8 @@ export class Publication {
   ): Promise<NameVersion> {
     const { self, store, clock } = this.#components
     const { name, request, signal } = this.#request
-    const now = clock.now() - (clockLead(this.#components) ?? 0)
+    // `keepFor` counts from the number, so a wrong clock is corrected to that of the other peers.
+    const now = clock.now() - (wrongClocks(this.#components).find(({ peer }) => peer.equals(self))?.ahead ?? 0)
     const lastNumber = Number(new TextDecoder().decode(await store.get(lastNumberKey(name)))) || 0
     const record = { ...wanted, ...successorOf(state, now, lastNumber), name, request, author: self.toString() }
     const text = encodeRecord(record)
