@@ -3,14 +3,27 @@ import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { Config } from '../../src/config/config.ts'
 import { Alerting } from '../../src/history/alerting.ts'
 import type { History } from '../../src/history/history.ts'
+import { maxResponseLength } from '../../src/history/webhook-reason.ts'
 import type { WebhookComponents } from '../../src/history/webhook.ts'
 import { proxiedFetch } from '../http/proxied-fetch.ts'
+
+async function startOf (body: AsyncIterable<Uint8Array>): Promise<string> {
+  const decoder = new TextDecoder()
+  let text = ''
+  for await (const chunk of body) {
+    text += decoder.decode(chunk, { stream: true })
+    if (text.length >= maxResponseLength) break
+  }
+  return text
+}
 
 /** Does not follow redirects, because that would turn the request into a GET, and lose the message. */
 const post: WebhookComponents['post'] = async (url, headers, body, { signal = null }) => {
   const response = await proxiedFetch(url, { method: 'POST', headers, body, redirect: 'manual', signal })
-  await response.body?.cancel()
-  return response.status
+  const { status, body: stream } = response
+  if (status >= 400 && stream !== null) return { status, text: await startOf(stream).catch(() => '') }
+  await stream?.cancel()
+  return { status }
 }
 
 export const serverAlerting = (peer: ClusterPeer, history: History, config: () => Config): Alerting =>

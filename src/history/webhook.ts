@@ -6,19 +6,31 @@ import { backoffTime } from '../async/backoff.ts'
 import { withTimeout } from '../async/signals.ts'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
 import { errorText, every, timeSince } from '../component.ts'
-import { escapeMarkup } from '../encoding/html.ts'
 import { printable } from '../encoding/printable.ts'
 import type { WebhookState } from '../settings/types.ts'
 import type { History } from './history.ts'
 import type { HistoryEntry, HistoryKind } from './types.ts'
+import { webhookBody } from './webhook-formats.ts'
+import { webhookReason } from './webhook-reason.ts'
+
+export interface WebhookResponse {
+  readonly status: number
+  /** The start of the body of an error response. */
+  readonly text?: string
+}
 
 export interface WebhookComponents {
   readonly history: History
   /** Returns the current URL, or an empty string. The URL is a secret. */
   readonly url: () => string
   readonly sender: () => { readonly id: string, readonly peername: string }
-  /** Sends a POST request without following redirects, and returns the status. */
-  readonly post: (url: string, headers: Record<string, string>, body: string, options: AbortOptions) => Promise<number>
+  /** Sends a POST request without following redirects. */
+  readonly post: (
+    url: string,
+    headers: Record<string, string>,
+    body: string,
+    options: AbortOptions
+  ) => Promise<WebhookResponse>
   readonly clock: Clock
   readonly log: Logger
 }
@@ -41,10 +53,6 @@ const firstDelay = 5_000
 const longestDelay = 900_000
 /** The number of events that `text` spells out. Chat services truncate or reject long messages. */
 const maxLines = 10
-
-/** Escapes Slack's markup and broadcast mentions, because other members choose the names in the text. */
-const forChat = (text: string): string =>
-  escapeMarkup(printable(text)).replaceAll(/@(?=(?:channel|here|all|everyone)\b)/gi, '@\u200b')
 
 export class Webhook {
   readonly #components: WebhookComponents
@@ -128,23 +136,29 @@ export class Webhook {
     const source = sender()
     const lines = events.slice(-maxLines).map(({ status, text }) => `${labels[status]}: ${text}`)
     const omitted = events.length > maxLines ? [`${events.length - maxLines} earlier events are in the history`] : []
-    const text = [...omitted, ...lines, `Reported by the pinswarm peer ${source.peername}`].map(forChat).join('\n')
-    let status: number
+    const message = {
+      lines: [...omitted, ...lines, `Reported by the pinswarm peer ${source.peername}`].map(printable),
+      details: { source, events }
+    }
+    let failure: string
     try {
       const { url, headers } = withoutCredentials(address)
-      const body = JSON.stringify({ text, source, events })
-      status = await withTimeout(
+      const { type, body } = webhookBody(new URL(url), message)
+      const { status, text = '' } = await withTimeout(
         clock,
         requestTimeout,
         options,
-        async (limited) => await post(url, { ...headers, 'Content-Type': 'application/json' }, body, limited)
+        async (limited) => await post(url, { ...headers, 'Content-Type': type }, body, limited)
       )
+      if (status >= 200 && status <= 299) return
+      const reason = webhookReason(text, new URL(address), headers['Authorization'])
+      failure = `responded with HTTP status ${status}${reason === '' ? '' : ` (${reason})`}`
     } catch (error) {
       options.signal?.throwIfAborted()
-      // eslint-disable-next-line preserve-caught-error -- the cause may contain the URL
-      throw new Error(`the webhook is unreachable (${codeOf(error)})`)
+      // The error's message and cause may contain the URL.
+      failure = `is unreachable (${codeOf(error)})`
     }
-    if (status < 200 || status > 299) throw new Error(`the webhook responded with HTTP status ${status}`)
+    throw new Error(`the webhook ${failure}`)
   }
 }
 

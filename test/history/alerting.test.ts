@@ -49,7 +49,7 @@ async function watching () {
     url: () => 'https://hooks.invalid/secret',
     post: async (_url, _headers, body) => {
       sent.push(...(JSON.parse(body) as Body).events.map(({ status, text }) => `${status}: ${text}`))
-      return 200
+      return { status: 200 }
     }
   })
   await alerting.start()
@@ -189,7 +189,7 @@ it('the webhook retries with backoff and after a restart, escapes names, and kee
   first.history.add({ kind: 'alert:resolved', text: 'It is online again' })
   await first.stop()
 
-  post.mockReset().mockResolvedValueOnce(302).mockResolvedValue(204)
+  post.mockReset().mockResolvedValueOnce({ status: 302 }).mockResolvedValue({ status: 204 })
   const second = await start()
   await clock.advance(minute)
   await second.stop()
@@ -212,7 +212,7 @@ it('whatever the stored records contain, the history opens, and a new alert reac
       await store.batch(records.map(([key, value]) => ({ type: 'put', key: `/history/${key}`, value })))
       const history = new History({ store, clock })
       await history.load()
-      const post = vi.fn<WebhookComponents['post']>().mockResolvedValue(200)
+      const post = vi.fn<WebhookComponents['post']>().mockResolvedValue({ status: 200 })
       const sender = () => ({ id: 'id', peername: 'alpha' })
       const survey = async () => ({ problems: [{ name: 'unavailable', text: 'lost' } as const], resolution: () => '' })
       const stops = [

@@ -158,6 +158,22 @@ it('an API without authentication needs an admin token, and only an admin sees t
   expect(bodies.map((body) => JSON.parse(body) as unknown)).toMatchObject([{ events: [{ status: 'test' }] }, {}])
 })
 
+it('sends plain text to ntfy, and shows the reason of a refusal without the topic', async () => {
+  const { pinswarm } = await started()
+  const received: unknown[] = []
+  const receiver = createServer((request, response) => {
+    void text(request).then((body) => {
+      received.push(request.url, body)
+      response.writeHead(403).end(JSON.stringify({ error: `no access to ${request.url}` }))
+    })
+  }).listen(0, '127.0.0.1')
+  onTestFinished(() => receiver.close().closeAllConnections())
+  await once(receiver, 'listening')
+  await pinswarm('settings', 'set', `webhook=http://127.0.0.1:${(receiver.address() as AddressInfo).port}/secret#ntfy`)
+  expect(await pinswarm('settings', 'test-webhook')).toContain('HTTP status 403 (no access to /…)')
+  expect(received).toEqual(['/secret', expect.stringMatching(/^TEST: /)])
+})
+
 it('passwords and unlimited admin tokens count as admin, but a password does not from another origin', async () => {
   const { folder, url, as } = await started({
     CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:password',

@@ -59,7 +59,7 @@ export function WebhookForm ({ session, settings, save }: SectionProps & { reado
           value={url}
           onInput={setUrl}
           placeholder="https://hooks.slack.com/services/…"
-          hint="Slack-compatible, or any receiver of JSON. Once saved, only its host is shown."
+          hint="Slack, Discord, Google Chat or any receiver of JSON. Append #ntfy or #gotify for those services. Once saved, only its host is shown."
         />
       </SettingForm>
     </>
