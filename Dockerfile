@@ -30,6 +30,8 @@ USER node
 VOLUME /data/ipfs-cluster
 # REST API, IPFS proxy, swarm, Pinning Service API, swarm for browsers (WebSocket; WebRTC)
 EXPOSE 9094 9095 9096 9097 9098 9098/udp
+# The gateway and the node on the public IPFS network, which are both off by default
+EXPOSE 8090 4011
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=30s --timeout=5s --start-period=60s CMD ["node", "/usr/local/bin/healthcheck.mjs"]
 ENTRYPOINT ["/usr/bin/tini", "--", "/usr/local/bin/entrypoint.sh"]

@@ -1,6 +1,7 @@
 # A cluster of three peers, each with an embedded store. Run these commands in the root of the clone:
 #   echo "PINSWARM_PASSWORD=$(openssl rand -hex 16)" > docker/.env
 #   docker compose -f docker/compose.yaml up --build --detach --wait
+# To share files with the public, add compose.gateway.yaml or compose.public-ipfs.yaml.
 name: pinswarm
 
 x-member: &member

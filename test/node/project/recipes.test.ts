@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { runService } from '../../../node/commands/service/program.ts'
 import { runStart } from '../../../node/commands/service/start.ts'
+import { defaultPublicPort } from '../../../src/config/sections/helia.ts'
 import { runInProcess } from '../commands/run-in-process.ts'
 
 const root = join(import.meta.dirname, '../../..')
@@ -32,3 +33,16 @@ test('one service of the compose file builds the image, and the others do not pu
   expect([shared, ...services].map((text) => /^ +build:/m.test(text))).toEqual([false, true, false, false])
   expect(shared).toContain('pull_policy: never')
 })
+
+test.each([['gateway', 8090], ['public-ipfs', defaultPublicPort]])(
+  'only compose.%s.yaml publishes port %i, and its variables exist',
+  async (name, port) => {
+    const [addition, reference] = [
+      await read(`docker/compose.${name}.yaml`),
+      await read('docs/reference/configuration.md')
+    ]
+    expect([compose, addition].map((text) => text.includes(`${port}:${port}`))).toEqual([false, true])
+    expect(await read('Dockerfile')).toMatch(new RegExp(`^EXPOSE .*${port}`, 'm'))
+    expect(addition.match(/CLUSTER_\w+/g)?.filter((variable) => !reference.includes(`\`${variable}\``))).toEqual([])
+  }
+)
