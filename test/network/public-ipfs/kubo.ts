@@ -28,6 +28,9 @@ export class Kubo {
     const repository = join(internet.folder, name)
     const settings: KuboConfig = [
       ['Addresses.API', '/ip4/127.0.0.1/tcp/5001'],
+      // The gateway is also a delegated router.
+      ['Addresses.Gateway', '/ip4/0.0.0.0/tcp/8080'],
+      ['Gateway.ExposeRoutingAPI', true],
       ['Addresses.Swarm', ['/ip4/0.0.0.0/tcp/4001']],
       ['Bootstrap', bootstrappers.map(({ address }) => address)],
       ['Provide', { Enabled: true, Strategy: 'roots' }],

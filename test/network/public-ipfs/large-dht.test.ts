@@ -58,7 +58,9 @@ describe.runIf(has('network', 'kubo'))(`a DHT of ${serverCount} servers${needs('
 
     const visitor = await Kubo.start(internet, 'visitor', 'dhtclient', [])
     const { ipfs } = await peer.get<{ ipfs: { addresses: string[] } }>('/id')
-    await visitor.shell(`ipfs swarm connect ${ipfs.addresses.find((address) => address.startsWith('/ip4/11.'))}`)
+    const address = ipfs.addresses.find((each) => each.startsWith('/ip4/11.'))
+    // Without peering, kubo does not ask a node for blocks merely because it is connected.
+    await visitor.shell(`ipfs swarm peering add ${address}; ipfs swarm connect ${address}`)
     expect(await visitor.shell(`ipfs --timeout=120s cat ${cids[0]}`)).toBe(paths[0])
     await peer.stop()
     expect(peer.log).not.toMatch(/^\s+at |Warning:|failed to announce/m)

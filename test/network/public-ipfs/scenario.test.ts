@@ -30,14 +30,15 @@ const secondsSince = (start: number): string => ((performance.now() - start) / 1
 const startKubo = async (name: string): Promise<Kubo> => await Kubo.start(internet, name, 'dhtclient', servers)
 
 /** Starts a peer with the settings in the manual. Only its bootstrappers differ. */
-async function startPeer (host: Host): Promise<Daemon> {
+async function startPeer (host: Host, env: NodeJS.ProcessEnv = {}, ...args: string[]): Promise<Daemon> {
   const daemon = new Daemon(internet, host, {
     CLUSTER_HELIA_NETWORK: 'public',
     CLUSTER_HELIA_ANNOUNCE: 'true',
-    CLUSTER_HELIA_BOOTSTRAP: servers[0]?.address
+    CLUSTER_HELIA_BOOTSTRAP: servers[0]?.address,
+    ...env
   })
   daemons.push(daemon)
-  await daemon.start()
+  await daemon.start(...args)
   return daemon
 }
 
@@ -46,6 +47,12 @@ async function addFile (daemon: Daemon): Promise<{ readonly cid: string, readonl
   await writeFile(path, bytes)
   const cid = (await daemon.ctl('add', '--quieter', '--wait', path)).trim()
   return { cid, digest: createHash('sha256').update(bytes).digest('hex') }
+}
+
+/** The test hosts have no DNS configuration, so their resolver is 127.0.0.1. */
+async function serveDns (host: Host, zone: object): Promise<void> {
+  const program = join(import.meta.dirname, '../../node/ipfs/dns-server.ts')
+  await once(host.spawn([process.execPath, program, JSON.stringify(zone)]).stdout, 'data')
 }
 
 const share = async (daemon: Daemon, cid: string): Promise<string> =>
@@ -127,15 +134,48 @@ describe.runIf(has('network', 'kubo'))(`the public IPFS network${needs('network'
     await office.stop()
   })
 
+  it('lets kubo get a sharded file whose shards are on a private machine', async () => {
+    const env = { CLUSTER_HELIA_NETWORK: 'private', CLUSTER_HELIA_ANNOUNCE: 'false' }
+    const store = await startPeer((await internet.server('store')).host, env)
+    const path = join(internet.folder, 'sharded')
+    const digest = (await store.host.shell(`head -c 2M /dev/urandom | tee ${path} | sha256sum`)).slice(0, 64)
+    const url = 'http://127.0.0.1:9094/add?shard=true&shard-size=600000&replication-min=1&replication-max=1'
+    const [cid = ''] = /Qm\w{44}/.exec(await store.host.run(['curl', '-fsS', '-F', `file=@${path}`, url])) ?? []
+    const front = await startPeer((await internet.server('front')).host, {}, 'join', await store.invitation())
+    await eventually(async () => await front.ctl('pin', 'ls', cid))
+    await share(front, cid)
+    await announced(front, { roots: 1, announced: 1 })
+    expect(await download(await startKubo('reader'), cid)).toBe(digest)
+    await Promise.all([front.stop(), store.stop()])
+  })
+
+  it.each(['dnsaddr', 'router', 'origin'])('joins the DHT through: %s', async (source) => {
+    const address = servers[0]?.address ?? ''
+    const [, , ip, , , , id] = address.split('/')
+    const { host } = await internet.server(`by-${source}`)
+    if (source === 'dnsaddr') await serveDns(host, { '_dnsaddr.bootstrap.test': [`dnsaddr=${address}`] })
+    const daemon = await startPeer(host, {
+      CLUSTER_HELIA_BOOTSTRAP: `/dnsaddr/bootstrap.test/p2p/${id}`,
+      CLUSTER_HELIA_DELEGATEDROUTERS: source === 'router' ? `http://${ip}:8080` : ''
+    })
+    // Only the DHT leads to the publisher. The origin does not have the file.
+    const cid = await publisher.shell(`echo ${source} | ipfs add -Q`)
+    await publisher.shell(`ipfs routing provide ${cid}`)
+    const query = source === 'origin' ? `?origins=${address}` : ''
+    await host.run(['curl', '-fsSX', 'POST', `http://127.0.0.1:9094/pins/${cid}${query}`])
+    await eventually(async () => expect(await daemon.ctl('status', cid)).toContain('PINNED'))
+    await announced(daemon, { reachability: 'reachable' })
+    await daemon.stop()
+    expect(daemon.log.includes('joined the public DHT through other nodes')).toBe(source !== 'dnsaddr')
+  })
+
   it('pins an IPNS name that a kubo has published, also through DNSLink', async () => {
     const folder = await publisher.shell('echo hello | ipfs add -Q --wrap-with-directory --stdin-name a.txt')
     await publisher.shell(`ipfs routing provide ${folder}`)
     const name = await publisher.shell(`ipfs name publish -Q ${folder}`)
     const wait = ['--wait', '--wait-timeout', '2m']
     const zone = { '_dnslink.docs.example.org': [`dnslink=/ipns/${name}/a.txt`] }
-    // The test hosts have no DNS configuration, so their resolver is 127.0.0.1.
-    const program = join(import.meta.dirname, '../../node/ipfs/dns-server.ts')
-    await once(peer.host.spawn([process.execPath, program, JSON.stringify(zone)]).stdout, 'data')
+    await serveDns(peer.host, zone)
 
     // The path comes first, so that the peer must fetch the directory to resolve it.
     expect(await peer.run([...documented('sharing', '/ipns/docs.example.org'), ...wait]))

@@ -17,8 +17,8 @@ function respond (query: Buffer, zone: Zone): Buffer {
   const found = zone[labels.join('.').toLowerCase()] ?? nameError
   const [code, records] = typeof found === 'number' ? [found, []] : [0, found]
   const answers = records.flatMap((text) => {
-    // A record consists of strings, which the client must join.
-    const data = (text.match(/.{1,40}/g) ?? []).flatMap((part) => [part.length, ...Buffer.from(part)])
+    // A record consists of strings, which the client must join. libp2p does not do that for `dnsaddr` records.
+    const data = (text.match(/^dnsaddr=.*|.{1,40}/g) ?? []).flatMap((part) => [part.length, ...Buffer.from(part)])
     return [0xc0, 12, 0, 16, 0, 1, 0, 0, 0, 0, 0, data.length, ...data]
   })
   const header = [...query.subarray(0, 2), 0x81, 0x80 + code, 0, 1, 0, records.length, 0, 0, 0, 0]

@@ -39,7 +39,11 @@ if (Object.keys(networkInterfaces()).join() !== 'lo') throw new Error('this name
 const secret = newSecret()
 const records = new Map<string, ReadonlyArray<{ ID?: string, Addrs: readonly string[] }>>()
 const onGateway: Block[] = []
-const router = await mock('127.0.0.1', (cid, response) => response.end(JSON.stringify({ Providers: records.get(cid) })))
+/** The time in ms for which the router searches for a CID before it responds. */
+const searchTimes = new Map<string, number>()
+const router = await mock('127.0.0.1', (cid, response) => {
+  setTimeout(() => response.end(JSON.stringify({ Providers: records.get(cid) })), searchTimes.get(cid))
+})
 const gateway = await mock('127.0.0.1', serving(onGateway))
 const daemons: Array<Pick<PeerProcess, 'stop' | 'remove'>> = []
 
@@ -147,6 +151,14 @@ async function paths (peer: PeerProcess): Promise<string> {
   await call(peer.base, `ipfs/${read[0].cid}?format=car`)
   assert.ok(read.every(({ cid }) => provider.requests.includes(cid.toString())))
   return 'pinned a file inside an outside directory, and read an outside DAG'
+}
+
+async function slowRouter (peer: PeerProcess): Promise<string> {
+  const blocks = await dag(2)
+  const [root, { port }] = [blocks[0].cid.toString(), await mock(publicIp, serving(blocks))]
+  records.set(root, [{ Addrs: [`/ip4/${publicIp}/tcp/${port}/http`] }])
+  searchTimes.set(root, 25_000)
+  return `a router that searches for 25 s led to the provider in ${await pin(peer, root)}`
 }
 
 async function roles (peer: PeerProcess): Promise<string> {
@@ -280,7 +292,18 @@ async function goPeer (peer: PeerProcess): Promise<string> {
 try {
   const peer = await publicPeer('public')
   for (
-    const step of [ports, roles, httpProvider, paths, hostileProviders, kuboProvider, idleKubo, goPeer, addedContent]
+    const step of [
+      ports,
+      roles,
+      httpProvider,
+      slowRouter,
+      paths,
+      hostileProviders,
+      kuboProvider,
+      idleKubo,
+      goPeer,
+      addedContent
+    ]
   ) {
     if (positionals.length === 0 || positionals.includes(step.name)) {
       process.stdout.write(`${step.name}: ${await step(peer)}\n`)
