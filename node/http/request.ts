@@ -48,6 +48,16 @@ export class NodeRequest implements ApiRequest {
   get headerList (): HeaderList {
     return pairsOf(this.#incoming.rawHeaders)
   }
+
+  /** Resets the connection if possible, because after a normal close the kernel would keep the unsent bytes. */
+  disconnect (): void {
+    const { socket } = this.#incoming
+    try {
+      socket.resetAndDestroy()
+    } catch {
+      socket.destroy()
+    }
+  }
 }
 
 /** Matches text that needs no encoding in a header. */
@@ -84,6 +94,8 @@ class Batch {
 
   /** Queues a chunk. Returns false if the socket signals backpressure. */
   push (chunk: Uint8Array): boolean {
+    // Joining a large chunk with earlier ones would copy it.
+    if (chunk.length >= maxBatch) this.flush()
     this.#chunks.push(chunk)
     this.#size += chunk.length
     if (this.#size >= maxBatch) return this.flush()

@@ -1,12 +1,12 @@
 /** Builds the CAR files of the trustless gateway specification. */
 import type { CID } from 'multiformats/cid'
-import { repeatedLinksOf } from '../../ipfs/block.ts'
-import { carStream } from '../../ipfs/dag/car-writer.ts'
-import { depthFirst } from '../../ipfs/dag/depth-first.ts'
+import { inlineBlock, repeatedLinksOf } from '../../ipfs/block.ts'
+import { blockChunks } from '../../ipfs/dag/block-source.ts'
+import { carBlockHeader, carHeader } from '../../ipfs/dag/car-writer.ts'
+import { depthFirstCids } from '../../ipfs/dag/depth-first.ts'
 import type { ByteSpan } from '../../ipfs/dag/file-content.ts'
 import type { UnixFsNode } from '../../ipfs/dag/unixfs-node.ts'
 import { unixFsNode } from '../../ipfs/dag/unixfs-node.ts'
-import type { Block } from '../../ipfs/ipfs.ts'
 import { badRequest } from '../errors.ts'
 import { choice } from '../routes/content-formats.ts'
 import type { Read, Target } from './target.ts'
@@ -64,22 +64,37 @@ function spanOf ({ cid, bytes }: Target, { scope, range }: CarRequest): ByteSpan
   return { start: offset(range[0]), end: offset(range[1]) + 1n }
 }
 
-async function* distinct (blocks: AsyncIterable<Block>): AsyncGenerator<Block> {
+async function* distinct (cids: AsyncIterable<CID>): AsyncGenerator<CID> {
   const seen = new Set<string>()
-  for await (const block of blocks) {
-    const key = block.cid.toString()
-    if (!seen.has(key)) yield block
+  for await (const cid of cids) {
+    const key = cid.toString()
+    if (!seen.has(key)) yield cid
     seen.add(key)
   }
 }
 
+/** Like `carStream`, but keeps no block in memory while the client does not read. */
+async function* carChunks (
+  root: CID,
+  read: Read,
+  ...lists: ReadonlyArray<Iterable<CID> | AsyncIterable<CID>>
+): AsyncGenerator<Uint8Array> {
+  yield carHeader([root])
+  for (const cids of lists) {
+    for await (const cid of cids) {
+      if (inlineBlock(cid) !== undefined) continue
+      yield await read(cid).then(({ length }) => carBlockHeader(cid, length))
+      yield* blockChunks(read, cid)
+    }
+  }
+}
+
 /** Yields a CAR file (version 1) with the blocks on the path, followed by the requested blocks in depth-first order. */
-export async function* carFile (target: Target, request: CarRequest, read: Read): AsyncGenerator<Uint8Array> {
+export function carFile (target: Target, request: CarRequest, read: Read): AsyncGenerator<Uint8Array> {
   const { scope, hasDuplicates } = request
   const root: Step = { cid: target.cid, span: spanOf(target, request) }
-  const below = depthFirst(
+  const below = depthFirstCids(
     root,
-    target.bytes,
     {
       children: ({ cid, span }, bytes): readonly Step[] => {
         if (scope === 'entity') return entityLinks(unixFsNode(cid, bytes), span)
@@ -87,9 +102,8 @@ export async function* carFile (target: Target, request: CarRequest, read: Read)
       },
       key: ({ cid, span }) => hasDuplicates || span !== undefined ? undefined : cid.toString()
     },
-    read,
-    {}
+    read
   )
   // With a range, the traversal can visit a block twice, for different bytes.
-  yield* carStream([target.cid], target.onPath, root.span === undefined || hasDuplicates ? below : distinct(below))
+  return carChunks(target.cid, read, target.onPath, root.span === undefined || hasDuplicates ? below : distinct(below))
 }

@@ -6,7 +6,7 @@ import { setMaxListeners } from '@libp2p/interface'
 import { abortWith } from '../../async/signals.ts'
 import type { Throttle } from '../../bandwidth/throttle.ts'
 import type { Logger } from '../../component.ts'
-import { errorText } from '../../component.ts'
+import { errorText, monotonicTime } from '../../component.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
 import { statusOf } from '../errors.ts'
@@ -15,10 +15,12 @@ import { followedBy, started } from '../http/representation.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
 import { ApiResponse, isStream } from '../http/response.ts'
 import type { Api } from '../service.ts'
+import type { RunningRequest } from './limits.ts'
 import { clientOf, Limits } from './limits.ts'
 import { visitOf } from './mount.ts'
 import type { ReaderComponents } from './reader.ts'
 import { authorize } from './reader.ts'
+import { RequestBlocks, SharedMemory } from './request-blocks.ts'
 import type { RouterComponents } from './router.ts'
 import { Router } from './router.ts'
 import { serveMount } from './serve-mount.ts'
@@ -61,6 +63,7 @@ export class Gateway implements Api {
   readonly #components: GatewayComponents
   readonly #router: Router
   readonly #limits: Limits
+  readonly #memory: SharedMemory
   readonly #log: Logger
 
   /** `config` returns the current settings. The limits are read only once. */
@@ -68,6 +71,7 @@ export class Gateway implements Api {
     this.#components = components
     this.#router = new Router(components, config)
     this.#limits = new Limits(components.clock, config())
+    this.#memory = new SharedMemory(components.clock)
     this.#log = limitedLog(components.log, components.clock.now)
   }
 
@@ -87,10 +91,20 @@ export class Gateway implements Api {
       unlink()
       ended.abort(new Error('the response has ended'))
     }
+    const running: RunningRequest = {
+      client: clientOf(request),
+      ended: ended.signal,
+      hasStarted: false,
+      waitingSince: Infinity,
+      cancel: () => {
+        end()
+        request.disconnect?.()
+      }
+    }
     try {
-      const { status, headers, body } = (await this.#respond(request, ended.signal)).with(commonHeaders)
+      const { status, headers, body } = (await this.#respond(request, running)).with(commonHeaders)
       if (request.method === 'GET' && isStream(body)) {
-        const paced = this.#paced(await started(body, leadingBytes), ended.signal)
+        const paced = this.#paced(await started(body, leadingBytes), running)
         return new ApiResponse({ status, headers, body: followedBy(paced, end) })
       }
       end()
@@ -104,17 +118,31 @@ export class Gateway implements Api {
     }
   }
 
-  async *#paced (body: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    for await (const chunk of body) yield* this.#components.upload?.paced(chunk, signal) ?? [chunk]
+  /** Applies the upload limit, and records how the client reads. A wait for the upload limit is not a stall. */
+  async *#paced (body: AsyncIterable<Uint8Array>, running: RunningRequest): AsyncGenerator<Uint8Array> {
+    const { upload, clock } = this.#components
+    for await (const chunk of body) {
+      for await (const part of upload?.paced(chunk, running.ended) ?? [chunk]) {
+        running.waitingSince = monotonicTime(clock)
+        yield part
+        running.waitingSince = Infinity
+        running.hasStarted = true
+      }
+    }
   }
 
-  async #respond (request: ApiRequest, signal: AbortSignal): Promise<ApiResponse> {
-    const client = clientOf(request)
-    this.#limits.admitRequest(client, signal)
+  async #respond (request: ApiRequest, running: RunningRequest): Promise<ApiResponse> {
+    const signal = running.ended
+    this.#limits.admitRequest(running)
     const visit = visitOf(request, signal)
     const mount = await this.#router.route(visit)
     if (mount instanceof ApiResponse) return mount
-    const read = await authorize({ ...this.#components, log: this.#log }, mount, visit)
-    return await serveMount({ ...visit, mount, read, admitWalk: () => this.#limits.admitWalk(client, signal) })
+    const read = await authorize(
+      { ...this.#components, log: this.#log },
+      mount,
+      visit,
+      (origins) => new RequestBlocks(this.#memory, origins, running, signal)
+    )
+    return await serveMount({ ...visit, mount, read, admitWalk: () => this.#limits.admitWalk(running) })
   }
 }

@@ -2,6 +2,7 @@
 import { TokenBucket } from '../../async/token-bucket.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import type { Clock } from '../../component.ts'
+import { monotonicTime } from '../../component.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
 import { ApiError } from '../errors.ts'
 import type { ApiRequest } from '../http/response.ts'
@@ -10,6 +11,27 @@ export type LimitOptions = Pick<GatewayConfig, 'clientRate' | 'clientRequests' |
 
 /** Number of clients whose request rate is tracked. */
 const maxClients = 10_000
+/** A request is stalled, and may lose its slot, once its client has accepted no data for this long, in ms. */
+const stallTime = 5000
+/** The same time for the limits of a single client. It is longer, because that client can free a slot itself. */
+const ownStallTime = 120_000
+
+export const busy = (): ApiError => new ApiError(503, 'the gateway is busy. Try again later')
+
+/** How far a client has read its response. */
+export interface Progress {
+  /** True once the client has accepted the first chunk of the body. */
+  hasStarted: boolean
+  /** The monotonic time since which a chunk has been waiting for the client. Infinity if none is waiting. */
+  waitingSince: number
+}
+
+export interface RunningRequest extends Progress {
+  readonly client: string
+  readonly ended: AbortSignal
+  /** Aborts `ended`, and closes the connection. */
+  readonly cancel: () => void
+}
 
 /**
  * Returns the name under which a client is counted: its IPv4 address or its IPv6 /64 network. A connection from this
@@ -25,32 +47,48 @@ export function clientOf ({ remoteAddress = '', headers }: ApiRequest): string {
   return [...head, ...zeros, ...tail].slice(0, 4).join(':')
 }
 
-/** Counts running work by name. */
-class Slots {
-  readonly #used = new Map<string, number>()
-  readonly #limit: number
-  readonly #status: number
-  readonly #refusal: string
+/**
+ * Selects the stalled request to cancel: the oldest one of the client that has the most. A client with many stalled
+ * downloads thus loses them before another client loses its paused video.
+ */
+function firstToCancel (stalled: readonly RunningRequest[]): RunningRequest | undefined {
+  const oldestFirst = stalled.toSorted((one, other) => one.waitingSince - other.waitingSince)
+  const byClient = [...Map.groupBy(oldestFirst, ({ client }) => client).values()]
+  return byClient.sort((one, other) => other.length - one.length)[0]?.[0]
+}
 
-  constructor (limit: number, status: number, refusal: string) {
+/** Counts running requests by name. */
+class Slots {
+  readonly #used = new Map<string, Set<RunningRequest>>()
+  readonly #limit: number
+  readonly #refusal: () => ApiError
+
+  constructor (limit: number, refusal: () => ApiError) {
     this.#limit = limit === 0 ? Infinity : limit
-    this.#status = status
     this.#refusal = refusal
   }
 
-  /** Takes a slot until the signal aborts. Throws ApiError if none is free. */
-  take (name: string, signal: AbortSignal): void {
-    signal.throwIfAborted()
-    const used = this.#used.get(name) ?? 0
-    if (used >= this.#limit) throw new ApiError(this.#status, this.#refusal)
-    this.#used.set(name, used + 1)
-    signal.addEventListener('abort', () => {
-      const left = (this.#used.get(name) ?? 0) - 1
-      if (left > 0) this.#used.set(name, left)
-      else this.#used.delete(name)
+  /**
+   * Takes a slot until the request ends. If none is free, cancels a request that has been waiting for its client since
+   * `stalledSince` or earlier. Throws ApiError if there is no such request.
+   */
+  take (name: string, request: RunningRequest, stalledSince: number): void {
+    request.ended.throwIfAborted()
+    const used = this.#used.get(name) ?? new Set()
+    if (used.size >= this.#limit) {
+      const stalled = firstToCancel([...used].filter(({ waitingSince }) => waitingSince <= stalledSince))
+      if (stalled === undefined) throw this.#refusal()
+      stalled.cancel()
+    }
+    this.#used.set(name, used.add(request))
+    request.ended.addEventListener('abort', () => {
+      used.delete(request)
+      if (used.size === 0) this.#used.delete(name)
     }, { once: true })
   }
 }
+
+const tooMany = (kind: string): ApiError => new ApiError(429, `too many concurrent ${kind}. Wait for some to finish`)
 
 export class Limits {
   readonly #clock: Clock
@@ -63,25 +101,27 @@ export class Limits {
   constructor (clock: Clock, { clientRate, clientRequests, clientWalks, maxRequests }: LimitOptions) {
     this.#clock = clock
     this.#rate = clientRate
-    this.#requests = new Slots(clientRequests, 429, 'too many concurrent requests. Wait for some to finish')
-    this.#walks = new Slots(clientWalks, 429, 'too many concurrent archives and listings. Wait for some to finish')
-    this.#total = new Slots(maxRequests, 503, 'the gateway is busy. Try again later')
+    this.#requests = new Slots(clientRequests, () => tooMany('requests'))
+    this.#walks = new Slots(clientWalks, () => tooMany('archives and listings'))
+    this.#total = new Slots(maxRequests, busy)
   }
 
-  /** Counts a request until `ended` aborts. Throws ApiError if it exceeds a limit. */
-  admitRequest (client: string, ended: AbortSignal): void {
+  /** Counts a request until it ends. Throws ApiError if it exceeds a limit. */
+  admitRequest (request: RunningRequest): void {
+    const { client } = request
     if (this.#rate > 0) {
       const bucket = this.#buckets.get(client)
         ?? new TokenBucket({ perSecond: this.#rate, burst: 10 * this.#rate }, this.#clock.now)
       this.#buckets.set(client, bucket)
       if (!bucket.take(1)) throw new ApiError(429, 'too many requests. Try again later')
     }
-    this.#requests.take(client, ended)
-    this.#total.take('', ended)
+    const now = monotonicTime(this.#clock)
+    this.#requests.take(client, request, now - ownStallTime)
+    this.#total.take('', request, now - stallTime)
   }
 
   /** Like `admitRequest`, for a request that may read any number of files. */
-  admitWalk (client: string, ended: AbortSignal): void {
-    this.#walks.take(client, ended)
+  admitWalk (request: RunningRequest): void {
+    this.#walks.take(request.client, request, monotonicTime(this.#clock) - ownStallTime)
   }
 }

@@ -10,6 +10,7 @@ import type { Access } from '../../sharing/public-content.ts'
 import { ApiError } from '../errors.ts'
 import type { Mount, Visit } from './mount.ts'
 import { notFound } from './mount.ts'
+import type { BlockOrigins, RequestBlocks } from './request-blocks.ts'
 import type { Read } from './target.ts'
 
 export interface ReaderComponents {
@@ -44,7 +45,8 @@ async function localBlock (
 export async function authorize (
   components: ReaderComponents,
   { root, access }: Mount,
-  { headers, signal }: Visit
+  { headers, signal }: Visit,
+  buffer: (origins: BlockOrigins) => RequestBlocks
 ): Promise<Read> {
   const { members, clock } = components
   const isCacheOnly = /\bonly-if-cached\b/.test(headers.get('cache-control') ?? '')
@@ -55,19 +57,36 @@ export async function authorize (
   }
   let [checked, checkedAt] = [check(), clock.now()]
   await checked
-  return async (cid) => {
+  const allow = async (cid: CID): Promise<Access['pin']> => {
     if (timeSince(clock, checkedAt) >= recheckInterval) [checked, checkedAt] = [check(), clock.now()]
     const { pin, followsLinks } = await checked
     if (!followsLinks && !cid.equals(root)) throw notFound()
     signal.throwIfAborted()
-    return inlineBlock(cid) ?? await withTimeout(clock, blockTimeout, { signal }, async (options, onBytes) => {
-      const local = await localBlock(components, cid, { ...options, root })
-      if (local === undefined && isCacheOnly) throw notCached()
-      const bytes = local ?? await members.fetchNow(cid, { ...options, onBytes, from: pin.allocations })
-      if (bytes === undefined) throw new ApiError(502, 'no reachable peer has this content. Try again later')
-      return bytes
-    }).catch((error: unknown) => {
+    return pin
+  }
+  const timed = async <T>(read: (options: AbortOptions, onBytes: () => void) => Promise<T>): Promise<T> =>
+    await withTimeout(clock, blockTimeout, { signal }, read).catch((error: unknown) => {
       throw error instanceof TimeoutError ? new ApiError(504, 'reading this content took too long') : error
     })
+  const blocks = buffer({
+    local: async (cid) => {
+      await allow(cid)
+      const bytes = inlineBlock(cid)
+        ?? await timed(async (options) => await localBlock(components, cid, { ...options, root }))
+      if (bytes === undefined && isCacheOnly) throw notCached()
+      return bytes
+    },
+    remote: async (cid) => {
+      const { allocations: from } = await allow(cid)
+      return await timed(async (options, onBytes) => await members.fetchNow(cid, { ...options, onBytes, from }))
+    }
+  })
+  const read = async (cid: CID): Promise<Uint8Array> => {
+    // The block may be in memory from a time when its content was still public.
+    await allow(cid)
+    const bytes = await blocks.get(cid)
+    if (bytes === undefined) throw new ApiError(502, 'no reachable peer has this content. Try again later')
+    return bytes
   }
+  return Object.assign(read, { prefetch: blocks.prefetch.bind(blocks), chunk: blocks.chunk.bind(blocks) })
 }

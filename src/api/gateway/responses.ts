@@ -1,6 +1,7 @@
 /** Builds the response for content whose request has been authorized and whose path has been resolved. */
 import { concat } from '../../encoding/bytes.ts'
 import { bytesOfName } from '../../encoding/file-names.ts'
+import { blockChunks } from '../../ipfs/dag/block-source.ts'
 import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
 import { readContent } from '../../ipfs/dag/content-reader.ts'
 import { withQuery } from '../../sharing/redirects.ts'
@@ -53,9 +54,20 @@ export async function startOf (file: Seekable, limit: number): Promise<Uint8Arra
 const typeOf = async (name: string, file: Seekable): Promise<string> =>
   await fileType(name, async (length) => await startOf(file, length))
 
-/** Returns the UnixFS node of a target, without reading its block again. */
-export const nodeOf = async ({ cid, bytes }: Target, read: Read): Promise<ContentNode> =>
-  await readContent(cid.toString(), async (each) => each.equals(cid) ? bytes : await read(each))
+/** Returns the UnixFS node of a target. */
+export const nodeOf = async ({ cid }: Target, read: Read): Promise<ContentNode> =>
+  await readContent(cid.toString(), read)
+
+/** Returns the bytes of a block as a body that does not keep the block in memory. */
+const blockBody = ({ cid, bytes: { length } }: Target, read: Read): Seekable => ({
+  size: BigInt(length),
+  content: (range) =>
+    blockChunks(
+      read,
+      cid,
+      range && ((block) => block.subarray(Number(range.offset), Number(range.offset + range.length)))
+    )
+})
 
 /** Returns the Content-Disposition header, which the parameters `filename` and `download` can change. */
 const saveAsFor = ({ query }: Exchange, kind: 'inline' | 'attachment', name: string): string =>
@@ -124,7 +136,7 @@ export async function contentResponse (target: Target, exchange: Exchange): Prom
       const extension = name === 'raw' ? 'bin' : name.replace('dag-', '')
       const saveAs = saveAsFor(exchange, extension === 'json' ? 'inline' : 'attachment', `${cid}.${extension}`)
       const etag = `"${cid}.${name}"`
-      return serve({ type: formatTypes[name], etag, saveAs, body: seekable(target.bytes) }, exchange)
+      return serve({ type: formatTypes[name], etag, saveAs, body: blockBody(target, exchange.read) }, exchange)
     }
   }
 }

@@ -4,12 +4,13 @@ import * as dagJson from '@ipld/dag-json'
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import { percentEncode } from '../../encoding/file-names.ts'
+import type { BlockSource } from '../../ipfs/dag/block-source.ts'
 import { followLink } from '../../ipfs/dag/resolve.ts'
 import type { Block } from '../../ipfs/ipfs.ts'
 import { ApiError } from '../errors.ts'
 
 /** Returns a block of public content. It is bound to one request, and rejects once that request has ended. */
-export type Read = (cid: CID) => Promise<Uint8Array>
+export type Read = BlockSource
 
 /** The block at the end of a path. */
 export interface Target extends Block {
@@ -18,7 +19,7 @@ export interface Target extends Block {
   /** The root, and the CID that each link on the path points to. */
   readonly roots: readonly CID[]
   /** The blocks that a client needs to verify the path, without the last one. */
-  readonly onPath: readonly Block[]
+  readonly onPath: readonly CID[]
 }
 
 /** Joins segments to an absolute URL path. */
@@ -43,11 +44,10 @@ function followValue (block: Block, segments: readonly string[]): Awaited<Return
 /** Returns the block at the end of a path, or undefined if the path does not exist. */
 export async function findTarget (root: CID, path: readonly string[], read: Read): Promise<Target | undefined> {
   const roots = [root]
-  const onPath: Block[] = []
-  const record: Read = async (cid) => {
-    const bytes = await read(cid)
-    onPath.push({ cid, bytes })
-    return bytes
+  const onPath: CID[] = []
+  const record = async (cid: CID): Promise<Uint8Array> => {
+    onPath.push(cid)
+    return await read(cid)
   }
   let cid = root
   for (let segments = path; segments.length > 0;) {

@@ -32,6 +32,8 @@ export interface ApiRequest {
   readonly isInProcess?: boolean | undefined
   /** Aborts when the client disconnects. */
   readonly signal: AbortSignal
+  /** Closes the client's connection at once. Not every HTTP server adapter provides this function. */
+  readonly disconnect?: (() => void) | undefined
 }
 
 export interface ResponseParts {

@@ -74,7 +74,7 @@ export const gatewaySchema = schema({
   clientRequests: amount(128, { extension }),
   /** The number of concurrent CAR files, TAR files and directory listings for one client. 0 is unlimited. */
   clientWalks: amount(4, { extension }),
-  /** The number of concurrent requests for all clients. Each buffers up to 8 blocks. 0 is unlimited. */
+  /** The number of concurrent requests for all clients. A new request replaces a stalled one. 0 is unlimited. */
   maxRequests: amount(512, { extension })
 })
 

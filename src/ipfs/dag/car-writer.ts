@@ -18,6 +18,10 @@ export const carHeader = (roots: readonly CID[]): Uint8Array => concat(section(d
 /** Encodes the section of one block. */
 export const carBlock = ({ cid, bytes }: Block): Uint8Array => concat(section(cid.bytes, bytes))
 
+/** Encodes the start of the section of a block that has `length` bytes. */
+export const carBlockHeader = (cid: CID, length: number): Uint8Array =>
+  concat([varintBytes(cid.bytes.length + length), cid.bytes])
+
 /** Encodes a whole CAR file in memory. */
 export const carBytes = (roots: readonly CID[], blocks: readonly Block[]): Uint8Array =>
   concat([carHeader(roots), ...blocks.flatMap(({ cid, bytes }) => section(cid.bytes, bytes))])

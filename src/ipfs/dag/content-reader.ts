@@ -26,7 +26,14 @@ export async function readContent (path: string, blockGet: BlockGet, options: Ab
       return { kind: 'symlink', cid, name, ...node.metadata, target: node.target }
     case 'directory':
     case 'shard':
-      return { kind: 'directory', cid, name, ...node.metadata, entries: () => entriesOf(node, blockGet, options) }
+      // If a closure captured `node` here, the closure of a file would also keep its root block alive.
+      return {
+        kind: 'directory',
+        cid,
+        name,
+        ...node.metadata,
+        entries: entriesOf.bind(undefined, node, blockGet, options)
+      }
     default: {
       const size = sizeOf(node)
       return {

@@ -1,45 +1,48 @@
 /** Reads the blocks of a DAG in depth-first order, as CAR files need them. */
 import type { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
 import type { AbortOptions } from '../../component.ts'
 import type { Block } from '../ipfs.ts'
+import type { BlockSource } from './block-source.ts'
+import { readAhead, sourceOf } from './block-source.ts'
 import type { BlockGet } from './resolve.ts'
 
-/** Number of blocks to prefetch ahead of the one being yielded. */
-const readAhead = 8
-
 export interface Traversal<Step> {
-  /** Returns the steps to take after a block, in order. */
+  /** Returns the steps to take after a block, in order. It is not called for raw blocks, which have no links. */
   readonly children: (step: Step, bytes: Uint8Array) => readonly Step[]
   /** Steps with the same key are taken only once. A step without a key is always taken. */
   readonly key: (step: Step) => string | undefined
+}
+
+/** Yields the CID of `root`, and then the CIDs below it. The caller reads each block from the same source. */
+export async function* depthFirstCids<Step extends { readonly cid: CID }> (
+  root: Step,
+  { children, key }: Traversal<Step>,
+  source: BlockSource
+): AsyncGenerator<CID> {
+  const seen = new Set<string | undefined>()
+  const stack = [root]
+  const descend = async (step: Step): Promise<void> => {
+    for (const child of children(step, await source(step.cid)).toReversed()) stack.push(child)
+  }
+  for (let step = stack.pop(); step !== undefined; step = stack.pop()) {
+    const name = key(step)
+    if (seen.has(name)) continue
+    if (name !== undefined) seen.add(name)
+    yield step.cid
+    if (step.cid.code !== raw.code) await descend(step)
+    for (const next of stack.slice(-readAhead).reverse()) if (!seen.has(key(next))) source.prefetch(next.cid)
+  }
 }
 
 /** Yields the block of `root`, whose content is `bytes`, and then the blocks below it. */
 export async function* depthFirst<Step extends { readonly cid: CID }> (
   root: Step,
   bytes: Uint8Array,
-  { children, key }: Traversal<Step>,
+  traversal: Traversal<Step>,
   blockGet: BlockGet,
   options: AbortOptions
 ): AsyncGenerator<Block> {
-  const seen = new Set<string | undefined>()
-  const stack: Array<{ readonly step: Step, bytes?: Promise<Uint8Array> }> = [{
-    step: root,
-    bytes: Promise.resolve(bytes)
-  }]
-  for (let top = stack.pop(); top !== undefined; top = stack.pop()) {
-    const { step } = top
-    const name = key(step)
-    if (seen.has(name)) continue
-    if (name !== undefined) seen.add(name)
-    const block = await (top.bytes ?? blockGet(step.cid, options))
-    yield { cid: step.cid, bytes: block }
-    for (const child of children(step, block).toReversed()) stack.push({ step: child })
-    for (const next of stack.slice(-readAhead)) {
-      if (next.bytes !== undefined || seen.has(key(next.step))) continue
-      next.bytes = blockGet(next.step.cid, options)
-      // Prevent an unhandled rejection. A prefetch error is still thrown later, when the block is awaited.
-      next.bytes.catch(() => {})
-    }
-  }
+  const source = sourceOf(async (cid: CID) => cid === root.cid ? bytes : await blockGet(cid, options), options)
+  for await (const cid of depthFirstCids(root, traversal, source)) yield { cid, bytes: await source(cid) }
 }

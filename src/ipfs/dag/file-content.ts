@@ -2,9 +2,12 @@
  * Reads a UnixFS file in order, prefetching a limited number of blocks. ipfs-unixfs-exporter is not used, because it
  * prefetches the whole file, and miscalculates ranges behind a node that has both data and links.
  */
+import { CID } from 'multiformats/cid'
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
+import { concat } from '../../encoding/bytes.ts'
 import { DecodeError } from '../../errors.ts'
+import { blockChunks, readAhead, sourceOf } from './block-source.ts'
 import type { BlockGet } from './resolve.ts'
 import type { FilePart } from './unixfs-node.ts'
 import { unixFsNode } from './unixfs-node.ts'
@@ -15,13 +18,15 @@ export interface ByteSpan {
   readonly end: bigint
 }
 
-/** Number of blocks to prefetch. */
-const readAhead = 8
-
 interface Step extends FilePart {
   /** Offset of this part in the file. */
   readonly at: bigint
-  block?: Promise<Uint8Array> | undefined
+}
+
+/** The unread parts of one node. Only the first few are unpacked. */
+interface Level {
+  readonly next: Step[]
+  readonly rest: Iterator<Step, undefined>
 }
 
 export async function* fileContent (
@@ -32,24 +37,19 @@ export async function* fileContent (
 ): AsyncGenerator<Uint8Array> {
   const abort = new AbortController()
   const detach = abortWith(abort, options.signal)
-  const stack: Step[] = [{ ...root, at: 0n }]
+  const source = sourceOf(blockGet, { signal: abort.signal })
+  const levels: Level[] = []
   try {
-    while (stack.length > 0) {
-      for (const step of stack.slice(-readAhead)) {
-        if (step.block !== undefined) continue
-        step.block = blockGet(step.cid, { signal: abort.signal })
-        // Prevent an unhandled rejection. The error is still thrown later, when this block is awaited.
-        step.block.catch(() => {})
-      }
-      const step = stack.pop()
-      if (step?.block === undefined) continue
-      const { bytes, children } = contentOf(step, await step.block)
-      // A step is usually in V8's old generation, from which it would keep its block alive until a full collection.
-      step.block = undefined
-      if (bytes.length > 0) yield* within(bytes, step.at, span)
-      stack.push(
-        ...children.filter(({ at, size }) => size > 0n && at < span.end && at + size > span.start).toReversed()
-      )
+    for (let next: Step | undefined = { ...root, at: 0n }; next !== undefined; next = levels.at(-1)?.next.shift()) {
+      const step = next
+      let below: Level | undefined
+      yield* blockChunks(source, step.cid, (block) => {
+        const { bytes, parts } = contentOf(step, block)
+        if (parts.length > 0) below ??= levelOf(parts, step.at + BigInt(bytes.length), span)
+        return within(bytes, step.at, span)
+      })
+      if (below !== undefined) levels.push(below)
+      for (const { cid } of upcoming(levels)) source.prefetch(cid)
     }
   } finally {
     detach()
@@ -57,27 +57,52 @@ export async function* fileContent (
   }
 }
 
-function* within (bytes: Uint8Array, at: bigint, { start, end }: ByteSpan): Generator<Uint8Array> {
-  const from = start > at ? Number(start - at) : 0
-  const to = end < at + BigInt(bytes.length) ? Number(end - at) : bytes.length
-  if (from < to) yield bytes.subarray(from, to)
+/** Returns the next few steps. Unpacks them as needed, and removes the levels that are finished. */
+function upcoming (levels: Level[]): readonly Step[] {
+  const steps: Step[] = []
+  for (let depth = levels.length - 1; steps.length < readAhead; depth--) {
+    const level = levels[depth]
+    if (level === undefined) break
+    while (level.next.length < readAhead) {
+      const { value } = level.rest.next()
+      if (value === undefined) break
+      level.next.push(value)
+    }
+    if (level.next.length === 0) levels.splice(depth, 1)
+    steps.push(...level.next)
+  }
+  return steps.slice(0, readAhead)
 }
+
+/** Packs the parts of a node. As objects, they would occupy up to a megabyte for as long as the file is read. */
+const levelOf = (parts: readonly FilePart[], at: bigint, span: ByteSpan): Level => ({
+  next: [],
+  rest: unpack(concat(parts.map(({ cid }) => cid.bytes)), BigUint64Array.from(parts, ({ size }) => size), at, span)
+})
+
+/** Yields the parts that overlap the span. The first part is at the offset `at`. */
+function* unpack (cids: Uint8Array, sizes: BigUint64Array, at: bigint, span: ByteSpan): Generator<Step, undefined> {
+  for (const size of sizes) {
+    if (at >= span.end) return
+    const [cid, rest] = CID.decodeFirst(cids)
+    if (size > 0n && at + size > span.start) yield { cid, size, at }
+    cids = rest
+    at += size
+  }
+}
+
+const within = (bytes: Uint8Array, at: bigint, { start, end }: ByteSpan): Uint8Array =>
+  bytes.subarray(Math.max(0, Number(start - at)), Math.max(0, Number(end - at)))
 
 /** Decodes a part of a file. Its length must match the size that its parent declares, because offsets depend on it. */
 function contentOf (
-  { cid, size, at }: Step,
+  { cid, size }: FilePart,
   block: Uint8Array
-): { readonly bytes: Uint8Array, readonly children: readonly Step[] } {
+): { readonly bytes: Uint8Array, readonly parts: readonly FilePart[] } {
   const node = unixFsNode(cid, block)
   if (node.kind !== 'raw' && node.kind !== 'file') throw new DecodeError(`block ${cid} is not part of a file`)
   if (size !== (node.kind === 'raw' ? BigInt(node.bytes.length) : node.size)) {
     throw new DecodeError(`the size of block ${cid} differs from the size that its parent declares`)
   }
-  const children: Step[] = []
-  let next = at + BigInt(node.bytes.length)
-  for (const part of node.kind === 'file' ? node.parts : []) {
-    children.push({ ...part, at: next })
-    next += part.size
-  }
-  return { bytes: node.bytes, children }
+  return { bytes: node.bytes, parts: node.kind === 'file' ? node.parts : [] }
 }

@@ -1,0 +1,136 @@
+/**
+ * Limits the memory that blocks occupy in all gateway requests together. If a request needs memory, the least recently
+ * used blocks are dropped. Their requests read them again when their clients continue.
+ */
+import { onAbort } from '../../async/signals.ts'
+import type { Clock } from '../../component.ts'
+import { monotonicTime } from '../../component.ts'
+
+/** The size of the budget, in bytes. */
+export const blockBudget = 32 << 20
+/** The bytes that are reserved for a block until its size is known. Few blocks are larger. */
+const reservation = 1 << 20
+/** The bytes that are counted for each block in addition to its size. */
+const overhead = 4096
+/** Blocks are read ahead only up to this many used bytes, so that new requests need not wait. */
+const readAheadLimit = blockBudget * 3 / 4
+/** A block is kept at least this long, in ms. Otherwise, busy requests would drop each other's blocks unsent. */
+const minLifetime = 250
+/** Read-ahead replaces only blocks that have not been used for this long, in ms. */
+const idleTime = 2000
+
+/** A block in memory. The budget drops it by clearing `bytes`. */
+export interface HeldBlock {
+  bytes: Uint8Array | undefined
+  readonly loadedAt: number
+  usedAt: number
+}
+
+export class BlockBudget {
+  readonly #clock: Clock
+  /** The blocks in memory, starting with the least recently used. */
+  readonly #held = new Set<HeldBlock>()
+  /** The two queues take turns, so that a new visitor does not wait behind all running downloads. */
+  readonly #waiting = { new: new Set<() => void>(), running: new Set<() => void>() }
+  #isTurnOfNew = true
+  #isRetryScheduled = false
+  #used = 0
+
+  constructor (clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Returns true if a block can be read ahead without delaying any request. May drop idle blocks for that. */
+  allowsReadAhead (): boolean {
+    return this.#nextQueue().size === 0 && this.#free(readAheadLimit, ({ usedAt }) => usedAt + idleTime)
+  }
+
+  /** Calls `read` as soon as there is memory for a block. Its result counts until it is dropped. */
+  async load (
+    read: () => Promise<Uint8Array | undefined>,
+    request: 'new' | 'running',
+    signal: AbortSignal
+  ): Promise<HeldBlock | undefined> {
+    await this.#reserve(this.#waiting[request], signal)
+    try {
+      const bytes = await read()
+      if (bytes === undefined) return undefined
+      const now = monotonicTime(this.#clock)
+      const block = { bytes, loadedAt: now, usedAt: now }
+      this.#held.add(block)
+      this.#used += bytes.length + overhead
+      return block
+    } finally {
+      this.#used -= reservation
+      this.#admit()
+    }
+  }
+
+  /** Marks a block as the most recently used. */
+  touch (block: HeldBlock): void {
+    block.usedAt = monotonicTime(this.#clock)
+    if (this.#held.delete(block)) this.#held.add(block)
+  }
+
+  /** Drops a block that is no longer needed. */
+  release (block: HeldBlock): void {
+    this.#drop(block)
+    this.#admit()
+  }
+
+  #drop (block: HeldBlock): void {
+    if (block.bytes !== undefined) this.#used -= block.bytes.length + overhead
+    block.bytes = undefined
+    this.#held.delete(block)
+  }
+
+  /** Drops expired blocks until another reservation fits within `limit`. Returns false if that is not possible. */
+  #free (limit: number, expiryOf: (block: HeldBlock) => number): boolean {
+    const fits = (): boolean => this.#used + reservation <= limit
+    const now = monotonicTime(this.#clock)
+    for (const block of this.#held) {
+      if (fits()) break
+      if (expiryOf(block) <= now) this.#drop(block)
+    }
+    return fits()
+  }
+
+  async #reserve (queue: Set<() => void>, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted()
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    queue.add(resolve)
+    this.#admit()
+    if (!queue.has(resolve)) return
+    await promise.finally(onAbort(signal, () => {
+      queue.delete(resolve)
+      reject(signal.reason)
+    }))
+  }
+
+  #nextQueue (): Set<() => void> {
+    const waiting = this.#waiting
+    return waiting.running.size === 0 || (this.#isTurnOfNew && waiting.new.size > 0) ? waiting.new : waiting.running
+  }
+
+  /** Grants reservations to the waiting requests for as long as there is memory. */
+  #admit (): void {
+    for (;;) {
+      const queue = this.#nextQueue()
+      const [grant] = queue
+      if (grant === undefined) return
+      if (!this.#free(blockBudget, ({ loadedAt }) => loadedAt + minLifetime)) return void this.#admitLater()
+      this.#used += reservation
+      this.#isTurnOfNew = queue !== this.#waiting.new
+      queue.delete(grant)
+      grant()
+    }
+  }
+
+  async #admitLater (): Promise<void> {
+    if (this.#isRetryScheduled) return
+    this.#isRetryScheduled = true
+    await this.#clock.sleep(minLifetime / 5)
+    this.#isRetryScheduled = false
+    this.#admit()
+  }
+}

@@ -1,0 +1,134 @@
+/** Keeps the current and the upcoming blocks of one gateway request, within the memory that all requests share. */
+import type { CID } from 'multiformats/cid'
+import { Semaphore } from '../../async/semaphore.ts'
+import { onAbort, withTimeout } from '../../async/signals.ts'
+import type { Clock } from '../../component.ts'
+import type { HeldBlock } from './block-budget.ts'
+import { BlockBudget } from './block-budget.ts'
+import type { Progress } from './limits.ts'
+import { busy } from './limits.ts'
+
+/** The places where a request looks for a block. Each returns undefined if the block is not there. */
+export type BlockOrigins = Readonly<Record<'local' | 'remote', (cid: CID) => Promise<Uint8Array | undefined>>>
+
+/** Maximum number of concurrent reads from other peers. If they all hang, a part of the budget remains for local reads. */
+const maxRemoteReads = 24
+/** The longest wait until a read from another peer can start, in ms. */
+const maxRemoteWait = 30_000
+/**
+ * A chunk cannot be dropped while its client does not read. The requests therefore divide this many bytes among their
+ * chunks, but each gets at least `minChunk`.
+ */
+const chunkBytes = 4 << 20
+const minChunk = 32_768
+/** Number of recent blocks that a request keeps until its body starts. Until then, it often returns to a block. */
+const initialRecent = 4
+
+/** The state that all requests of a gateway share. */
+export class SharedMemory {
+  readonly clock: Clock
+  readonly budget: BlockBudget
+  readonly remoteReads = new Semaphore(maxRemoteReads)
+  requests = 0
+
+  constructor (clock: Clock) {
+    this.clock = clock
+    this.budget = new BlockBudget(clock)
+  }
+}
+
+type Loading = Promise<HeldBlock | undefined>
+
+export class RequestBlocks {
+  readonly #shared: SharedMemory
+  readonly #origins: BlockOrigins
+  readonly #progress: Progress
+  readonly #ended: AbortSignal
+  /** The blocks that were prefetched and not yet requested, by CID. */
+  readonly #ahead = new Map<string, Loading>()
+  /** The blocks that were requested last, oldest first. */
+  readonly #recent: Array<{ readonly key: string, readonly block: HeldBlock }> = []
+
+  constructor (shared: SharedMemory, origins: BlockOrigins, progress: Progress, ended: AbortSignal) {
+    this.#shared = shared
+    this.#origins = origins
+    this.#progress = progress
+    this.#ended = ended
+    shared.requests++
+    onAbort(ended, () => {
+      shared.requests--
+      this.#trimRecent(0)
+      for (const loading of this.#ahead.values()) {
+        loading.then((block) => block && shared.budget.release(block), () => {})
+      }
+    })
+  }
+
+  /** Returns a block, or undefined if no origin has it. */
+  async get (cid: CID): Promise<Uint8Array | undefined> {
+    const key = cid.toString()
+    const recent = this.#findRecent(key)
+    if (recent !== undefined) {
+      this.#shared.budget.touch(recent)
+      return recent.bytes
+    }
+    const limit = this.#progress.hasStarted ? 1 : initialRecent
+    this.#trimRecent(limit - 1)
+    const loading = this.#ahead.get(key) ?? this.#load(cid)
+    this.#ahead.delete(key)
+    const block = await loading
+    if (block === undefined) return undefined
+    const { bytes } = block
+    this.#shared.budget.touch(block)
+    this.#recent.push({ key, block })
+    this.#trimRecent(this.#ended.aborted ? 0 : limit)
+    // A prefetched block may have been dropped in the meantime.
+    return bytes ?? await this.get(cid)
+  }
+
+  /** Starts to read a block, if the client has begun to read and there is memory to spare. */
+  prefetch (cid: CID): void {
+    const key = cid.toString()
+    if (!this.#progress.hasStarted || this.#ahead.has(key) || this.#findRecent(key) !== undefined) return
+    if (!this.#shared.budget.allowsReadAhead()) return
+    const loading = this.#load(cid)
+    // Prevent an unhandled rejection. The error is still thrown later, when the block is requested.
+    loading.catch(() => {})
+    this.#ahead.set(key, loading)
+  }
+
+  /** Returns the start of `bytes`. It is a copy if a view would keep more memory alive than this request's share. */
+  chunk (bytes: Uint8Array): Uint8Array {
+    const share = this.#progress.hasStarted ? Math.max(minChunk, chunkBytes / this.#shared.requests) : minChunk
+    return bytes.buffer.byteLength <= share ? bytes : new Uint8Array(bytes.subarray(0, share))
+  }
+
+  #findRecent (key: string): HeldBlock | undefined {
+    return this.#recent.find((each) => each.key === key && each.block.bytes !== undefined)?.block
+  }
+
+  #trimRecent (count: number): void {
+    for (const { block } of this.#recent.splice(0, this.#recent.length - count)) this.#shared.budget.release(block)
+  }
+
+  async #load (cid: CID): Loading {
+    const { budget, remoteReads, clock } = this.#shared
+    const signal = this.#ended
+    const from = async (origin: keyof BlockOrigins): Loading =>
+      await budget.load(
+        async () => await this.#origins[origin](cid),
+        this.#progress.hasStarted ? 'running' : 'new',
+        signal
+      )
+    const local = await from('local')
+    if (local !== undefined) return local
+    const mayRead = await withTimeout(
+      clock,
+      maxRemoteWait,
+      { signal },
+      async (wait) => await remoteReads.acquire(wait.signal)
+    )
+    if (!mayRead) throw busy()
+    return await from('remote').finally(() => remoteReads.release())
+  }
+}
