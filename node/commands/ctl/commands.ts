@@ -38,6 +38,24 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       }
     },
     add: lazy('Add files and directories, and pin them', async () => (await import('./commands/add.ts')).add),
+    publish: lazy(
+      'Store a new version of a folder or website',
+      async () => (await import('./publish/publish.ts')).publish
+    ),
+    name: {
+      summary: 'List, roll back and remove published versions',
+      commands: {
+        ls: lazy('List the names', async () => (await import('./publish/name-list.ts')).ls),
+        log: lazy('List the versions of a name', async () => (await import('./publish/name-list.ts')).log),
+        rollback: lazy(
+          'Make an earlier version current again',
+          async () => (await import('./publish/name-change.ts')).rollback
+        ),
+        set: lazy('Change the settings of a name', async () => (await import('./publish/name-change.ts')).set),
+        unshare: lazy('Make a name private again', async () => (await import('./publish/name-change.ts')).unshare),
+        rm: lazy('Remove a name, or one of its versions', async () => (await import('./publish/name-change.ts')).rm)
+      }
+    },
     ls: lazy('List and search files and folders', async () => (await import('./commands/ls.ts')).ls),
     get: lazy('Download a file or directory', async () => (await import('./commands/get.ts')).get),
     cat: lazy('Print the contents of files', async () => (await import('./commands/cat.ts')).cat),

@@ -40,7 +40,7 @@ export interface Match {
 
 export const namesNote = 'Only pinswarm accepts a NAME. `pinswarm ls` lists the names.'
 
-const tagLength = 6
+export const tagLength = 6
 const tagged = new RegExp(`^(.*)@([a-z\\d]{${tagLength},})$`, 'is')
 /** Each query by name scans the pinset on the peer. For more names than this, one complete listing is cheaper. */
 const maxQueries = 8

@@ -11,7 +11,7 @@ import { defaultPinOptions } from '../../../src/pin/pin.ts'
 import { isShared } from '../../../src/pin/sharing.ts'
 import type { CtlContext } from './command.ts'
 
-async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
+export async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
   yield* content instanceof Uint8Array ? [content] : content instanceof Blob ? content.stream() : content
 }
 

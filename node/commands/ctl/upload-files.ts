@@ -28,12 +28,14 @@ export interface WalkOptions {
   readonly hidden: boolean
   /** Receives paths relative to the added directory. Those of directories end with a slash. */
   readonly isExcluded?: ((path: string) => boolean) | undefined
-  /** Skip unreadable entries inside directories. */
+  /** Skip unreadable entries inside directories. Undefined if the command has no such flag. */
   readonly skipUnreadable?: boolean | undefined
   readonly preserveMode?: boolean | undefined
   readonly preserveMtime?: boolean | undefined
   readonly onHidden?: ((isFolder: boolean) => void) | undefined
   readonly onUnreadable?: ((reason: string) => void) | undefined
+  /** If set, sockets, FIFOs and devices are skipped, and their relative paths are passed to it. */
+  readonly onSpecial?: ((path: string) => void) | undefined
 }
 
 /** Called for a file that was removed or modified during the upload. */
@@ -74,13 +76,14 @@ const kindOf = (entry: Pick<Stats, 'isFile' | 'isDirectory' | 'isSymbolicLink'>)
 function skip ({ relative }: Found, cause: unknown, { skipUnreadable, onUnreadable }: WalkOptions): void {
   if (relative === '') throw cause
   if (skipUnreadable !== true) {
-    throw new UsageError(`${errorText(cause)}. Use --skip-unreadable to add the rest`, { cause })
+    const remedy = skipUnreadable === false ? '--skip-unreadable to add the rest' : '--exclude to leave it out'
+    throw new UsageError(`${errorText(cause)}. Use ${remedy}`, { cause })
   }
   onUnreadable?.(errorText(cause))
 }
 
 /** Lists a directory in reverse name order, because the caller pops entries from the end. */
-async function childrenOf (parent: Found, { hidden, isExcluded, onHidden }: WalkOptions): Promise<Found[]> {
+async function childrenOf (parent: Found, { hidden, isExcluded, onHidden, onSpecial }: WalkOptions): Promise<Found[]> {
   const { path } = parent
   const entries = await readdir(onDisk(path), { encoding: 'buffer', withFileTypes: true }).catch((cause: unknown) => {
     throw fileError('open', path, cause)
@@ -91,6 +94,7 @@ async function childrenOf (parent: Found, { hidden, isExcluded, onHidden }: Walk
     const relative = parent.relative === '' ? name : `${parent.relative}/${name}`
     if (isExcluded?.(kind === 'directory' ? `${relative}/` : relative) === true) continue
     if (!hidden && name.startsWith('.')) onHidden?.(kind === 'directory')
+    else if (kind === 'other' && onSpecial !== undefined) onSpecial(relative)
     else children.push({ path: `${path}${path.endsWith('/') ? '' : '/'}${name}`, relative, kind })
   }
   return children.sort((a, b) => a.relative < b.relative ? 1 : -1)
@@ -210,15 +214,22 @@ export async function* entriesAt (
   }
 }
 
-/** Returns the total size in bytes of all files at or below `path`. */
-export async function bytesAt (path: string, options: WalkOptions): Promise<number> {
-  let bytes = 0
+export interface Totals {
+  /** The number of entries other than directories. */
+  readonly files: number
+  readonly bytes: number
+}
+
+/** Counts the files at or below `path`, and adds up their sizes. */
+export async function totalsAt (path: string, options: WalkOptions): Promise<Totals> {
+  let [files, bytes] = [0, 0]
   for await (const found of walk(path, options)) {
+    if (found.kind !== 'directory') files++
     try {
       if (found.kind === 'file') bytes += lstatSync(onDisk(found.path), { throwIfNoEntry: false })?.size ?? 0
     } catch (cause) {
       skip(found, fileError('lstat', found.path, cause), options)
     }
   }
-  return bytes
+  return { files, bytes }
 }

@@ -17,7 +17,7 @@ export const filterFlags = {
 
 /** Compiles the patterns. Those of `--exclude` come last, so they override those of the files. */
 export async function exclusionsOf (
-  { exclude, ignoreFile }: Values<typeof filterFlags>
+  { exclude, ignoreFile }: Pick<Values<typeof filterFlags>, 'exclude' | 'ignoreFile'>
 ): Promise<WalkOptions['isExcluded']> {
   if (exclude.length + ignoreFile.length === 0) return undefined
   // Without `allowRelativePaths`, a file named `...` would be rejected.

@@ -9,7 +9,7 @@ import { nameOfBytes } from '../../../src/encoding/file-names.ts'
 import { proxiedFetch } from '../../http/proxied-fetch.ts'
 import { UsageError } from './command.ts'
 import type { OnModified, WalkOptions } from './upload-files.ts'
-import { bytesAt, entriesAt, onDisk, statOf } from './upload-files.ts'
+import { entriesAt, onDisk, statOf, totalsAt } from './upload-files.ts'
 
 export const isUrl = (path: string): boolean => /^https?:\/\//i.test(path)
 
@@ -133,6 +133,6 @@ export async function* entriesOf (
 export async function sizeOf (sources: readonly Source[], options: WalkOptions): Promise<number | undefined> {
   if (sources.some(({ path }) => path === '-' || isUrl(path))) return undefined
   let size = 0
-  for (const { path } of sources) size += await bytesAt(path, options)
+  for (const { path } of sources) size += (await totalsAt(path, options)).bytes
   return size
 }

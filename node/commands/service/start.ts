@@ -225,8 +225,8 @@ terminal for the commands.`,
   hasExtendedSyntax: true,
   hasFlagsAnywhere: true,
   sections: {
-    'Everyday commands': ['add', 'ls', 'get', 'status', 'backup', 'restore'],
-    Files: ['cat', 'share', 'unshare', 'pin', 'recover'],
+    'Everyday commands': ['add', 'publish', 'ls', 'get', 'status', 'backup', 'restore'],
+    Files: ['cat', 'name', 'share', 'unshare', 'pin', 'recover'],
     Machines: ['invite', 'join', 'peers', 'settings', 'health']
   },
   examples: [

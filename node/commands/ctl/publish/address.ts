@@ -1,0 +1,30 @@
+/** Finds the URL of a shared name, and the reasons why it may not work. */
+import { isLoopbackUrl, linkNotes } from '../../../../src/api/client/share-links.ts'
+import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
+import { sitePrefix } from '../../../../src/names/syntax.ts'
+
+export interface Address {
+  readonly url?: string | undefined
+  readonly notes: readonly string[]
+}
+
+const noGateway =
+  'warning: this machine has no gateway. Unless another one serves the name, set gateway.listen_multiaddress.'
+
+/** Returns the URL of a site. A gateway with a loopback address is assumed to be behind a proxy for HTTPS. */
+function siteUrl (host: string, gateway = ''): string {
+  const isDirect = URL.canParse(gateway) && (!isLoopbackUrl(gateway) || host.endsWith('.localhost'))
+  const { protocol, port } = isDirect ? new URL(gateway) : { protocol: 'https:', port: '' }
+  return `${protocol}//${host}${port === '' ? '' : `:${port}`}/`
+}
+
+/** `info` describes the contacted peer. It is undefined if the token may not read it. */
+export function addressOf (name: string, info: SharingInfo | undefined): Address {
+  if (name.startsWith(sitePrefix)) {
+    const host = name.slice(sitePrefix.length)
+    return { url: siteUrl(host, info?.url), notes: info?.url === '' ? [noGateway] : [] }
+  }
+  const path = `/name/${encodeURIComponent(name)}/`
+  if (info === undefined) return { notes: [`Every gateway of the cluster serves it at ${path}`] }
+  return info.url === '' ? { notes: [noGateway] } : { url: info.url + path, notes: linkNotes(info) }
+}

@@ -1,0 +1,35 @@
+/** The flags of the commands that create a version. */
+import { settingsOf } from '../../../../src/names/history.ts'
+import type { NameState, PublishOptions } from '../../../../src/names/names.ts'
+import { copiesFlag } from '../../copies.ts'
+import { type Flag, integer, repeated, toggle, type Values } from '../command.ts'
+import { duration } from '../pin-options.ts'
+import { waitFlags } from '../wait.ts'
+
+/** Makes a flag undefined if it is omitted, so that the version inherits the setting. */
+const inherited = (flag: Flag<number>): Flag<number | undefined> => ({ ...flag, initial: undefined })
+
+export const versionFlags = {
+  share: toggle('make the new version public; required if the current version is shared'),
+  keep: inherited(integer('how many versions with different content to keep (default: as before, or 10)')),
+  keepFor: inherited(duration('also keep each version for this long after it is replaced, such as 90d')),
+  copies: copiesFlag('copies to keep'),
+  allowHidden: repeated('name', 'allow dotfiles and dot folders with this name in shared versions; can be repeated'),
+  wait: toggle('wait until the version has its minimum number of copies'),
+  waitTimeout: waitFlags.waitTimeout
+} as const
+export type VersionFlags = Values<typeof versionFlags>
+
+/** Returns the dotfiles that a shared version may have: those that were allowed before, and those of the flag. */
+export const allowedHidden = ({ allowHidden }: VersionFlags, state: NameState | undefined): readonly string[] => [
+  ...new Set([...settingsOf(state).hidden, ...allowHidden.map((name) => name.replace(/\/$/, ''))])
+]
+
+export const publishOptionsOf = (flags: VersionFlags, state: NameState | undefined): PublishOptions => ({
+  share: flags.share,
+  keep: flags.keep,
+  keepFor: flags.keepFor === undefined ? undefined : Math.ceil(flags.keepFor),
+  hidden: flags.allowHidden.length === 0 ? undefined : allowedHidden(flags, state),
+  replicationFactorMin: flags.copies?.[0],
+  replicationFactorMax: flags.copies?.[1]
+})

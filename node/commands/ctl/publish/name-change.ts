@@ -1,0 +1,140 @@
+/** `pinswarm name rollback`, `name set`, `name unshare` and `name rm`. */
+import { nameCalls } from '../../../../src/api/client/names.ts'
+import { versionJson } from '../../../../src/api/definitions/names.ts'
+import { plural } from '../../../../src/encoding/counts.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import { defaultSettings, headsOf } from '../../../../src/names/history.ts'
+import type { NameState, NameVersion, PublishOptions } from '../../../../src/names/names.ts'
+import { versionPrefix } from '../../../../src/names/syntax.ts'
+import { quoted } from '../../invocation.ts'
+import { command, type CommandContext, type CtlContext, repeated, toggle, UsageError } from '../command.ts'
+import { askToConfirm } from '../lists/lists.ts'
+import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
+import { reportVersion } from './outcome.ts'
+import { explainUnsupported, requireName, sendVersion } from './requests.ts'
+import { selectVersion, versionId } from './versions.ts'
+
+/** Publishes the content of a version again, unless the name has changed since `state` was read. */
+async function republish (
+  context: CommandContext<typeof versionFlags>,
+  state: NameState,
+  { cid }: NameVersion,
+  overrides: PublishOptions = {}
+): Promise<void> {
+  const options = {
+    ...publishOptionsOf(context.flags, state),
+    ...overrides,
+    replaces: headsOf(state).map((head) => head.cid)
+  }
+  // A path through the root of the version tells the server which peers hold the content.
+  const source = { kind: 'path', path: `/ipfs/${cid}/content` } as const
+  await reportVersion(context, await sendVersion(context, state.name, () => source, options), state)
+}
+
+export const rollback = command({
+  usage: '<NAME> <VERSION>',
+  minArguments: 2,
+  description:
+    'Publishes the content of an earlier version again, as a new version. This also resolves conflicts. `name log` lists the versions.',
+  examples: [
+    ['name rollback photos k3x7qa', 'make that content current again'],
+    ['name rollback site:example.com k3x7qa --share', 'roll back a website']
+  ],
+  flags: versionFlags,
+  run: async (context) => {
+    const state = await requireName(context, context.args[0])
+    await republish(context, state, selectVersion(context, state, context.args[1]))
+  }
+})
+
+export const set = command({
+  usage: '<NAME>',
+  minArguments: 1,
+  description:
+    'Publishes the current content again with new settings. Later versions inherit them, except for --share.',
+  examples: [
+    ['name set photos --keep 30', 'keep 30 versions'],
+    ['name set photos --copies 3', 'keep three copies of this and later versions']
+  ],
+  flags: { ...versionFlags, denyHidden: repeated('name', 'undo --allow-hidden for this name; can be repeated') },
+  run: async (context) => {
+    const { args: [name], flags, program } = context
+    const { keep, keepFor, copies, share, allowHidden, denyHidden } = flags
+    if ((keep ?? keepFor ?? copies ?? allowHidden[0] ?? denyHidden[0]) === undefined && !share) {
+      throw new UsageError('give a setting to change, as in: name set photos --keep 30')
+    }
+    const state = await requireName(context, name)
+    if (state.conflicts.length > 0) {
+      throw new UsageError(
+        `this would replace the conflicts of ${
+          JSON.stringify(state.name)
+        }. Choose a version first, with "${program} name log" and "${program} name rollback"`
+      )
+    }
+    const allowed = allowedHidden(flags, state)
+    const unknown = denyHidden.find((each) => !allowed.includes(each) || defaultSettings.hidden.includes(each))
+    if (unknown !== undefined) throw new UsageError(`${JSON.stringify(unknown)} was not added with --allow-hidden`)
+    await republish(context, state, state.current, { hidden: allowed.filter((each) => !denyHidden.includes(each)) })
+  }
+})
+
+async function printVersions ({ out }: CtlContext, versions: readonly NameVersion[], summary: string): Promise<void> {
+  await out.value(versions.map(versionJson.encode), () => `${printable(summary)}\n`)
+}
+
+export const unshare = command({
+  usage: '<NAME>',
+  minArguments: 1,
+  description:
+    'Makes all versions of a name private. Gateways stop serving it, but cannot recall what others have downloaded.',
+  examples: [['name unshare site:example.com', 'take a website offline']],
+  run: async (context) => {
+    const { client, args, signal } = context
+    const { name } = await requireName(context, args[0])
+    const versions = await nameCalls(client).unshare(name, { signal })
+    await printVersions(context, versions, `${name} ${versions.length > 0 ? 'is no longer shared' : 'was not shared'}.`)
+  }
+})
+
+/** Removes names with all of their versions, after one confirmation. `counts` has the number of versions of each. */
+export async function removeNames (
+  context: CtlContext,
+  counts: ReadonlyMap<string, number>,
+  isConfirmed: boolean
+): Promise<void> {
+  const { client, err, program, signal } = context
+  const titles = Array.from(counts, ([name, count]) => `${printable(name)} with ${plural(count, 'version')}`)
+  if (!isConfirmed && !await askToConfirm(`Remove ${titles.join(', ')}?`, context)) {
+    throw new UsageError('not confirmed, so nothing was removed')
+  }
+  for (const name of counts.keys()) {
+    const removed = await nameCalls(client).remove(name, { signal }).catch(explainUnsupported)
+    await printVersions(context, removed, `Removed ${name} with ${plural(removed.length, 'version')}.`)
+    err(`To undo, run: ${program} pin restore --since 1h --name ${printable(quoted(versionPrefix + name))}\n`)
+  }
+}
+
+export const rm = command({
+  usage: '<NAME> [VERSION]',
+  minArguments: 1,
+  description:
+    `Removes a name with all of its versions, after a confirmation, or removes one version. If that is the current version, the previous one becomes current.
+
+\`pin restore\` brings removed versions back, as long as their content has not been deleted.`,
+  examples: [['name rm photos k3x7qa', 'remove one version'], ['name rm --yes photos', 'remove all versions']],
+  flags: { yes: toggle('do not ask for confirmation', 'y') },
+  run: async (context) => {
+    const { client, args: [given, id], flags, err, signal } = context
+    const state = await requireName(context, given)
+    const { name, versions } = state
+    const version = id === undefined ? undefined : selectVersion(context, state, id)
+    const next = versions.find((each) => each !== version)
+    if (version === undefined) return await removeNames(context, new Map([[name, versions.length]]), flags.yes)
+    const removed = await nameCalls(client).remove(name, { version: version.cid, signal })
+    await printVersions(context, removed, `Removed version ${versionId(version, versions)} of ${name}.`)
+    if (next === undefined) err('That was its only version, so the name no longer exists.\n')
+    else if (version.cid === state.current.cid) {
+      err(`Version ${versionId(next, versions)} is current now, and is ${next.shared ? 'shared' : 'private'}.\n`)
+    }
+  }
+})

@@ -1,0 +1,98 @@
+/** `pinswarm name ls` and `name log`. */
+import { nameCalls } from '../../../../src/api/client/names.ts'
+import { namesApi, versionJson } from '../../../../src/api/definitions/names.ts'
+import { toArray } from '../../../../src/async/to-array.ts'
+import { formatCount, plural } from '../../../../src/encoding/counts.ts'
+import { formatDuration } from '../../../../src/encoding/go/duration.ts'
+import { asObject } from '../../../../src/encoding/go/json.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import { settingsOf } from '../../../../src/names/history.ts'
+import type { NameState, NameSummary, NameVersion } from '../../../../src/names/names.ts'
+import { formatBytes } from '../../../../src/overview/format.ts'
+import { quoted } from '../../invocation.ts'
+import { command } from '../command.ts'
+import { formatDate, table } from '../format/table.ts'
+import { prettyJson } from '../output.ts'
+import { explainUnsupported, requireName } from './requests.ts'
+import { versionId } from './versions.ts'
+
+const day = 86_400_000
+
+const summaryRow = ({ name, current, conflicts, versionCount }: NameSummary): readonly string[] => [
+  name,
+  formatBytes(current.size),
+  formatCount(versionCount),
+  formatDate(current.number),
+  `${current.shared ? 'shared' : 'private'}${conflicts.length > 0 ? `, ${plural(conflicts.length, 'conflict')}` : ''}`
+]
+
+export const ls = command({
+  usage: '[prefix]',
+  description: 'Lists the names, with the size and date of their current versions.',
+  examples: [['name ls', 'list all names'], ['name ls site:', 'list the websites']],
+  run: async ({ client, args: [prefix], out, err, program, signal }) => {
+    const names = await toArray(nameCalls(client).list({ prefix: prefix?.normalize(), signal })).catch(
+      explainUnsupported
+    )
+    if (out.encoding === 'json') {
+      for (const name of names) await out.text(prettyJson(namesApi.names.lines.encode(name)))
+    } else if (names.length > 0) {
+      await out.text([...table(['NAME', 'SIZE', 'VERSIONS', 'PUBLISHED', 'STATE'], names.map(summaryRow))].join(''))
+    } else if (prefix === undefined) err(`No names yet. To create one, run: ${program} publish FOLDER --name NAME\n`)
+    else err(`No name starts with ${JSON.stringify(prefix)}.\n`)
+  }
+})
+
+const roleOf = ({ current, conflicts }: NameState, { cid }: NameVersion): 'current' | 'conflict' | 'replaced' =>
+  cid === current.cid ? 'current' : conflicts.some((each) => each.cid === cid) ? 'conflict' : 'replaced'
+
+function versionRow (state: NameState, version: NameVersion): readonly string[] {
+  const role = roleOf(state, version)
+  const first = state.versions.findLast(({ content }) => content === version.content) ?? version
+  const notes = [
+    role,
+    ...role === 'current' && version.shared ? ['shared'] : [],
+    ...first === version ? [] : [`same as ${versionId(first, state.versions)}`]
+  ]
+  return [
+    versionId(version, state.versions),
+    formatDate(version.number, 'seconds'),
+    formatBytes(version.size),
+    notes.join(', ')
+  ]
+}
+
+function settingsText (state: NameState): string {
+  const { keep, keepFor, hidden } = settingsOf(state)
+  const period = keepFor % day === 0 ? plural(keepFor / day, 'day') : formatDuration(keepFor)
+  return `Keeps ${plural(keep, 'version')}${keepFor === 0 ? '' : `, and each for ${period} after it is replaced`}.\n`
+    + (state.current.shared ? `Allows these hidden files: ${printable(hidden.join(', '))}\n` : '')
+}
+
+export const log = command({
+  usage: '<NAME>',
+  minArguments: 1,
+  description:
+    `Lists the versions of a name, the newest first. \`ls\`, \`get\` and \`cat\` read one of them as NAME@VERSION.
+
+A conflict is a version that was published at the same time as the current one, through another peer. It is kept until a publish or a rollback replaces both.`,
+  examples: [['name log photos', 'list the versions']],
+  run: async (context) => {
+    const { args: [name], out, err, program } = context
+    const state = await requireName(context, name)
+    if (out.encoding === 'json') {
+      for (const version of state.versions) {
+        await out.text(
+          prettyJson({ ...asObject(versionJson.encode(version), 'version'), state: roleOf(state, version) })
+        )
+      }
+      return
+    }
+    const rows = state.versions.map((version) => versionRow(state, version))
+    await out.text([...table(['VERSION', 'PUBLISHED', 'SIZE', 'STATE'], rows)].join(''))
+    err(settingsText(state))
+    if (state.conflicts.length > 0) {
+      err(`To resolve the conflict, run: ${program} name rollback ${printable(quoted(state.name))} VERSION\n`)
+    }
+  }
+})

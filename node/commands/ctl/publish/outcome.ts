@@ -1,0 +1,55 @@
+/** Reports the result of a command that creates a version. */
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { versionJson } from '../../../../src/api/definitions/names.ts'
+import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
+import { plural } from '../../../../src/encoding/counts.ts'
+import { asInteger } from '../../../../src/encoding/go/json.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import type { NameState, PublishResult } from '../../../../src/names/names.ts'
+import { formatBytes } from '../../../../src/overview/format.ts'
+import type { CtlContext } from '../command.ts'
+import type { Totals } from '../upload-files.ts'
+import { waitUntil } from '../wait.ts'
+import { addressOf } from './address.ts'
+import type { VersionFlags } from './flags.ts'
+import { versionId } from './versions.ts'
+
+/** Prints the result, and then waits for the copies if the flags ask for it. `before` is the earlier state, if known. */
+export async function reportVersion (
+  context: CtlContext & { readonly flags: VersionFlags },
+  { version, changed, uploaded = { files: 0, bytes: 0 } }: PublishResult & { readonly uploaded?: Totals },
+  before: NameState | undefined
+): Promise<void> {
+  const { client, flags, out, err, signal } = context
+  const { name, size, cid } = version
+  // The version exists by now, so a failure to find its address must not fail the command.
+  const address = version.shared
+    ? addressOf(name, await clientOf(sharingApi, client, { signal }).sharing().catch(() => undefined))
+    : undefined
+  const id = versionId(version, before?.versions)
+  const summary = changed ? `Published ${name} as version ${id}` : `${name} is unchanged at version ${id}`
+  const lines = [
+    `${summary} (${formatBytes(size)}).`,
+    ...uploaded.files === 0 ? [] : [`Uploaded ${plural(uploaded.files, 'file')} (${formatBytes(uploaded.bytes)}).`],
+    ...address?.url === undefined ? [] : [address.url]
+  ]
+  await out.value(
+    { version: versionJson.encode(version), changed, uploaded: { ...uploaded }, url: address?.url ?? null },
+    () => lines.map((line) => `${printable(line)}\n`).join('')
+  )
+  const conflicts = before?.conflicts.map((each) => versionId(each, before.versions)) ?? []
+  if (conflicts.length > 0) {
+    err(
+      `This replaces ${plural(conflicts.length, 'conflicting version')}, to which retention now applies: ${
+        conflicts.join(', ')
+      }\n`
+    )
+  }
+  for (const note of address?.notes ?? []) err(`${printable(note)}\n`)
+  if (!flags.wait) return
+  const minimum = asInteger(
+    (await client.allocation(cid, { signal }))['replication_factor_min'],
+    'replication_factor_min'
+  )
+  await waitUntil(context, cid, 'pinned', Math.max(0, minimum), flags.waitTimeout)
+}
