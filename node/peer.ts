@@ -5,6 +5,10 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import type { Added, AddEntry, AddOptions } from '../src/adder/adder.ts'
 import type { Allocator } from '../src/allocator/allocator.ts'
+import { type Api, createLocalApi } from '../src/api/api.ts'
+import { ClusterClient, localTransport } from '../src/api/client.ts'
+import { type NameClient, nameClient } from '../src/api/client/name-client/name-client.ts'
+import { nameRoutes } from '../src/api/routes/names.ts'
 import { raceSignal } from '../src/async/signals.ts'
 import { TaskGroup } from '../src/async/task-group.ts'
 import type { Cluster, ClusterEvents } from '../src/cluster/cluster.ts'
@@ -90,6 +94,8 @@ export interface NodePeer extends Startable {
   readonly reconfigure: (config: Config) => Pick<TakenOver, 'taken' | 'waiting'>
   /** The complete cluster API. The other methods of this interface are shortcuts to its most common operations. */
   readonly cluster: Cluster
+  /** Like `ClusterClient.names`, but works without the REST API. `watch` ends when the peer stops. */
+  readonly names: NameClient
   /** Returns the addresses at which other peers reach this one, each ending in /p2p/<peer ID>. */
   readonly addresses: () => readonly Multiaddr[]
   /** Returns the multiaddrs of the REST API, or an empty list if it is disabled. */
@@ -223,6 +229,18 @@ class ServerPeer implements NodePeer {
   readonly #helia = new LazyHelia()
   #running: RunningPeer | undefined
   #stopping: Promise<void> | undefined
+  /** The in-process API behind `names`. It is created on first use. */
+  #localApi: Api | undefined
+  readonly names = nameClient(
+    new ClusterClient({
+      url: 'http://peer.invalid',
+      transport: async (request) => {
+        if (this.#stopping !== undefined) throw new Error('the peer has stopped')
+        return await localTransport(this.#localApi ??= createLocalApi(this.#peer, { routes: nameRoutes }))(request)
+      }
+    }),
+    { isStopped: () => this.#stopping !== undefined }
+  )
 
   constructor ({ config, ...parts }: Components) {
     this.#config = config
@@ -314,6 +332,7 @@ class ServerPeer implements NodePeer {
 
   async #stop (): Promise<void> {
     this.#tasks.abort()
+    this.#localApi?.close()
     // Ignore a startup error, because the caller of `start` has already received it.
     await this.#tasks.idle()
     try {

@@ -19,7 +19,7 @@ const texts: ReadonlyArray<readonly [ErrorCode, RegExp]> = [
   ['out_of_space', /no space left|not enough space|disk quota exceeded|ENOSPC|QuotaExceeded/i],
   ['follower_mode', /follower mode/],
   ['unpin_disabled', /unpinning is disallowed/],
-  ['unknown_method', /can't find method/],
+  ['unknown_method', /can't find (?:method|service)/],
   ['no_leader', /timed out waiting for leader/],
   ['ipfs_unreachable', /\/api\/v0\/.*(?:refused|reset|no such host)/s],
   ['peer_unreachable', /failed to dial|dial backoff|connection refused/],

@@ -10,6 +10,7 @@ export type { BalancedOptions } from './allocator/balanced.ts'
 export type { Auth, Caller as ApiCaller, Credentials, Login } from './api/auth/auth.ts'
 export type { Scope, scopes } from './api/auth/scopes.ts'
 export type { TokenGate } from './api/auth/token-gate.ts'
+export type * from './api/client/name-client/public-types.ts'
 export type { Grant } from './api/auth/tokens.ts'
 export type { CorsOptions } from './api/http/cors.ts'
 export type { Problem } from './api/http/problem.ts'
@@ -143,6 +144,8 @@ export type {
   Empty as RpcEmpty,
   NodeWithMeta,
   OfKind as RpcNamesOfKind,
+  PublishPart,
+  PublishReply,
   RepoGcRequest,
   RpcCallName,
   RpcMethodName,

@@ -4,6 +4,7 @@ import { balancedAllocator } from '../src/allocator/balanced.ts'
 import { type Api, createLocalApi } from '../src/api/api.ts'
 import { historyRoutes } from '../src/api/routes/history.ts'
 import { inventoryRoutes } from '../src/api/routes/inventory.ts'
+import { nameRoutesFor } from '../src/api/routes/names.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
 import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import { tabUnpins } from '../src/cluster/editing/tab-unpins.ts'
@@ -30,6 +31,7 @@ import { IdleReplication } from './ipfs/idle-replication.ts'
 import { kuboNetwork } from './ipfs/kubo-network.ts'
 import { ReplicaEvictor } from './ipfs/replica-evictor.ts'
 import { TabConnector } from './ipfs/tab-connector.ts'
+import { tabNames } from './names/tab-names.ts'
 import { watchLifecycle } from './page-lifecycle.ts'
 import { keepAddresses, knownAddresses } from './profile/known-addresses.ts'
 import type { Profile } from './profile/profile.ts'
@@ -202,7 +204,12 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     }
 
     // 6. The REST API and the operations of Helia, which all tabs call. Background replication pauses while it is in use.
-    const routes = [...inventoryRoutes(forwardedInventory(peer)), ...historyRoutes(recorder)]
+    const names = tabNames(peer)
+    const routes = [
+      ...inventoryRoutes(forwardedInventory(peer)),
+      ...historyRoutes(recorder),
+      ...nameRoutesFor(() => names)
+    ]
     const served = createLocalApi(peer, { invitation: () => link, routes })
     stack.defer(() => served.close())
     const api: Api = {

@@ -6,6 +6,7 @@ import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { ClusterClient } from '../src/api/client.ts'
+import { type NameClient, nameClient } from '../src/api/client/name-client/name-client.ts'
 import { named } from '../src/api/client/named.ts'
 import type { AbortOptions, Logger } from '../src/component.ts'
 import { errorText, silentLogger, systemClock } from '../src/component.ts'
@@ -94,6 +95,7 @@ class TabPeer implements WebPeer {
   }
   readonly peerId: PeerId
   readonly client: ClusterClient
+  readonly names: NameClient
   readonly joined: Omit<JoinLink, 'secret'>
   readonly #options: WebPeerOptions
   readonly #profile: Profile
@@ -120,6 +122,7 @@ class TabPeer implements WebPeer {
         isOver: () => this.#role === 'stopped'
       })
     })
+    this.names = nameClient(this.client, { isStopped: () => this.#role === 'stopped' })
     this.#helia = new TabHelia(
       async (request) => await this.#current().transport(request),
       browserDns(options.dnsResolver)

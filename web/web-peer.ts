@@ -3,6 +3,7 @@ import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
 import type { AddOptions } from '../src/adder/adder.ts'
 import type { ClusterClient } from '../src/api/client.ts'
+import type { NameClient } from '../src/api/client/name-client/name-client.ts'
 import type { UploadEntry } from '../src/api/multipart/writer.ts'
 import type { AbortOptions, ComponentLogger, Startable } from '../src/component.ts'
 import type { JoinLink } from '../src/join/join-link.ts'
@@ -73,6 +74,8 @@ export interface WebPeer extends Startable {
   readonly role: WebPeerRole
   /** A client for the peer's full API, regardless of which tab runs the peer. */
   readonly client: ClusterClient
+  /** Like `client.names`, but `watch` ends when the peer stops. Reading works offline, and changes need a server. */
+  readonly names: NameClient
   /** The peer ID of this browser profile. Available once the peer has started. */
   readonly peerId: PeerId
   /** The join link that this peer used, without the secret. */

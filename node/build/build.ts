@@ -166,7 +166,7 @@ async function buildBrowserEntries (): Promise<void> {
 
 /** `pinswarm/web` as Node.js imports it, for example during server-side rendering. It shares the client's classes. */
 const webForNode = `export * from './browser/web.js'
-export { ApiError, ClusterClient } from './client.js'
+export { ApiError, ClusterClient, HeadsChangedError } from './client.js'
 `
 
 async function buildTypes (): Promise<void> {

@@ -39,6 +39,7 @@ import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './clie
 import type { Invite } from './client/invite.ts'
 import type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-client.ts'
 import { JsonClient } from './client/json-client.ts'
+import { type NameClient, nameClient } from './client/name-client/name-client.ts'
 import { named } from './client/named.ts'
 import type { EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
 import { decoded, decodedLines, requestOf } from './client/route-call.ts'
@@ -62,6 +63,7 @@ export { JsonClient } from './client/json-client.ts'
 export { localTransport, webTransport } from './client/transport.ts'
 export { WaitFailedError } from './client/wait.ts'
 export { ApiError } from './errors.ts'
+export { HeadsChangedError } from '../names/names.ts'
 export type { ApiEvent } from './events.ts'
 export type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-client.ts'
 export type { ContentOptions, DirectoryEntry, RemoteNode } from './client/content.ts'
@@ -124,9 +126,12 @@ export class ClusterClient {
   }
   /** The underlying client, which has the same calls but returns the responses as plain JSON. */
   readonly json: JsonClient
+  /** Reads, publishes and watches names. Go peers and pinswarm 0.3.0 respond with 404. */
+  readonly names: NameClient
 
   constructor (options: ClientOptions = {}) {
     this.json = new JsonClient(options)
+    this.names = nameClient(this)
   }
 
   async id (options?: AbortOptions): Promise<PeerInfo> {

@@ -82,6 +82,12 @@ export interface PublishOptions extends AbortOptions {
   readonly replaces?: readonly string[] | undefined
   /** A random ID. If a version already has it, that version is returned, so a retry is harmless. @default a new ID */
   readonly request?: string | undefined
+  /**
+   * Counts the attempts of one `request`, from 1. Requests with this option take turns. After a `HeadsChangedError`,
+   * the others wait a few seconds for the next attempt.
+   * @default the request does not wait for others
+   */
+  readonly attempt?: number | undefined
   /** Refuses content that is smaller than half of the current version. @default false */
   readonly refuseShrink?: boolean | undefined
   /** The most bytes to read from a `path` source. @default unlimited */

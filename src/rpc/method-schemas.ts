@@ -1,6 +1,7 @@
 /** Wire schemas and size limits for the arguments and replies of every method in RpcMethods. */
 import {
   bool,
+  bytes,
   cid,
   empty,
   encode,
@@ -20,6 +21,8 @@ import type {
   CopyRequest,
   DagRoot,
   DrainRecord,
+  PublishPart,
+  PublishReply,
   RepoGcRequest,
   RpcMethodName,
   RpcMethods,
@@ -63,6 +66,8 @@ const dagRoot = struct<DagRoot>('DagRoot', { cid: ['c', cid], maxDepth: ['d', in
 const repoGcRequest = struct<RepoGcRequest>('RepoGCRequest', { force: ['f', optional(bool)] })
 const copyRequest = struct<CopyRequest>('CopyRequest', { cid: ['c', cid], hash: ['h', bool], maxAge: ['a', int] })
 const copyReply = struct<CopyReply>('CopyReply', { state: ['s', str], bytes: ['b', int] })
+const publishPart = struct<PublishPart>('PublishPart', { json: ['j', str], data: ['d', bytes] })
+const publishReply = struct<PublishReply>('PublishReply', { outcome: ['o', str], versions: ['v', list(str)] })
 
 export const maxErased = 1024
 export const maxGaps = 1024
@@ -134,6 +139,11 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   }),
   'IPFSConnector.RepoStat': method('unary', empty, repoStat),
   'IPFSConnector.SwarmPeers': method('unary', empty, list(peerId)),
+  'Names.Ready': method('unary', empty, empty),
+  // The first part of an edit lists all paths to remove.
+  'Names.Publish': method('stream', publishPart, publishReply, { maxArgument: 8 * mib }),
+  'Names.Remove': method('unary', list(str, 2), list(str)),
+  'Names.Unshare': method('unary', str, list(str)),
   'Consensus.LogPin': method('unary', pin, empty, { maxArgument: 2 * mib }),
   'Consensus.LogUnpin': method('unary', pin, empty, { maxArgument: 2 * mib }),
   'Consensus.AddPeer': method('unary', peerId, empty),

@@ -49,6 +49,18 @@ export interface CopyReply {
   readonly bytes: number
 }
 
+/** A part of a publish: either the JSON of the request or of an entry, or some content of the last entry. */
+export interface PublishPart {
+  readonly json: string
+  readonly data: Uint8Array
+}
+export interface PublishReply {
+  /** `published`, `unchanged` or `heads_changed`. */
+  readonly outcome: string
+  /** The resulting version, or the actual heads, as JSON. */
+  readonly versions: readonly string[]
+}
+
 export interface Call<Kind extends 'unary' | 'stream', Argument, Reply> {
   readonly kind: Kind
   readonly argument: Argument
@@ -119,6 +131,14 @@ export interface RpcMethods {
   'IPFSConnector.Erase': Unary<ReadonlyArray<readonly DagRoot[]>, readonly string[]>
   'IPFSConnector.RepoStat': Unary<Empty, RepoStat>
   'IPFSConnector.SwarmPeers': Unary<Empty, readonly PeerId[]>
+  /** pinswarm servers only, like all `Names` methods: fails unless the callee can change names now. */
+  'Names.Ready': Unary<Empty, Empty>
+  /** Publishes a version, and sends one reply. */
+  'Names.Publish': Stream<PublishPart, PublishReply>
+  /** Takes a name and optionally a version, and returns the removed versions as JSON. */
+  'Names.Remove': Unary<readonly string[], readonly string[]>
+  /** Takes a name, and returns the versions that were shared as JSON. */
+  'Names.Unshare': Unary<string, readonly string[]>
   'Consensus.LogPin': Unary<Pin, Empty>
   'Consensus.LogUnpin': Unary<Pin, Empty>
   'Consensus.AddPeer': Unary<PeerId, Empty>
@@ -212,6 +232,10 @@ export const rpcPolicy = {
   'IPFSConnector.Erase': 'trusted',
   'IPFSConnector.RepoStat': 'trusted',
   'IPFSConnector.SwarmPeers': 'trusted',
+  'Names.Ready': 'trusted',
+  'Names.Publish': 'trusted',
+  'Names.Remove': 'trusted',
+  'Names.Unshare': 'trusted',
   'Consensus.LogPin': 'trusted',
   'Consensus.LogUnpin': 'trusted',
   'Consensus.AddPeer': 'trusted',

@@ -1,37 +1,10 @@
 /** The routes of names. */
 import { asText } from '../../encoding/go/json.ts'
-import type { Codec } from '../../encoding/json-codec.ts'
-import {
-  boolean,
-  choice,
-  cid,
-  codec,
-  int64,
-  integer,
-  listOf,
-  mapOf,
-  optional,
-  struct,
-  text
-} from '../../encoding/json-codec.ts'
-import type { NameVersion } from '../../names/names.ts'
+import { boolean, choice, cid, codec, integer, listOf, optional, struct, text } from '../../encoding/json-codec.ts'
+import { versionJson } from '../../names/version-json.ts'
 import { define, flag, route, whole } from './definition.ts'
 
-export const versionJson: Codec<NameVersion> = struct({
-  cid: cid.about('identifies the version, and is the CID of its pin'),
-  name: text,
-  content: cid,
-  size: int64.about("the size of the content's blocks in bytes"),
-  author: text.about('the ID of the server that wrote the version'),
-  number: int64.about('orders the versions. It is usually the Unix time in ms'),
-  time: optional(int64).about('the Unix time in ms according to the author, if it differs from `number`'),
-  seen: mapOf(int64).about('for each author, the highest number that this version replaces'),
-  request: text,
-  keep: integer,
-  keepFor: int64.about('in ms'),
-  hidden: listOf(text),
-  shared: boolean
-}).about({ title: 'NameVersion' })
+export { versionJson }
 
 const heads = { name: text, current: versionJson, conflicts: listOf(versionJson) }
 
@@ -71,6 +44,7 @@ export const namesApi = define({
       hidden: listParameter('/').about('the dotfiles that a shared version may contain, separated by slashes'),
       replaces: listParameter(',').about('the CIDs of the expected heads, separated by commas, or `none`'),
       request: optional(text).about('a random ID that makes a retry harmless'),
+      attempt: optional(whole()).about('counts the attempts of one `request`, from 1. Such requests take turns'),
       'refuse-shrink': flag.about('refuse content that is smaller than half of the current version'),
       'replication-min': factor.about('the minimum number of replicas'),
       'replication-max': factor.about('the maximum number of replicas')

@@ -4,7 +4,8 @@ import { bufferUpTo } from '../../adder/small-file.ts'
 import { nameOfBytes } from '../../encoding/file-names.ts'
 import { DecodeError } from '../../errors.ts'
 import { HeadsChangedError, nameNotFound, type Names, type NameSource } from '../../names/names.ts'
-import { namesApi, versionJson } from '../definitions/names.ts'
+import { versionJson } from '../../names/version-json.ts'
+import { namesApi } from '../definitions/names.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { errorToJson, failure, json } from '../http/response.ts'
 import { openUpload, uploadHeaders } from './add.ts'
@@ -13,7 +14,9 @@ import type { RestRoute, RouteContext } from './route.ts'
 
 const maxRemovalBytes = 16 * 2 ** 20
 
-function namesOf ({ cluster }: RouteContext): Names {
+type NamesOf = (context: RouteContext) => Names
+
+function clusterNames ({ cluster }: RouteContext): Names {
   if (cluster.names === undefined) throw new ApiError(404, 'this peer does not support names')
   return cluster.names
 }
@@ -37,49 +40,52 @@ async function editOf (upload: AsyncIterable<AddEntry>): Promise<NameSource> {
   return { kind: 'edit', entries: rest, remove: nameOfBytes(list).split('\0').filter((path) => path !== '') }
 }
 
-const publish = handle(namesApi.namePublish, async ({ request }, input, names) => {
-  const { name, path = '', upload: kind = 'folder' } = input
-  const upload = path === '' ? await openUpload(request) : undefined
-  const headers = upload === undefined ? [] : uploadHeaders
-  try {
-    const source: NameSource = upload === undefined
-      ? { kind: 'path', path }
-      : kind === 'edit'
-      ? await editOf(upload.entries)
-      : { kind, entries: upload.entries }
-    const result = await names.publish(name, source, {
-      signal: request.signal,
-      keep: input.keep,
-      keepFor: input['keep-for'],
-      hidden: input.hidden,
-      share: input.share,
-      replaces: input.replaces,
-      request: input.request,
-      refuseShrink: input['refuse-shrink'],
-      maxSize: input['max-size'],
-      size: input.size,
-      replicationFactorMin: input['replication-min'],
-      replicationFactorMax: input['replication-max']
-    })
-    return json(namesApi.namePublish.response.encode(result)).with(headers)
-  } catch (error) {
-    if (error instanceof HeadsChangedError) {
-      return json({ ...errorToJson(error), heads: error.heads.map(versionJson.encode) }, 409).with(headers)
+const publishRoute = (namesOf: NamesOf): RestRoute =>
+  handle(namesApi.namePublish, async ({ request }, input, names) => {
+    const { name, path = '', upload: kind = 'folder' } = input
+    const upload = path === '' ? await openUpload(request) : undefined
+    const headers = upload === undefined ? [] : uploadHeaders
+    try {
+      const source: NameSource = upload === undefined
+        ? { kind: 'path', path }
+        : kind === 'edit'
+        ? await editOf(upload.entries)
+        : { kind, entries: upload.entries }
+      const result = await names.publish(name, source, {
+        signal: request.signal,
+        keep: input.keep,
+        keepFor: input['keep-for'],
+        hidden: input.hidden,
+        share: input.share,
+        replaces: input.replaces,
+        request: input.request,
+        attempt: input.attempt,
+        refuseShrink: input['refuse-shrink'],
+        maxSize: input['max-size'],
+        size: input.size,
+        replicationFactorMin: input['replication-min'],
+        replicationFactorMax: input['replication-max']
+      })
+      return json(namesApi.namePublish.response.encode(result)).with(headers)
+    } catch (error) {
+      if (error instanceof HeadsChangedError) {
+        return json({ ...errorToJson(error), heads: error.heads.map(versionJson.encode) }, 409).with(headers)
+      }
+      return failure(error instanceof DecodeError ? badRequest(error.message, error) : error, headers)
+    } finally {
+      upload?.close()
     }
-    return failure(error instanceof DecodeError ? badRequest(error.message, error) : error, headers)
-  } finally {
-    upload?.close()
-  }
-}, namesOf)
+  }, namesOf)
 
-export const nameRoutes: readonly RestRoute[] = [
+/** Returns the routes for any implementation of names. */
+export const nameRoutesFor = (namesOf: NamesOf): readonly RestRoute[] => [
   handle(namesApi.names, ({ request: { signal } }, { prefix }, names) => names.list({ prefix, signal }), namesOf),
   handle(namesApi.nameGet, async ({ request: { signal } }, { name }, names) => {
     const state = await names.get(name, { signal })
     if (state === undefined) throw nameNotFound(name)
     return state
   }, namesOf),
-  publish,
+  publishRoute(namesOf),
   handle(
     namesApi.nameRemove,
     async ({ request: { signal } }, { name, version }, names) => await names.remove(name, { version, signal }),
@@ -91,3 +97,6 @@ export const nameRoutes: readonly RestRoute[] = [
     namesOf
   )
 ]
+
+/** The routes of a server. */
+export const nameRoutes = /* @__PURE__ */ nameRoutesFor(clusterNames)

@@ -9,6 +9,7 @@ import { eraseHere } from './erase-here.ts'
 import { erasePins } from './erase.ts'
 import { InitialSync } from './initial-sync.ts'
 import { VersionPruner } from './names/pruner.ts'
+import { nameHandlers } from './names/rpc-handlers.ts'
 import { nameService } from './names/service.ts'
 import { orphanedPins } from './orphans.ts'
 import { importPin } from './pin-import.ts'
@@ -31,6 +32,7 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
     ? new UnpinJournal({ ...components, initialSync, records: pinset.records })
     : undefined
   const pruner = new VersionPruner(peer)
+  const names = upload && nameService({ ...peer, upload })
   const tasks = new TaskGroup(peer, 'warn')
 
   return {
@@ -57,12 +59,15 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
       if (!initialSync.isReplayed(pin)) removals.add(pin)
     },
     hasContent: async (roots, abort) => await localContent(peer, roots, abort),
-    handlers: { 'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call) },
+    handlers: {
+      ...names && nameHandlers(peer, names),
+      'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call)
+    },
     backup: upload && {
       block: async (root, cid, abort) => await connector.blockGet(cid, { ...abort, root }),
       pinImport: async (request, abort) => await importPin({ ...peer, upload }, request, abort)
     },
-    names: upload && nameService({ ...peer, upload }),
+    names,
     pinErase: (cids, abort) => erasePins(components, cids, abort),
     orphanedPins: (orphanOptions) => orphanedPins(components, orphanOptions),
     pinSet: (pins, edit, editOptions) => setPins(components, pins, edit, editOptions),

@@ -1,9 +1,10 @@
 /**
- * A web app that replicates dropped photos to every open tab. It uses the join link in its URL (`#join=…`), or prompts
- * for one.
+ * A web app that replicates dropped photos to every open tab, and has a shared list of photos to take. It uses the join
+ * link in its URL (`#join=…`), or prompts for one.
  */
 import type { WebPeer } from 'pinswarm/web'
 import { createWebPeer } from 'pinswarm/web'
+import { append, watchList } from './list.ts'
 
 const element = <T extends HTMLElement>(id: string): T => document.getElementById(id) as T
 const setStatus = (text: string): void => {
@@ -43,6 +44,27 @@ async function upload (peer: WebPeer, files: Iterable<File>): Promise<void> {
   }
 }
 
+async function showList ({ names }: WebPeer): Promise<void> {
+  const [input, problem] = [element<HTMLInputElement>('item'), element('problem')]
+  element('shots').hidden = false
+  element('new-item').onsubmit = (event) => {
+    event.preventDefault()
+    const text = input.value
+    input.value = problem.textContent = ''
+    append(names, text).catch((error: unknown) => {
+      problem.textContent = `Could not add “${text}”: ${(error as Error).message}`
+      input.value ||= text
+    })
+  }
+  for await (const items of watchList(names)) {
+    if (items instanceof Error) problem.textContent = `Could not load the list: ${items.message}`
+    else {
+      const rows = items.map(({ text }) => Object.assign(document.createElement('li'), { textContent: text }))
+      element('items').replaceChildren(...rows)
+    }
+  }
+}
+
 async function run (join?: string): Promise<void> {
   const peer = await createWebPeer({ join })
   history.replaceState(null, '', location.pathname + location.search)
@@ -70,6 +92,7 @@ async function run (join?: string): Promise<void> {
     drop.classList.remove('over')
     add(event.dataTransfer?.files ?? [])
   })
+  showList(peer).catch((error: unknown) => setStatus(String(error)))
   await show(peer)
   // `events:dropped` is emitted without a subscription if events may have been missed, for example when another tab
   // takes over the peer.

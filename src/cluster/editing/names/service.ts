@@ -1,16 +1,25 @@
 /** The names of a server: publishes, removes and unshares versions, with one change of each name at a time. */
 import { CID } from 'multiformats/cid'
-import { Mutex } from '../../../async/mutex.ts'
+import { KeyedLock } from '../../../async/keyed-lock.ts'
 import { abortWith } from '../../../async/signals.ts'
 import type { AbortOptions } from '../../../component.ts'
 import { PinRefusedError } from '../../../errors.ts'
-import { nameNotFound, type Names, type NameState, type PublishResult } from '../../../names/names.ts'
+import type {
+  Names,
+  NameSource,
+  NameState,
+  PublishOptions,
+  PublishRestrictions,
+  PublishResult
+} from '../../../names/names.ts'
+import { nameNotFound } from '../../../names/names.ts'
 import { nameReader } from '../../../names/reader.ts'
 import { parseName } from '../../../names/syntax.ts'
 import { unshared } from '../../../pin/sharing.ts'
 import { catchUp, requireSynced } from '../bulk.ts'
 import { Publication, type PublicationComponents } from './publication.ts'
 import { validateOptions } from './publish-rules.ts'
+import { type Attempt, UpdateTurns, type View } from './turns.ts'
 
 /** Returns the result of an earlier request with the same ID. */
 function earlierResult (state: NameState | undefined, request: string): PublishResult | undefined {
@@ -21,7 +30,8 @@ function earlierResult (state: NameState | undefined, request: string): PublishR
 export function nameService (components: PublicationComponents): Names {
   const { log } = components.consensus
   const reader = nameReader(log.pinset)
-  const locks = new Map<string, { readonly mutex: Mutex, users: number }>()
+  const locks = new KeyedLock()
+  const turns = new UpdateTurns(components.clock, components.self.toString())
 
   /** Runs `change` with the latest state of the name. The lock is held until its writes are visible in the pinset. */
   async function locked<T> (
@@ -29,17 +39,47 @@ export function nameService (components: PublicationComponents): Names {
     abort: AbortOptions,
     change: (state: NameState | undefined) => Promise<T>
   ): Promise<T> {
-    const lock = locks.get(name) ?? { mutex: new Mutex(), users: 0 }
-    locks.set(name, lock)
-    lock.users++
-    return await lock.mutex.run(async () => {
-      try {
-        await catchUp(components, abort)
-        return await change(await reader.get(name, abort)).finally(async () => await log.settled())
-      } finally {
-        if (--lock.users === 0) locks.delete(name)
-      }
-    })
+    const release = await locks.acquire(name, abort.signal)
+    try {
+      await catchUp(components, abort)
+      return await change(await reader.get(name, abort)).finally(async () => await log.settled())
+    } finally {
+      release()
+    }
+  }
+
+  async function publish (
+    source: NameSource,
+    options: PublishOptions & PublishRestrictions & Attempt,
+    view: View
+  ): Promise<PublishResult> {
+    const { name, request } = options
+    const ended = new AbortController()
+    const unlink = abortWith(ended, options.signal)
+    const { signal } = ended
+    let publication: Publication | undefined
+    try {
+      await log.writable?.({ signal })
+      await catchUp(components, { signal })
+      // A version that this peer has yet to receive may be shared, or have other settings.
+      await requireSynced(components, { signal })
+      const state = view(await reader.get(name, { signal }))
+      const earlier = earlierResult(state, request)
+      if (earlier !== undefined) return earlier
+      const pin = state && await log.pinset.get(CID.parse(state.current.cid), { signal })
+      const base = state && pin && { state, pin }
+      const started = publication = new Publication(components, { ...options, signal }, base)
+      const content = await started.store(source)
+      return await locked(
+        name,
+        { signal },
+        async (latest) => earlierResult(latest, request) ?? await started.commit(content, view(latest))
+      )
+    } finally {
+      await publication?.close()
+      unlink()
+      ended.abort(null)
+    }
   }
 
   return {
@@ -49,32 +89,8 @@ export function nameService (components: PublicationComponents): Names {
       const name = parseName(given)
       const { request = crypto.randomUUID() } = options
       validateOptions(options)
-      const ended = new AbortController()
-      const unlink = abortWith(ended, options.signal)
-      const { signal } = ended
-      let publication: Publication | undefined
-      try {
-        await log.writable?.({ signal })
-        await catchUp(components, { signal })
-        // A version that this peer has yet to receive may be shared, or have other settings.
-        await requireSynced(components, { signal })
-        const state = await reader.get(name, { signal })
-        const earlier = earlierResult(state, request)
-        if (earlier !== undefined) return earlier
-        const pin = state && await log.pinset.get(CID.parse(state.current.cid), { signal })
-        const base = state && pin && { state, pin }
-        const started = publication = new Publication(components, { ...options, name, request, signal }, base)
-        const content = await started.store(source)
-        return await locked(
-          name,
-          { signal },
-          async (latest) => earlierResult(latest, request) ?? await started.commit(content, latest)
-        )
-      } finally {
-        await publication?.close()
-        unlink()
-        ended.abort(null)
-      }
+      const wanted = { ...options, name, request }
+      return await turns.run(wanted, async (view) => await publish(source, wanted, view))
     },
 
     remove: async (name, { version, signal } = {}) =>

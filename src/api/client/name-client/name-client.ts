@@ -1,0 +1,64 @@
+/** The interface through which applications use names. */
+import { KeyedLock } from '../../../async/keyed-lock.ts'
+import { type AbortOptions, systemClock } from '../../../component.ts'
+import type { Names, NameState, NameVersion, PublishResult } from '../../../names/names.ts'
+import type { ContentOptions } from '../content.ts'
+import type { JsonClient } from '../json-client.ts'
+import { nameCalls, type PublishCallOptions } from '../names.ts'
+import { type NameContent, sourceOf } from './content.ts'
+import { type NameUpdateOptions, type NameUpdater, updateName } from './update.ts'
+import { type WatchComponents, watchName } from './watch.ts'
+
+/** Reads and changes names, which are stable addresses for changing content. */
+export interface NameClient extends Omit<Names, 'publish'> {
+  /** Publishes a version that replaces the current one. Use `update` if the new content depends on the old. */
+  publish: (name: string, content: NameContent, options?: PublishCallOptions) => Promise<PublishResult>
+  /** Downloads the content of a version that is a file, or the file at `path` in a version that is a folder. */
+  read: (
+    version: Pick<NameVersion, 'cid'>,
+    options?: ContentOptions & { readonly path?: string | undefined }
+  ) => Promise<Blob>
+  /**
+   * Yields the state at once, after it changes, and after reconnecting. The state is undefined while the name does not
+   * exist. A slow consumer skips to the latest state.
+   */
+  watch: (name: string, options?: AbortOptions) => AsyncIterable<NameState | undefined>
+  /**
+   * Publishes the content that `updater` derives from the heads. If the name has changed in the meantime, `updater` is
+   * called again, up to ten times in all. At most one of its results is published. Rejects with the error code
+   * `outcome_unknown` if the response was lost and the version does not appear within 10 seconds.
+   */
+  update: (name: string, updater: NameUpdater, options?: NameUpdateOptions) => Promise<PublishResult>
+}
+
+interface Client {
+  readonly json: JsonClient
+  readonly cat: (path: string, options: ContentOptions) => AsyncIterable<Uint8Array>
+}
+
+export function nameClient (
+  client: Client,
+  { clock = systemClock, isStopped }: Partial<Pick<WatchComponents, 'clock' | 'isStopped'>> = {}
+): NameClient {
+  const calls = nameCalls(client.json)
+  const components = { client: client.json, calls, clock, isStopped }
+  const updating = new KeyedLock()
+  return {
+    ...calls,
+    publish: async (name, content, options) => await calls.publish(name, sourceOf(content), options),
+    read: async ({ cid }, { path = '', ...options } = {}) => {
+      // The path starts at the version's root, so that the peer can find its pin and its holders.
+      const target = [cid, 'content', ...path.split('/').filter((segment) => segment !== '')]
+      if (target.includes('..')) throw new TypeError('the path must not contain ".."')
+      const chunks: Array<Uint8Array<ArrayBuffer>> = []
+      for await (const chunk of client.cat(target.join('/'), options)) chunks.push(new Uint8Array(chunk))
+      return new Blob(chunks)
+    },
+    watch: (name, options) => watchName(components, name, options),
+    update: async (name, updater, options) => {
+      // Concurrent updates from one client would only invalidate each other.
+      const release = await updating.acquire(name, options?.signal)
+      return await updateName(components, name, updater, options).finally(release)
+    }
+  }
+}

@@ -1,0 +1,20 @@
+/** The types of names, which the entry points export. */
+export type {
+  NameHeads,
+  Names,
+  NameSettings,
+  NameSource,
+  NameState,
+  NameSummary,
+  NameVersion,
+  PublishOptions,
+  PublishRestrictions,
+  PublishResult,
+  RemoveNameOptions,
+  VersionRecord
+} from '../../../names/names.ts'
+export type { PublishCallOptions } from '../names.ts'
+export type { UploadEntries } from '../upload.ts'
+export type { NameContent } from './content.ts'
+export type { NameClient } from './name-client.ts'
+export type { NameUpdateOptions, NameUpdater } from './update.ts'

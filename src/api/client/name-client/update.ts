@@ -1,0 +1,62 @@
+/** Changes a name based on its current content, without losing concurrent changes. */
+import type { Clock } from '../../../component.ts'
+import { errorText } from '../../../component.ts'
+import { errorCodeOf } from '../../../error-codes.ts'
+import { headsOf } from '../../../names/history.ts'
+import { HeadsChangedError, type NameVersion, type PublishResult } from '../../../names/names.ts'
+import { ApiError } from '../../errors.ts'
+import type { NameCalls, PublishCallOptions } from '../names.ts'
+import { type NameContent, sourceOf } from './content.ts'
+
+/** Returns the new content. `heads` holds the current version and then its conflicts, and is empty for a new name. */
+export type NameUpdater = (heads: readonly NameVersion[]) => NameContent | Promise<NameContent>
+
+export type NameUpdateOptions = Omit<PublishCallOptions, 'replaces' | 'request' | 'attempt'>
+
+const maxAttempts = 10
+/** How often to look for the version of a request whose response was lost, and the interval in ms. */
+const [lookups, lookupInterval] = [20, 500]
+
+/** Returns true if the response was lost. Proxies report that with a status above 501, and without an error code. */
+const isOutcomeUnknown = (error: unknown): boolean =>
+  errorCodeOf(error) === 'outcome_unknown'
+  || (error instanceof ApiError && (error.code === 0 || (error.code > 501 && error.errorCode === undefined)))
+
+export async function updateName (
+  { calls, clock }: { readonly calls: Pick<NameCalls, 'get' | 'publish'>, readonly clock: Clock },
+  name: string,
+  updater: NameUpdater,
+  options: NameUpdateOptions = {}
+): Promise<PublishResult> {
+  const { signal } = options
+  // Pages that are served over plain HTTP lack `crypto.randomUUID`.
+  const request = crypto.getRandomValues(new Uint32Array(4)).join('-')
+
+  /** The request is not sent again, because it could reach a server that has not received its version yet. */
+  async function findResult (cause: unknown): Promise<PublishResult> {
+    for (let lookup = 0; lookup < lookups; lookup++) {
+      await clock.sleep(lookupInterval, { signal })
+      const state = await calls.get(name, { signal }).catch(() => undefined)
+      const version = state?.versions.find((each) => each.request === request)
+      if (version !== undefined) return { version, changed: true }
+    }
+    throw new ApiError(0, `the update may or may not have been applied: ${errorText(cause)}`, {
+      cause,
+      errorCode: 'outcome_unknown'
+    })
+  }
+
+  let heads = headsOf(await calls.get(name, { signal }))
+  for (let attempt = 1;; attempt++) {
+    const replaces = heads.map(({ cid }) => cid)
+    const source = sourceOf(await updater(heads))
+    try {
+      return await calls.publish(name, source, { ...options, replaces, request, attempt })
+    } catch (error) {
+      if (isOutcomeUnknown(error)) return await findResult(error)
+      if (!(error instanceof HeadsChangedError) || attempt === maxAttempts) throw error
+      // The next attempt starts at once, because the server makes other updates wait for it.
+      heads = error.heads
+    }
+  }
+}

@@ -1,0 +1,91 @@
+/** Follows the state of a name through the peer's event stream. */
+import { backoffTime } from '../../../async/backoff.ts'
+import { abortWith, startTimer } from '../../../async/signals.ts'
+import type { AbortOptions, Clock } from '../../../component.ts'
+import { parseJson } from '../../../encoding/go/json.ts'
+import type { NameState } from '../../../names/names.ts'
+import { parseName, versionPrefix } from '../../../names/syntax.ts'
+import { isShared } from '../../../pin/sharing.ts'
+import { ApiError } from '../../errors.ts'
+import { encodeSentEvent, type SentEvent, sentEvents } from '../../http/sse.ts'
+import { eventFromJson } from '../../json/events.ts'
+import type { JsonClient } from '../json-client.ts'
+import type { NameCalls } from '../names.ts'
+
+export interface WatchComponents {
+  readonly client: JsonClient
+  readonly calls: NameCalls
+  readonly clock: Clock
+  /** Returns true if the peer runs in this program and has stopped, so that reconnecting is pointless. */
+  readonly isStopped?: (() => boolean) | undefined
+}
+
+/** A stream that is silent for this many ms has missed three keep-alive messages. */
+const idleTimeout = 50_000
+
+/**
+ * Yields the bytes of the event stream. An additional event comes first, as soon as the peer has subscribed, so that
+ * no change can fall between reading the state and subscribing.
+ */
+async function* subscribe ({ client, clock }: WatchComponents, options: AbortOptions): AsyncGenerator<Uint8Array> {
+  const connection = new AbortController()
+  const unlink = abortWith(connection, options.signal)
+  const watchdog = () => startTimer(clock, idleTimeout, () => connection.abort(new ApiError(0, 'the peer is silent')))
+  let stopTimer = watchdog()
+  try {
+    const { body } = await client.requestBytes('GET', '/events?types=pin:added,pin:removed', connection)
+    let isFirst = true
+    for await (const chunk of body) {
+      stopTimer()
+      if (isFirst) yield encodeSentEvent({ type: 'events:dropped', data: '0' })
+      isFirst = false
+      yield chunk
+      stopTimer = watchdog()
+    }
+  } finally {
+    stopTimer()
+    unlink()
+    connection.abort()
+  }
+}
+
+/** Returns false for an event that concerns another pin, or that `state` already reflects. */
+function mayChange (name: string, state: NameState | undefined, { type, data }: SentEvent): boolean {
+  const event = eventFromJson(type, parseJson(data))
+  const find = (cid: string) => state?.versions.find((version) => version.cid === cid)
+  if (event?.type === 'pin:removed') return find(event.data) !== undefined
+  if (event?.type !== 'pin:added') return true
+  const known = find(event.data.cid.toString())
+  return event.data.name === versionPrefix + name ? known?.shared !== isShared(event.data) : known !== undefined
+}
+
+export async function* watchName (
+  components: WatchComponents,
+  given: string,
+  options: AbortOptions = {}
+): AsyncGenerator<NameState | undefined, void> {
+  const { calls, clock, isStopped } = components
+  const name = parseName(given)
+  let state: NameState | undefined
+  let hasConnected = false
+  for (let failures = 1;; failures++) {
+    try {
+      let yielded: string | undefined
+      for await (const event of sentEvents(subscribe(components, options))) {
+        if (!mayChange(name, state, event)) continue
+        state = await calls.get(name, options)
+        hasConnected = true
+        failures = 1
+        const text = JSON.stringify(state ?? null)
+        if (text !== yielded) yield state
+        yielded = text
+      }
+    } catch (error) {
+      // A wrong address or a revoked token would otherwise look like a name that never changes.
+      const isTemporary = error instanceof ApiError && (error.code === 0 || error.code >= 500)
+      if (!hasConnected || !isTemporary) throw error
+    }
+    if (isStopped?.() === true) return
+    await clock.sleep(backoffTime(failures, 250, 5000), options)
+  }
+}

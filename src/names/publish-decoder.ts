@@ -1,0 +1,61 @@
+/** Decodes the arguments of the RPC method `Names.Publish`. */
+import type { AddEntry } from '../adder/adder.ts'
+import { parseJson } from '../encoding/go/json.ts'
+import type { AnyCodec } from '../encoding/json-codec.ts'
+import { boolean, choice, fieldsOf, integer, listOf, object, optional, struct, text } from '../encoding/json-codec.ts'
+import { DecodeError } from '../errors.ts'
+import type { PublishPart } from '../rpc/methods.ts'
+import type { NameSource, PublishOptions } from './names.ts'
+
+const optionFields = {
+  ...fieldsOf(
+    ['keep', 'keepFor', 'attempt', 'maxSize', 'size', 'replicationFactorMin', 'replicationFactorMax'],
+    optional(integer)
+  ),
+  ...fieldsOf(['hidden', 'replaces'], optional(listOf(text))),
+  ...fieldsOf(['share', 'refuseShrink'], optional(boolean)),
+  request: optional(text)
+} satisfies Record<Exclude<keyof PublishOptions, 'signal'>, AnyCodec>
+
+const requestJson = struct({
+  name: text,
+  source: struct({
+    kind: choice(['folder', 'file', 'edit', 'path']),
+    path: optional(text),
+    remove: optional(listOf(text))
+  }),
+  options: object(optionFields)
+})
+const entryJson = struct({ kind: choice(['file', 'directory', 'symlink', 'end']), path: text, target: text })
+
+async function* entriesOf (next: () => Promise<PublishPart>): AsyncGenerator<AddEntry> {
+  let part = await next()
+  async function* content (): AsyncGenerator<Uint8Array> {
+    for (; part.json === ''; part = await next()) yield part.data
+  }
+  for (;;) {
+    const { kind, path, target } = entryJson.decode(parseJson(part.json), 'entry')
+    if (kind === 'end') return
+    part = await next()
+    yield kind === 'file' ? { kind, path, content: content() } : { kind, path, target }
+  }
+}
+
+/** Reads the request. The entries are read on demand, and each file must be read in full before the next entry. */
+export async function readPublish (
+  parts: AsyncIterable<PublishPart>
+): Promise<{ readonly name: string, readonly source: NameSource, readonly options: PublishOptions }> {
+  const iterator = parts[Symbol.asyncIterator]()
+  const next = async (): Promise<PublishPart> => {
+    const part = await iterator.next()
+    if (part.done === true) throw new DecodeError('the upload was interrupted, so nothing was published')
+    return part.value
+  }
+  // Unknown options are refused, because ignoring a condition of a later release could replace the wrong version.
+  const { source: { kind, path = '', remove }, ...request } = requestJson
+    .decode(parseJson((await next()).json), 'request', true)
+  const entries = entriesOf(next)
+  if (kind !== 'path') return { ...request, source: { kind, entries, remove } }
+  if ((await entries.next()).done !== true) throw new DecodeError('a request to publish a path must have no entries')
+  return { ...request, source: { kind, path } }
+}
