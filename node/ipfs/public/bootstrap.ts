@@ -20,8 +20,7 @@ export interface SavedServers {
 export interface BootstrapComponents {
   /** Returns one address of each connected DHT server. */
   readonly servers: () => Promise<readonly Multiaddr[]>
-  readonly dial: (address: Multiaddr, signal: AbortSignal) => Promise<unknown>
-  /** Dials one node at any of its addresses. Rejects unless it is a DHT server. */
+  /** Dials one node at any of its addresses. Rejects unless it is a DHT server, but stays connected to it. */
   readonly probe: (addresses: Multiaddr[], signal: AbortSignal) => Promise<unknown>
   /** Returns addresses of nodes that may be DHT servers: the origins of pins, and the IPFS nodes of members. */
   readonly candidates: () => readonly Multiaddr[]
@@ -55,12 +54,10 @@ const remedy = 'Bootstrappers can shut down: add the address of any public kubo 
 const reports = {
   'joined': 'joined the public DHT',
   'joined through others':
-    `joined the public DHT through other nodes, but no peer in ${setting} is reachable. ${remedy}`,
-  'cut off': `cannot join the public DHT: no peer in ${setting} is reachable. Check the internet connection. ${remedy}`
+    `joined the public DHT through other nodes, but no DHT server in ${setting} is reachable. ${remedy}`,
+  'cut off':
+    `cannot join the public DHT: no DHT server in ${setting} is reachable. Check the internet connection. ${remedy}`
 }
-
-const anySucceeds = async (attempts: ReadonlyArray<Promise<unknown>>): Promise<boolean> =>
-  (await Promise.allSettled(attempts)).some(({ status }) => status === 'fulfilled')
 
 /** Selects random nodes with public addresses, and returns the addresses of each. */
 function sampleNodes (addresses: readonly Multiaddr[]): Multiaddr[][] {
@@ -72,7 +69,7 @@ function sampleNodes (addresses: readonly Multiaddr[]): Multiaddr[][] {
 
 /** Runs until the signal aborts. Never rejects. */
 export async function stayConnected (
-  { servers, dial, probe, candidates, askRouters, saved, clock, log }: BootstrapComponents,
+  { servers, probe, candidates, askRouters, saved, clock, log }: BootstrapComponents,
   bootstrappers: readonly Multiaddr[],
   signal: AbortSignal
 ): Promise<void> {
@@ -81,15 +78,18 @@ export async function stayConnected (
   let known = parseSaved(await saved.read().catch(() => ''))
   let savedAt = -Infinity
   let state: keyof typeof reports = 'joined'
-  const dialAll = async (addresses: readonly Multiaddr[]): Promise<boolean> =>
-    await anySucceeds(addresses.map(async (address) => await dial(address, signal)))
-  const probeSome = async (addresses: readonly Multiaddr[]): Promise<boolean> =>
-    await anySucceeds(sampleNodes(addresses).map(async (node) => await probe(node, signal)))
+  const reachesAny = async (nodes: readonly Multiaddr[][]): Promise<boolean> => {
+    const probes = await Promise.allSettled(nodes.map(async (node) => await probe(node, signal)))
+    return probes.some(({ status }) => status === 'fulfilled')
+  }
   const join = async (): Promise<typeof state> => {
-    const [byBootstrapper, byKnown] = await Promise.all([dialAll(bootstrappers), dialAll(known)])
+    const [byBootstrapper, byKnown] = await Promise.all([
+      reachesAny(bootstrappers.map((address) => [address])),
+      reachesAny(known.map((address) => [address]))
+    ])
     if (byBootstrapper) return 'joined'
-    const hasJoined = await probeSome(candidates()) || byKnown || (await servers()).length > 0
-      || await probeSome(await askRouters(signal))
+    const hasJoined = await reachesAny(sampleNodes(candidates())) || byKnown || (await servers()).length > 0
+      || await reachesAny(sampleNodes(await askRouters(signal)))
     return hasJoined ? 'joined through others' : 'cut off'
   }
   const check = async (): Promise<void> => {

@@ -192,8 +192,6 @@ export async function openPublicNode (
   }
   const bootstrap: BootstrapComponents = {
     servers: async () => await connectedServers(libp2p),
-    dial: async (address, signal) =>
-      await withTimeout(clock, dialTimeout, { signal }, async (options) => await libp2p.dial(address, options)),
     probe: async (addresses, signal) =>
       await withTimeout(clock, dialTimeout, { signal }, async (options) => {
         const { remotePeer } = await dialNode(libp2p, addresses, options.signal)

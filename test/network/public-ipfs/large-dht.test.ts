@@ -12,7 +12,7 @@ import { eventually } from '../schedule.ts'
 import { Kubo } from './kubo.ts'
 
 const serverCount = maxConnections * 1.5
-const rootCount = Number(process.env['PUBLIC_IPFS_ROOTS'] ?? 40)
+const rootCount = 40
 const silentDns = 'dgram.createSocket("udp4").bind(53, "127.0.0.1", () => console.log("ready"))'
 
 let internet: Internet

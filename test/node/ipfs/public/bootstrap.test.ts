@@ -12,14 +12,13 @@ const node = (number: number): Multiaddr => multiaddr(`/ip4/11.0.0.${number}/tcp
 /** Runs two checks. Node 1 is the bootstrapper, 2 belongs to a member, and a router names 3. */
 async function run (alive: number, components: Partial<BootstrapComponents> = {}, bootstrappers = [node(1)]) {
   const [clock, stopped, dialed, warn] = [new ManualClock(), new AbortController(), new Set<string>(), vi.fn()]
-  const dial = async (address: Multiaddr | Multiaddr[]): Promise<void> => {
+  const probe = async ([address]: Multiaddr[]): Promise<void> => {
     dialed.add(String(address))
     if (String(address) !== String(node(alive))) throw new Error('the dial failed')
   }
   const defaults: BootstrapComponents = {
     servers: async () => [],
-    dial,
-    probe: dial,
+    probe,
     candidates: () => [node(2), multiaddr(`/ip4/10.0.0.1/tcp/4001/p2p/${testPeer(9)}`)],
     askRouters: async () => [node(3)],
     saved: { read: async () => '', write: async () => {} },
