@@ -252,7 +252,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       { peer, history, limits, setStorageMax, createScrub, listeners: [joinPage, gateway] },
       config
     )
-    const alerting = serverAlerting(peer, history, options.config)
+    const alerting = serverAlerting(peer, history, gateway, options.config)
     for (const service of [recorder, joinPage, live, alerting]) await stack.start(service, abort)
     if (former !== undefined) await stack.start(former.settling(peer), abort)
     const { replication } = peer

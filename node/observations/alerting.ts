@@ -3,6 +3,7 @@ import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { Config } from '../../src/config/config.ts'
 import { Alerting } from '../../src/history/alerting.ts'
 import type { History } from '../../src/history/history.ts'
+import type { ProblemSources } from '../../src/history/problems.ts'
 import { maxResponseLength } from '../../src/history/webhook-reason.ts'
 import type { WebhookComponents } from '../../src/history/webhook.ts'
 import { proxiedFetch } from '../http/proxied-fetch.ts'
@@ -26,13 +27,19 @@ const post: WebhookComponents['post'] = async (url, headers, body, { signal = nu
   return { status }
 }
 
-export const serverAlerting = (peer: ClusterPeer, history: History, config: () => Config): Alerting =>
+export const serverAlerting = (
+  peer: ClusterPeer,
+  history: History,
+  gateway: Required<Pick<ProblemSources, 'unservedSites'>>,
+  config: () => Config
+): Alerting =>
   new Alerting({
     ...peer.context,
     history,
     events: peer,
     members: () => peer.members(),
     ignoredChanges: () => peer.ignoredChanges,
+    unservedSites: async (options) => await gateway.unservedSites(options),
     report: async (isFresh) => await peer.replication?.report(isFresh),
     url: () => config().cluster.alertWebhookUrl,
     post

@@ -1,14 +1,20 @@
 /** Runs the gateway while `gateway.listen_multiaddress` is set. */
+import type { Gateway } from '../../src/api/gateway/gateway.ts'
 import { Mutex } from '../../src/async/mutex.ts'
-import type { Logger, Startable } from '../../src/component.ts'
+import type { AbortOptions, Logger, Startable } from '../../src/component.ts'
 import { errorText } from '../../src/component.ts'
 import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
 import type { HttpServer } from '../http/server.ts'
 
+export interface GatewayServer {
+  readonly server: HttpServer
+  readonly api: Gateway
+}
+
 export interface GatewayListenerComponents {
   /** Returns the current settings, or undefined if no gateway should run. */
   readonly wanted: () => GatewayConfig | undefined
-  readonly createServer: (settings: GatewayConfig) => Promise<HttpServer>
+  readonly createServer: (settings: GatewayConfig) => Promise<GatewayServer>
   readonly log: Logger
 }
 
@@ -23,7 +29,7 @@ export class GatewayListener implements Startable {
   readonly #components: GatewayListenerComponents
   readonly #changing = new Mutex()
   #isStarted = false
-  #running: { readonly server: HttpServer, readonly listen: string } | undefined
+  #running: GatewayServer & { readonly listen: string } | undefined
 
   constructor (components: GatewayListenerComponents) {
     this.#components = components
@@ -44,6 +50,12 @@ export class GatewayListener implements Startable {
     return this.#running?.server.addresses() ?? []
   }
 
+  /** Returns the text of an alert if the gateway failed to start, or does not serve a configured website. */
+  async unservedSites (options: AbortOptions): Promise<string | undefined> {
+    if (this.problem !== undefined) return `The gateway serves no websites or links: ${this.problem}`
+    return await this.#running?.api.unservedSites(options)
+  }
+
   /** Starts, moves or stops the listener to match the configuration. */
   async update (): Promise<void> {
     const { wanted, createServer, log } = this.#components
@@ -55,14 +67,14 @@ export class GatewayListener implements Startable {
       this.#running = this.problem = undefined
       if (settings === undefined) return
       this.wasEnabled = true
-      const server = await createServer(settings)
+      const { server, api } = await createServer(settings)
       try {
         await server.start()
       } catch (error) {
         this.problem = errorText(error)
         throw error
       }
-      this.#running = { server, listen }
+      this.#running = { server, api, listen }
       log.info(`gateway (serve: ${settings.serve}): ${server.addresses().join(', ')}`)
       log.info('while the gateway is enabled, the APIs ignore wildcards in cors_allowed_origins')
     })

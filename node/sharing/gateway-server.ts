@@ -3,16 +3,16 @@ import type { GatewayComponents } from '../../src/api/gateway/gateway.ts'
 import { Gateway, gatewayProblem } from '../../src/api/gateway/gateway.ts'
 import type { ComponentLogger } from '../../src/component.ts'
 import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
-import type { HttpServer } from '../http/server.ts'
 import { createHttpServer } from '../http/server.ts'
+import type { GatewayServer } from './gateway-listener.ts'
 
 export function gatewayServer (
   components: GatewayComponents & { readonly logger: ComponentLogger },
   config: () => GatewayConfig
-): HttpServer {
+): GatewayServer {
   const { log, logger } = components
   const api = new Gateway(components, config)
-  return createHttpServer(
+  const server = createHttpServer(
     { api, logger },
     {
       listen: config().listenMultiaddress.map(String),
@@ -27,4 +27,5 @@ export function gatewayServer (
       accessLog: (line) => log.debug(line)
     }
   )
+  return { server, api }
 }

@@ -65,6 +65,7 @@ export async function sharingInfo (
   apiHost: string | null
 ): Promise<SharingInfo> {
   const listeners = publicListeners(config)
+  const siteHosts = listeners.gateway?.siteHosts ?? []
   const announce = await state.announceInfo()
   return {
     url: linkBase(config, state.addresses(), apiHost),
@@ -72,6 +73,7 @@ export async function sharingInfo (
     public_network: listeners.network !== undefined,
     kubo: config.ipfsConnector.kind === 'ipfshttp',
     private_links: true,
+    ...siteHosts.length === 0 ? {} : { site_hosts: siteHosts },
     ...announce === undefined ? {} : { announce }
   }
 }

@@ -22,6 +22,7 @@ import { heliaSchema } from './sections/helia.ts'
 import { ipfsHttpSchema } from './sections/ipfs-http.ts'
 import { noRaftFollowers } from './sections/raft.ts'
 import { noRewardsInRaft, noRewardsWithTrustAll, rewardsSchema } from './sections/rewards.ts'
+import { warnAboutSiteHosts } from './site-hosts.ts'
 
 export interface DecodeOptions {
   /** Fallback for an empty `cluster.peername`. */
@@ -90,6 +91,7 @@ function read (document: Json, peername: string, findings: Findings): Config {
     findings.error('informer', 'no informers are passed')
   }
   warnAboutOpenApis(config.api, findings)
+  warnAboutSiteHosts(config, findings)
   warnAboutUnknownSections(document, findings)
   return withRewards(config, lookUp(document, 'rewards'), findings)
 }

@@ -74,8 +74,8 @@ function withGateway (running: Config['gateway'], next: Config['gateway']): Conf
   const hasSameServe = next.serve === (running?.serve ?? 'shared')
   if (running === undefined || running.listenMultiaddress.length === 0) return hasSameServe ? next : running
   const { listenMultiaddress } = hasSameServe || next.listenMultiaddress.length === 0 ? next : running
-  const { url, sites, ipns, subdomainHost } = next
-  return { ...running, listenMultiaddress, url, sites, ipns, subdomainHost }
+  const { url, sites, siteHosts, ipns, subdomainHost } = next
+  return { ...running, listenMultiaddress, url, sites, siteHosts, ipns, subdomainHost }
 }
 
 /**

@@ -28,6 +28,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `history_gap`: no peer has supplied a change of the pinset for the grace period.
  * - `no_reconciler`: repair is enabled, but no peer repairs.
  * - `untrusted`: no trusted peer takes the changes that this peer made while it was offline.
+ * - `site`: this peer's gateway does not serve a configured website.
  */
 export const alertNames = [
   'offline',
@@ -40,7 +41,8 @@ export const alertNames = [
   'identity',
   'history_gap',
   'no_reconciler',
-  'untrusted'
+  'untrusted',
+  'site'
 ] as const
 export type AlertName = typeof alertNames[number]
 

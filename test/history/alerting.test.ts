@@ -34,7 +34,7 @@ function running (loop: { readonly run: (signal: AbortSignal) => Promise<void> }
 }
 
 /** Starts two peers. The first one watches, and the second one holds the only copy of a pin. */
-async function watching () {
+async function watching (unservedSites = async (): Promise<string | undefined> => undefined) {
   const cluster = new TestCluster()
   const [a, b] = [cluster.create(), cluster.create()]
   await cluster.start()
@@ -44,6 +44,7 @@ async function watching () {
     ...peer.context,
     history: new History({ store: a.store, clock: cluster.clock }),
     events: peer,
+    unservedSites,
     members: () => peer.members(),
     report: async (isFresh) => await replication.report(isFresh),
     url: () => 'https://hooks.invalid/secret',
@@ -97,6 +98,14 @@ it('a dead server and its unreachable pin raise alerts, which end when it return
   expect(active()).toEqual([])
   // The alert log that Go peers also have still lists the outage.
   expect(a.peer.alerts().map(({ name }) => name)).toContain('ping')
+})
+
+it('a website that is not served raises an alert', async () => {
+  let problem: string | undefined = 'The website example.com is not served'
+  const { receives } = await watching(async () => problem)
+  await receives(`firing: ${problem}`)
+  problem = undefined
+  await receives('resolved: peer-1 serves all of its configured websites again')
 })
 
 it('a full disk and a dead disk raise alerts, and a disk that dies while full does not count as freed', async () => {

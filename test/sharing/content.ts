@@ -12,6 +12,8 @@ import { defaultsOf } from '../../src/config/schema/schema.ts'
 import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
 import { gatewaySchema } from '../../src/config/sections/gateway.ts'
 import { blockKey } from '../../src/ipfs/block.ts'
+import { encodeRecord, versionBlocks } from '../../src/names/record.ts'
+import { recordKey, versionPrefix } from '../../src/names/syntax.ts'
 import { pinToJson } from '../../src/pin/pin-json.ts'
 import type { Pin, PinOptions } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
@@ -41,6 +43,7 @@ export class TestContent {
   readonly gateway: Gateway
   config: GatewayConfig
   reads = 0
+  #versions = 0
 
   constructor (config: Partial<GatewayConfig> = {}) {
     this.config = { ...defaultsOf(gatewaySchema), ...config }
@@ -104,6 +107,24 @@ export class TestContent {
     this.pin(cid, { ...options, metadata: { [shareKey]: cid.toString() } })
     await this.indexed(cid)
     return cid
+  }
+
+  /** Pins a version that replaces the earlier ones, and returns the CIDs of its own blocks. */
+  publish (name: string, content: CID, { shared = true } = {}): { root: CID, record: CID } {
+    const number = ++this.#versions
+    const settings = { size: 1, author: 'a', request: '', keep: 10, keepFor: 0, hidden: [] }
+    const fields = { ...settings, name, content: content.toString(), number, seen: { a: number - 1 } }
+    const text = encodeRecord(fields)
+    const { root, record } = versionBlocks(text, fields)
+    for (const { cid, bytes } of [root, record]) this.local.set(blockKey(cid), bytes)
+    const metadata = { [recordKey]: text, ...shared && { [shareKey]: root.cid.toString() } }
+    this.pin(root.cid, { name: versionPrefix + name, metadata })
+    return { root: root.cid, record: record.cid }
+  }
+
+  unpin (cid: CID): void {
+    this.pins.delete(cid.toString())
+    this.content.removed(cid)
   }
 
   async indexed (cid: CID): Promise<void> {

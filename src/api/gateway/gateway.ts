@@ -5,7 +5,7 @@
 import { setMaxListeners } from '@libp2p/interface'
 import { abortWith } from '../../async/signals.ts'
 import type { Throttle } from '../../bandwidth/throttle.ts'
-import type { Logger } from '../../component.ts'
+import type { AbortOptions, Logger } from '../../component.ts'
 import { errorText, monotonicTime } from '../../component.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
@@ -77,6 +77,11 @@ export class Gateway implements Api {
 
   close (): void {
     this.#router.close()
+  }
+
+  /** Returns the text of an alert if a configured website is not served. */
+  async unservedSites (options: AbortOptions): Promise<string | undefined> {
+    return await this.#router.unservedSites(options)
   }
 
   async fetch (request: ApiRequest): Promise<ApiResponse> {

@@ -26,6 +26,8 @@ export interface Mount {
   readonly root: CID
   /** The path from the root to the mounted file or directory. */
   readonly base?: readonly string[]
+  /** If the mount is a single file, the name that determines its type. @default the last segment of `base` */
+  readonly fileName?: string
   /**
    * The number of URL segments that select the mount. With 0, the mount has a host of its own, and is served as a
    * website. All other mounts share a host, so their pages are sandboxed.

@@ -1,13 +1,15 @@
 /** Selects the mount of a request: first by its host name, and then by the first segment of its path. */
 import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../component.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
-import { mayBeSite } from '../../config/sections/gateway.ts'
+import { isSiteHost, mayBeSite } from '../../config/sections/gateway.ts'
 import { plainCid } from '../../encoding/content-name.ts'
 import { canonicalKey, isBase58Key } from '../../encoding/ipns-key.ts'
 import { parsePath } from '../../ipfs/dag/resolve.ts'
+import { sitePrefix } from '../../names/syntax.ts'
 import { pinWith } from '../../pin/pin.ts'
 import { linkSegment } from '../../private-links/token.ts'
-import type { PublicContent, Serve } from '../../sharing/public-content.ts'
+import type { Access, PublicContent, Serve } from '../../sharing/public-content.ts'
 import { withQuery } from '../../sharing/redirects.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { ApiResponse } from '../http/response.ts'
@@ -15,13 +17,14 @@ import type { IpnsComponents } from './ipns.ts'
 import { canonicalName, IpnsNames, recordResponse, wantsRecord } from './ipns.ts'
 import { linkMount, type LinkSource } from './link-mount.ts'
 import type { Mount, Visit } from './mount.ts'
-import { pathBelowName, redirect, rootCid } from './mount.ts'
+import { notFound, pathBelowName, redirect, rootCid } from './mount.ts'
 import { subdomainOf } from './subdomains.ts'
+import { unservedSites } from './unserved-sites.ts'
 
 export interface RouterComponents extends IpnsComponents {
   /** @default no private links */
   readonly links?: LinkSource | undefined
-  readonly content: Pick<PublicContent, 'access'>
+  readonly content: Pick<PublicContent, 'access' | 'named' | 'renewed'>
 }
 
 /** A mount, or a response that needs no content, such as a redirect. */
@@ -68,6 +71,10 @@ export class Router {
     return await this.#byHost(visit) ?? await this.#byPath(visit)
   }
 
+  async unservedSites (options: AbortOptions): Promise<string | undefined> {
+    return await unservedSites({ content: this.#components.content, ipns: this.#ipns }, this.#config(), options)
+  }
+
   async #byHost (visit: Visit): Promise<Route | undefined> {
     const { host } = visit
     const config = this.#config()
@@ -78,9 +85,8 @@ export class Router {
     if (subdomain instanceof ApiResponse) return subdomain
     if (subdomain?.namespace === 'ipfs') return this.#cidMount(rootCid(subdomain.name), onSubdomain, visit)
     if (subdomain?.namespace === 'ipns') return await this.#ipnsRoute(subdomain.name, onSubdomain, visit)
-    return config.ipns.includes(host) && mayBeSite(host, config)
-      ? await this.#ipnsRoute(host, onSite, visit)
-      : undefined
+    if (config.ipns.includes(host) && mayBeSite(host, config)) return await this.#ipnsRoute(host, onSite, visit)
+    return isSiteHost(host, config) ? await this.#nameMount(sitePrefix + host, onSite, visit) : undefined
   }
 
   async #byPath (visit: Visit): Promise<Route> {
@@ -90,6 +96,8 @@ export class Router {
     switch (namespace) {
       case 'ipfs':
         return this.#cidMount(rootCid(name), underPath, visit)
+      case 'name':
+        return await this.#nameMount(name.normalize(), underPath, visit)
       case linkSegment:
         return await linkMount(this.#components.links, visit)
       case 'ipns': {
@@ -103,11 +111,32 @@ export class Router {
   }
 
   #cidMount (root: CID, { serve, ...place }: Place, { signal }: Visit): Mount {
-    const access: Mount['access'] = async () =>
-      root.equals(probeCid)
-        ? { pin: pinWith(root), followsLinks: false }
-        : await this.#components.content.access(root, serve ?? this.#config().serve, { signal })
+    const { content } = this.#components
+    let granted: Access | undefined
+    const access: Mount['access'] = async () => {
+      if (root.equals(probeCid)) return { pin: pinWith(root), followsLinks: false }
+      // The renewal lets a download finish although its version of a name has been replaced.
+      const renewed = granted && await content.renewed(granted, { signal })
+      granted = renewed ?? await content.access(root, serve ?? this.#config().serve, { signal })
+      return granted
+    }
     return { ...place, root, access, cacheControl: 'immutable', ipfsPath: `/ipfs/${root}` }
+  }
+
+  /** Names can be guessed, so they need the mark even with `serve: "all"`. A request stays with one version. */
+  async #nameMount (name: string, { prefixLength }: Place, { signal }: Visit): Promise<Mount> {
+    const { content } = this.#components
+    const version = await content.named(name, { signal })
+    if (version === undefined) throw notFound()
+    return {
+      root: version.content,
+      // The last label of a host name is not a file extension.
+      fileName: name.startsWith(sitePrefix) ? '' : name.slice(name.lastIndexOf('/') + 1),
+      prefixLength,
+      access: async () => await content.renewed(version, { signal }),
+      cacheControl: 'no-cache',
+      ipfsPath: `/ipfs/${version.content}`
+    }
   }
 
   async #ipnsRoute (name: string, place: Place, visit: Visit): Promise<Route> {

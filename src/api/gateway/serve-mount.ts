@@ -1,7 +1,7 @@
 /** Finds the requested path in an authorized mount, and adds the mount's headers to the response. */
 import { sandboxHeader } from '../http/representation.ts'
 import type { ApiResponse, HeaderList } from '../http/response.ts'
-import { notFound } from './mount.ts'
+import { notFound, pathBelowName } from './mount.ts'
 import type { Exchange } from './responses.ts'
 import { contentResponse } from './responses.ts'
 import { findPage, missingPageResponse } from './site.ts'
@@ -24,7 +24,7 @@ const siteHeaders: HeaderList = [['Vary', 'Accept-Encoding']]
 
 export async function serveMount (exchange: Exchange): Promise<ApiResponse> {
   const { mount, path, segments, read } = exchange
-  const { base = [], prefixLength, ipfsPath } = mount
+  const { base = [], fileName = base.at(-1) ?? '', prefixLength, ipfsPath } = mount
   const isSite = prefixLength === 0
   const above = base.length === 0 ? undefined : await findTarget(mount.root, base, read)
   const top = base.length === 0 ? mount.root : above?.cid
@@ -36,10 +36,13 @@ export async function serveMount (exchange: Exchange): Promise<ApiResponse> {
   if (target === undefined && !isSite) throw notFound()
   const response = target === undefined
     ? await missingPageResponse(top, exchange)
-    : await contentResponse({ ...target, name: target.name || (base.at(-1) ?? '') }, exchange)
+    : await contentResponse({ ...target, name: target.name || fileName }, exchange)
   if (response === undefined) throw notFound()
   const ipfsHeaders: HeaderList = ipfsPath === undefined
     ? []
-    : [['X-Ipfs-Path', isSite ? ipfsPath + path : path], ['X-Ipfs-Roots', (target?.roots ?? [top]).join(',')]]
+    : [
+      ['X-Ipfs-Path', ipfsPath + (isSite ? path : pathBelowName(exchange))],
+      ['X-Ipfs-Roots', (target?.roots ?? [top]).join(',')]
+    ]
   return response.with([...ipfsHeaders, ...mount.headers ?? [], ...isSite ? siteHeaders : sharedHostHeaders(response)])
 }

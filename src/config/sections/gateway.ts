@@ -29,6 +29,11 @@ const checkIpns = checkEach(
   'an IPNS key or a lowercase domain name, without /ipns/'
 )
 
+const checkSiteHosts = checkEach(
+  (entry) => isHost(entry.replace(/^\*\./, '')),
+  `${hostForm}, or a pattern such as *.sites.example.com`
+)
+
 function checkSites (sites: Readonly<Record<string, string>>): string | undefined {
   for (const [host, cid] of Object.entries(sites)) {
     if (!isHost(host)) return `${JSON.stringify(host)} must be ${hostForm}`
@@ -55,6 +60,11 @@ export const gatewaySchema = schema({
   /** The [websites](../sharing.md#websites): the CID of a public pin for each host name. A running peer reloads them. */
   sites: field(textMap, {}, { extension, check: checkSites }),
   /**
+   * The hosts on which `publish --site` may put a [website](../sharing.md#websites). In a pattern such as
+   * `*.sites.example.com`, the star stands for one label. A running peer reloads them.
+   */
+  siteHosts: field(textList, [], { extension, hide: 'when zero', check: checkSiteHosts }),
+  /**
    * The [IPNS keys and DNSLink domains](../sharing.md#ipns-and-dnslink-at-the-gateway) that the gateway resolves. A
    * running peer reloads them.
    */
@@ -80,6 +90,12 @@ export const gatewaySchema = schema({
 
 export type GatewayConfig = SchemaValues<typeof gatewaySchema>
 
+type HostSettings = Pick<GatewayConfig, 'url' | 'siteHosts'> & { readonly subdomainHost?: string }
+
 /** Returns false for the hosts that share links may have, which only an entry in `sites` can take over. */
-export const mayBeSite = (host: string, { url, subdomainHost }: GatewayConfig): boolean =>
+export const mayBeSite = (host: string, { url, subdomainHost }: HostSettings): boolean =>
   isDomain(host) && host !== subdomainHost && host !== URL.parse(url)?.hostname.replace(/\.$/, '')
+
+/** Returns true if `site_hosts` allows the name `site:HOST` on this host. */
+export const isSiteHost = (host: string, settings: HostSettings): boolean =>
+  [host, host.replace(/^[^.]+/, '*')].some((entry) => settings.siteHosts.includes(entry)) && mayBeSite(host, settings)

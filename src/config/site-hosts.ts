@@ -1,0 +1,23 @@
+/** Warnings about `gateway.site_hosts`. */
+import type { Config } from './config.ts'
+import type { Findings } from './schema/diagnostics.ts'
+import { mayBeSite } from './sections/gateway.ts'
+
+export function warnAboutSiteHosts ({ gateway, consensus }: Config, findings: Findings): void {
+  if (gateway === undefined || gateway.siteHosts.length === 0) return
+  const warn = (text: string): void => findings.warn('gateway.site_hosts', text)
+  if (consensus.raft === undefined && consensus.crdt.trustedPeers === '*') {
+    warn(
+      ' lets every peer that knows the cluster secret replace these websites, because consensus.crdt.trusted_peers is "*". List only your servers there'
+    )
+  }
+  for (const host of gateway.siteHosts) {
+    if (Object.hasOwn(gateway.sites, host) || gateway.ipns.includes(host)) {
+      warn(` has no effect for ${host}, which is also in gateway.sites or gateway.ipns. Remove it there`)
+    } else if (!mayBeSite(host.replace('*', 'any'), gateway)) {
+      warn(
+        ` has no effect for ${host}. A site needs a domain name other than those in gateway.url and gateway.subdomain_host`
+      )
+    }
+  }
+}
