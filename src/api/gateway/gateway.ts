@@ -1,6 +1,6 @@
 /**
  * The public gateway (docs/sharing.md). A request is authorized by its root CID, and can read only blocks that this
- * root links to. The gateway has no access to the cluster's API or to the public IPFS network.
+ * root links to. The gateway has no access to the cluster's API, and fetches no content from the public IPFS network.
  */
 import { setMaxListeners } from '@libp2p/interface'
 import { abortWith } from '../../async/signals.ts'
