@@ -53,6 +53,7 @@ import { parseDuration } from '../../src/encoding/go/duration.ts'
 import { parseJson } from '../../src/encoding/go/json.ts'
 import { formatGoTime, parseGoTime } from '../../src/encoding/go/time.ts'
 import { canonicalKey } from '../../src/encoding/ipns-key.ts'
+import type { Codec } from '../../src/encoding/json-codec.ts'
 import type { Schema } from '../../src/encoding/msgpack/msgpack.ts'
 import { decode, encode } from '../../src/encoding/msgpack/msgpack.ts'
 import { ValueScanner } from '../../src/encoding/msgpack/scanner.ts'
@@ -77,6 +78,7 @@ import { encodePinLine, parseLines, pinFromJson, summaryOfPinJson } from '../../
 import { decodePin, encodePin } from '../../src/pin/pin-proto.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { hasSameOptions, isMarked, withMark } from '../../src/pin/reconciled.ts'
+import { decodeAs, encodeAs, greeting, linkRecord, position, receipt } from '../../src/private-links/records.ts'
 import { decodeRecord, encodeRecord } from '../../src/records/record.ts'
 import { measurementOf } from '../../src/replication/file-sizes.ts'
 import { pinReplicationJson, replicationJson } from '../../src/replication/report-json.ts'
@@ -755,6 +757,22 @@ const texts: readonly Decoder[] = [
   }
 ]
 
+const ofLinks = <T>(name: string, codec: Codec<T>, seed: T): Decoder => ({
+  name: `private-link-${name}`,
+  errors: decodeError,
+  seeds: () => [encodeAs(codec, seed)],
+  decode: (bytes) => decodeAs(codec, bytes)
+})
+const linkDecoders = [
+  ofLinks('record', linkRecord, {
+    id: 'ab'.repeat(32),
+    link: { pin: cid, path: 'a/b', content: cid, label: 'c', createdAt: 1, expiresAt: 2 }
+  }),
+  ofLinks('greeting', greeting, { isTrusted: true, servesAll: false, kubo: false, digests: ['0', 'ff'] }),
+  ofLinks('position', position, { heads: [cid] }),
+  ofLinks('receipt', receipt, { hasLinks: true })
+]
+
 export const decoders: readonly Decoder[] = [
   ...wire,
   ...dhtDecoders,
@@ -771,6 +789,7 @@ export const decoders: readonly Decoder[] = [
     seeds: () => [encoder.encode(encodeVersion(sampleRecord))],
     decode: (bytes) => isVersion(versionPin({}, () => new TextDecoder().decode(bytes)))
   },
+  ...linkDecoders,
   ...raftDecoders,
   ...relayDecoders,
   ...rewardsDecoders,

@@ -1,4 +1,4 @@
-/** Invites a phone from the dashboard. The phone is a browser on another host of the peer's home network. */
+/** Invites a phone, and shares a file with it. The phone is a browser on another host of the peer's home network. */
 import { expect as expectPage } from '@playwright/test'
 import { devices, type Locator } from 'playwright'
 import decodeQR from 'qr/decode.js'
@@ -73,6 +73,43 @@ describe.runIf(has('network'))(`the join page${needs('network')}`, () => {
     const { cid } = await cluster.add(daemon, 0.1)
     await phone.evaluate((hash) => void (location.hash = hash), `#/pins/${cid}`)
     await expectPage(phone.getByRole('link', { name: 'large.bin' })).toBeVisible({ timeout })
+    await daemon.stop()
+  })
+})
+
+describe.runIf(has('network'))(`a private link${needs('network')}`, () => {
+  it('gives a phone one file of a new installation, until it is revoked', async ({ onTestFinished }) => {
+    const cluster = new Cluster(await Internet.create(), 'crdt')
+    onTestFinished(async () => await cluster.remove())
+    const lan = await cluster.internet.lan('router')
+    const [server, device] = [await lan.host('nas'), await lan.host('phone')]
+    const daemon = await cluster.startFirst(server)
+    const { cid } = await cluster.add(daemon, 0.1)
+
+    await using desktop = await launchBrowser(cluster.internet, server)
+    const dashboard = await desktop.newPage()
+    dashboard.setDefaultTimeout(timeout)
+    const click = async (name: string): Promise<void> =>
+      await dashboard.getByRole('button', { name, exact: true }).click()
+    await dashboard.goto(`http://127.0.0.1:9094/webui/#/pins/${cid}?path=large.bin`)
+    await click('Share')
+    await dashboard.getByText('Every device in your network can reach it at 192.168.1.2').waitFor()
+    await click('Turn on the gateway')
+    await dashboard.getByLabel('Admin link or token').fill(await daemon.file('admin.token'))
+    await click('Unlock')
+    await click('Create private link')
+    const link = await readCode(dashboard.getByRole('img', { name: 'The link as a QR code' }))
+    expect(link).toMatch(/^http:\/\/192\.168\.1\.2:8090\/s\/pwl_\w{26}\?filename=large\.bin$/)
+    expect(await daemon.file('service.json')).toContain('/ip4/0.0.0.0/tcp/8090')
+
+    await using mobile = await launchBrowser(cluster.internet, device)
+    const phone = await mobile.newPage(devices['Pixel 7'])
+    expect((await phone.goto(new URL(`/ipfs/${cid}`, link).href))?.status()).toBe(404)
+    const status = async (): Promise<number> => await phone.evaluate(async (url) => (await fetch(url)).status, link)
+    expect(await status()).toBe(200)
+    await click('Revoke')
+    await dashboard.getByRole('list', { name: 'Private links' }).waitFor({ state: 'detached' })
+    expect(await status()).toBe(404)
     await daemon.stop()
   })
 })

@@ -11,6 +11,7 @@ import { ServedBlocks } from '../../../src/exchange/served-blocks.ts'
 import { PinRecords } from '../../../src/ipfs/embedded/pin-records.ts'
 import { ServerConnector } from '../../../src/ipfs/space/server-connector.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
+import { PrivateLinks } from '../../../src/private-links/private-links.ts'
 import { keepWithin } from '../../../src/tracker/budget/budget-keeper.ts'
 import { statelessTracker } from '../../../src/tracker/stateless.ts'
 import { collect } from '../../contract/values.ts'
@@ -44,6 +45,7 @@ export class EmbeddedIpfs implements SimIpfs {
   /** The bytes of content that this peer has fetched from others. */
   fetchedBytes = 0
   #peer: ClusterPeer | undefined
+  #links: PrivateLinks | undefined
 
   constructor (clock: Clock, random: () => number) {
     this.records = new Disk(clock, random)
@@ -53,6 +55,11 @@ export class EmbeddedIpfs implements SimIpfs {
   get peer (): ClusterPeer {
     if (this.#peer === undefined) throw new Error('the peer has never started')
     return this.#peer
+  }
+
+  get links (): PrivateLinks {
+    if (this.#links === undefined) throw new Error('the peer has never started')
+    return this.#links
   }
 
   get replication (): Replication {
@@ -104,7 +111,8 @@ export class EmbeddedIpfs implements SimIpfs {
     this.onCreated(peer)
     const ready = async (): Promise<void> => await peer.ready()
     const scrub = new Scrub({ ...peer.context, store, measures: newMeasures(), ready }, scrubInterval)
-    return { peer, services: [scrub, ...this.unpinsLikeTab ? [tabUnpins(peer.context)] : []] }
+    this.#links = new PrivateLinks({ peer, store, openness: () => ({ servesAll: false, kubo: false }) })
+    return { peer, services: [scrub, this.#links, ...this.unpinsLikeTab ? [tabUnpins(peer.context)] : []] }
   }
 
   #count<Bytes extends Uint8Array | undefined> (bytes: Bytes): Bytes {

@@ -13,6 +13,7 @@ import { EmbeddedIpfs } from './embedded-ipfs.ts'
 import { createFile, type SimFile } from './files.ts'
 import { withSimulatedGlobals } from './globals.ts'
 import { HealthCheck } from './health-check.ts'
+import { LinkActions } from './links.ts'
 import { NameActions } from './names.ts'
 import { Oracle, type Rule, type Violate } from './oracle.ts'
 import { Rotation } from './rotation.ts'
@@ -47,9 +48,12 @@ export const features = [
   'rotation',
   'erase',
   'backup',
-  'names'
+  'names',
+  'links'
 ] as const
 export type Feature = typeof features[number]
+
+const removesPins: readonly Feature[] = ['expiry', 'remove', 'erase', 'backup', 'small-store']
 
 type Step = (member: Member) => void | Promise<void>
 
@@ -57,7 +61,8 @@ type Step = (member: Member) => void | Promise<void>
 function stepsOf (
   cluster: SimCluster<EmbeddedIpfs>,
   actions: Actions,
-  names: NameActions
+  names: NameActions,
+  links: LinkActions
 ): Partial<Record<Feature, readonly Step[]>> {
   const { dice } = cluster
   const shared = (...acts: ReadonlyArray<Parameters<typeof cluster.act>[0]>): Step[] =>
@@ -70,6 +75,7 @@ function stepsOf (
       (member) => names.removeCurrent(member),
       (member) => names.restore(member)
     ],
+    links: [(member) => links.create(member), (member) => links.create(member), (member) => links.revoke(member)],
     set: [(member) => actions.set(member)],
     remove: [(member) => actions.remove(member), (member) => actions.restore(member)],
     erase: [(member) => actions.erase(member), (member) => actions.dropOrphans(member)],
@@ -132,9 +138,10 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
   for (const member of cluster.members) watchBin(member, clock, violate)
   const actions = new Actions(cluster, oracle, files)
   const names = new NameActions(cluster, oracle, actions, violate)
+  const links = new LinkActions(cluster, actions, files)
   const health = new HealthCheck(cluster, oracle, actions, violate)
   const add: Step = (member) => actions.add(member, used.includes('expiry'))
-  const optional = stepsOf(cluster, actions, names)
+  const optional = stepsOf(cluster, actions, names, links)
   const others = used.flatMap((name) => optional[name] ?? [])
   const step = async (): Promise<void> =>
     await (others.length === 0 || dice.chance(0.3) ? add : dice.of(others))(dice.of(actions.members))
@@ -144,6 +151,9 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
     const observing = new AbortController()
     const onError = (error: unknown): void => cluster.fail(`the health check failed: ${String(error)}`)
     void every(clock, 30_000, async () => await health.observe(), { signal: observing.signal, onError })
+    if (used.includes('links')) {
+      void every(clock, 5000, async () => await links.observe(), { signal: observing.signal, onError })
+    }
     try {
       const delays = [0, 10, 200, 1_000, 5_000, 20_000, 60_000, 180_000]
       await cluster.start()
@@ -161,6 +171,7 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
       agreedAfter = clock.now() - healedAt
       await health.expectQuiet()
       await names.expectKept()
+      await links.expectAgreement(used.some((name) => removesPins.includes(name)))
       // Whatever is unpinned by mistake is lost at the next collection.
       cluster.note('collect garbage on each peer')
       const errors: string[] = []

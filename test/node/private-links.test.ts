@@ -1,0 +1,198 @@
+/** Tests private links, `unshare` and the gateway's live setting with real peers. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { join } from 'node:path'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { redactUrl } from '../../node/http/access-log.ts'
+import type { NodePeer } from '../../node/peer.ts'
+import { createNodePeer } from '../../node/peer.ts'
+import { JsonClient } from '../../src/api/client/json-client.ts'
+import { nameCalls } from '../../src/api/client/names.ts'
+import { defaultConfig } from '../../src/config/config.ts'
+import { readConfig } from '../../src/config/decode.ts'
+import { encodeConfig } from '../../src/config/encode.ts'
+import type { JsonObject } from '../../src/config/json.ts'
+import { file } from '../adder/fake-cluster.ts'
+import { collect } from '../contract/values.ts'
+import { runCtlAt } from './commands/ctl/peer.ts'
+import { temporaryFolder } from './temporary-folder.ts'
+
+const anyPort = '/ip4/127.0.0.1/tcp/0'
+const withGateway = { CLUSTER_GATEWAY_LISTENMULTIADDRESS: anyPort }
+
+async function start (
+  more: Record<string, string>,
+  through?: NodePeer,
+  consensus: 'crdt' | 'raft' = 'crdt'
+): Promise<NodePeer> {
+  const environment = {
+    CLUSTER_SECRET: 'ab'.repeat(32),
+    CLUSTER_MDNSINTERVAL: '0s',
+    CLUSTER_MONITORPINGINTERVAL: '2s',
+    CLUSTER_LISTENMULTIADDRESS: anyPort,
+    CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
+    CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
+    CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort,
+    ...more
+  }
+  const folder = join(await temporaryFolder(), 'peer')
+  const document = encodeConfig(defaultConfig({ peername: 'peer', secret: '', ipfs: 'helia' }))
+  const { config } = readConfig({ ...document, ...consensus === 'raft' && { consensus: { raft: {} } } }, environment, {
+    peername: 'peer'
+  })
+  const peer = await createNodePeer({ folder, config, bootstrap: through?.addresses() })
+  onTestFinished(async () => await peer.stop())
+  await peer.start()
+  await peer.ready()
+  for (const each of through === undefined ? [] : [peer, through]) {
+    await vi.waitFor(
+      async () => expect(JSON.parse(await textOf(`${apiOf(each)}/monitor/metrics/ping`))).toHaveLength(2),
+      30_000
+    )
+  }
+  return peer
+}
+
+const ctl = async (peer: NodePeer, ...args: string[]) => await runCtlAt(peer.restAddresses()[0] ?? '', args)
+const apiOf = (peer: NodePeer): string =>
+  `http://127.0.0.1:${multiaddr(peer.restAddresses()[0]).getComponents()[1]?.value}`
+const statusOf = async (url: string): Promise<number> => (await fetch(url, { method: 'HEAD' })).status
+const textOf = async (url: string): Promise<string> => await (await fetch(url)).text()
+const gatewayOf = async (peer: NodePeer): Promise<string> =>
+  (JSON.parse(await textOf(`${apiOf(peer)}/sharing`)) as { url: string }).url
+
+async function share (peer: NodePeer, ...args: string[]): Promise<string> {
+  const { code, out, error } = await ctl(peer, 'share', ...args)
+  expect(code, error + out).toBe(0)
+  return out.trim()
+}
+
+/** Adds a folder that only this peer holds. Returns its CID, and that of its subfolder. */
+async function addPhotos (peer: NodePeer): Promise<readonly [root: string, trip: string]> {
+  const folders = ['photos', 'photos/trip'].map((path) => ({ kind: 'directory', path }) as const)
+  const pin = { name: 'photos', replicationFactorMin: 1, replicationFactorMax: 1 }
+  const added = await collect(
+    peer.add([...folders, file('photos/trip/a.txt', 'beach'), file('photos/z.txt', 'secret')], { pin })
+  )
+  return [String(added.at(-1)?.cid), String(added.find(({ name }) => name === 'photos/trip')?.cid)]
+}
+
+it.for(['crdt', 'raft'] as const)(
+  'serves only the linked path on every gateway, until it is revoked (%s)',
+  async (consensus) => {
+    const holder = await start(withGateway, undefined, consensus)
+    const [root, trip] = await addPhotos(holder)
+    const { pathname: first } = new URL(await share(holder, '--label', 'Ana', `${root}/trip`))
+    await holder.stop()
+    await holder.start()
+    await holder.ready()
+    const other = await start(withGateway, holder, consensus)
+    const { pathname: second } = new URL(await share(holder, '--expire-in', '1d', `${root}/trip/a.txt`))
+    const gateways = [await gatewayOf(holder), await gatewayOf(other)]
+    for (const gateway of gateways) {
+      const response = await fetch(`${gateway}${first}/a.txt`)
+      expect([await response.text(), await textOf(gateway + second)]).toEqual(['beach', 'beach'])
+      expect(
+        ['cache-control', 'referrer-policy', 'x-robots-tag', 'x-ipfs-roots'].map((name) => response.headers.get(name))
+      )
+        .toEqual(['private, no-store', 'no-referrer', 'noindex, nofollow', null])
+      expect(await textOf(`${gateway}${first}?format=car`)).not.toContain('z.txt')
+      for (const path of [`/ipfs/${root}`, `/ipfs/${trip}`, `${first}/..%2Fz.txt`, `${first}x`]) {
+        expect(await statusOf(gateway + path), path).toBe(404)
+      }
+    }
+    expect(redactUrl(`${first}/a.txt`)).toBe('/s/pwl_hidden/a.txt')
+    expect(await share(other, '--links')).toMatch(/\nphotos\/trip +\w{12} +never +Ana\nphotos\/trip\/a.txt +\w{12} +20/)
+
+    expect(await ctl(other, 'unshare', `http://any.example${first}`)).toMatchObject({ code: 0 })
+    for (const gateway of gateways) {
+      expect([await statusOf(gateway + first), await statusOf(gateway + second)]).toEqual([404, 200])
+    }
+    await holder.unpin((await collect(holder.pins()))[0]?.cid ?? expect.unreachable())
+    expect((await ctl(holder, 'pin', 'restore', root)).code).toBe(0)
+    for (const gateway of gateways) {
+      await vi.waitFor(async () => expect(await statusOf(gateway + second)).toBe(404), 30_000)
+    }
+  }
+)
+
+it('names the shared parent that keeps a folder public, also on a peer that does not hold it', async () => {
+  const holder = await start(withGateway)
+  const [root, trip] = await addPhotos(holder)
+  await ctl(holder, 'pin', 'add', '--no-status', '--name', 'trip', trip)
+  await share(holder, root, trip)
+  const other = await start({ CLUSTER_GATEWAY_URL: await gatewayOf(holder) }, holder)
+  await vi.waitFor(async () => expect((await share(other)).split('\n')).toHaveLength(2), 30_000)
+  const stillPublic = { code: 1, out: '', error: expect.stringContaining('still public, because it is part of photos') }
+  expect(await ctl(other, 'unshare', trip)).toMatchObject(stillPublic)
+  expect(await ctl(holder, 'unshare', trip)).toMatchObject(stillPublic)
+  expect(await ctl(other, 'unshare', `${root}/z.txt`)).toMatchObject(stillPublic)
+  expect(await ctl(other, 'share', '--private', trip)).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('through photos')
+  })
+  expect(await ctl(other, 'unshare', trip, root)).toMatchObject({ code: 0 })
+
+  const link = await share(other, '--private', root)
+  expect(await ctl(other, 'unshare', `${root}/trip`)).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('--link')
+  })
+  expect(await ctl(other, 'unshare', root)).toMatchObject({ code: 0 })
+  expect(await statusOf(link)).toBe(404)
+})
+
+it('refuses a link if any server serves all pins', async () => {
+  const holder = await start(withGateway)
+  const [root] = await addPhotos(holder)
+  await start({ ...withGateway, CLUSTER_GATEWAY_SERVE: 'all', CLUSTER_PEERNAME: 'mirror' }, holder)
+  expect(await ctl(holder, 'share', '--private', root)).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('mirror serves every')
+  })
+  expect(await share(holder, '--links')).toBe('')
+})
+
+it('shares the content of a name, and never its record', async () => {
+  const peer = await start(withGateway)
+  const entries = [{ kind: 'file', path: 'a.txt', content: new TextEncoder().encode('one') }] as const
+  const { version: { cid } } = await nameCalls(new JsonClient({ url: apiOf(peer) })).publish('notes', {
+    kind: 'folder',
+    entries
+  })
+  const whole = await share(peer, '--private', cid)
+  const links = [`${whole}/a.txt`, await share(peer, `${cid}/content/a.txt`)]
+  expect(await statusOf(`${whole}/record.json`)).toBe(404)
+  for (const path of ['record.json', 'content/../record.json']) {
+    const body = JSON.stringify({ cid, path })
+    expect((await fetch(`${apiOf(peer)}/sharing/links`, { method: 'POST', body })).status).toBe(400)
+  }
+  links.push(`${await share(peer, cid)}/a.txt`)
+  expect(await share(peer)).toBe(`${await gatewayOf(peer)}/name/notes | notes`)
+  expect(await Promise.all(links.map(textOf))).toEqual(['one', 'one', 'one'])
+  expect(await ctl(peer, 'unshare', cid)).toMatchObject({ code: 0 })
+  expect(await Promise.all(links.map(statusOf))).toEqual([404, 404, 404])
+})
+
+it('starts and stops the gateway while it runs, and closes the API to its pages for good', async () => {
+  const peer = await start({})
+  const configure = (gateway: JsonObject) =>
+    peer.reconfigure(readConfig({ ...encodeConfig(peer.config), gateway }, {}, { peername: 'a' }).config)
+  const allowedOrigin = async (): Promise<string | null> =>
+    (await fetch(`${apiOf(peer)}/health`, { headers: { origin: 'null' } })).headers.get('access-control-allow-origin')
+  expect((await fetch(`${apiOf(peer)}/sharing/gateway`, { method: 'DELETE' })).status).toBe(403)
+  expect(configure({ listen_multiaddress: anyPort, serve: 'all' }).waiting).toEqual(['gateway'])
+  expect(await allowedOrigin()).toBe('*')
+
+  configure({ listen_multiaddress: anyPort })
+  expect(await allowedOrigin()).toBeNull()
+  await vi.waitFor(async () => expect(await gatewayOf(peer)).not.toBe(''), 30_000)
+  const link = await share(peer, (await addPhotos(peer))[0])
+  expect(await textOf(`${link}/z.txt`)).toBe('secret')
+
+  configure({})
+  await vi.waitFor(async () => await expect(statusOf(link)).rejects.toThrow('fetch failed'), 30_000)
+  expect(await allowedOrigin()).toBeNull()
+  expect((await ctl(peer, 'share', '--private', (await addPhotos(peer))[0])).error).toMatch(
+    /become public:\n {2}photos\n.*--gateway on/
+  )
+})
