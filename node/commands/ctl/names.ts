@@ -1,29 +1,23 @@
 /**
  * Resolves the names of files in arguments. A file is given as `NAME`, or as `NAME@TAG` if several have that name. The
- * tag is the end of the CID, so it keeps its meaning when other files are added or removed.
+ * tag is the end of the CID, so it keeps its meaning when other files are added or removed. A published name
+ * can also be given as `/name/NAME`, and its tags select its versions.
  */
-import { absent } from '../../../src/api/client/many.ts'
 import { toArray } from '../../../src/async/to-array.ts'
 import { readContentName } from '../../../src/encoding/content-name.ts'
 import { formatCount } from '../../../src/encoding/counts.ts'
-import { asText, type JsonObject } from '../../../src/encoding/go/json.ts'
 import { printable } from '../../../src/encoding/printable.ts'
+import { type NameState, type NameVersion } from '../../../src/names/names.ts'
 import { isPinswarm } from '../cli/command.ts'
 import { quoted } from '../invocation.ts'
 import { type CtlContext, UsageError } from './command.ts'
 import { formatDate, table } from './format/table.ts'
 import { parseCid, parseTarget } from './ids.ts'
+import { type NamedPin, namedPins, storedPath, versionPin } from './named-pins.ts'
 
 export type NameContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program'>
 
-export interface NamedPin {
-  readonly cid: string
-  readonly name: string
-  /** Unix time in ms. It is not positive if the pin has no date. */
-  readonly time: number
-}
-
-type Named = Pick<NamedPin, 'name' | 'cid'>
+type Named = Pick<NamedPin, 'name' | 'cid' | 'published'>
 
 export interface Target {
   /** A content path: `/ipfs/<CID>[/path]`. */
@@ -40,6 +34,8 @@ export interface Match {
 
 export const namesNote = 'Only pinswarm accepts a NAME. `pinswarm ls` lists the names.'
 
+/** Tells a published name from a file that has the same name. */
+export const publishedPrefix = '/name/'
 export const tagLength = 6
 const tagged = new RegExp(`^(.*)@([a-z\\d]{${tagLength},})$`, 'is')
 /** Each query by name scans the pinset on the peer. For more names than this, one complete listing is cheaper. */
@@ -56,24 +52,6 @@ export function isName (text: string): boolean {
   }
 }
 
-const namedPinOf = ({ cid, name, timestamp }: JsonObject): NamedPin => ({
-  cid: asText(cid, 'cid'),
-  name: asText(name, 'name'),
-  time: Date.parse(asText(timestamp, 'timestamp')) || 0
-})
-
-/** Lists the pins that users have added, without the parts of sharded files. */
-export async function* namedPins (
-  { client, signal }: NameContext,
-  filter: { readonly name?: string, readonly namePrefix?: string } = {}
-): AsyncGenerator<NamedPin> {
-  for await (const pin of client.allocations({ ...filter, filter: 'pin,meta-pin', signal })) yield namedPinOf(pin)
-}
-
-/** Describes a CID, which need not be pinned. */
-export const pinOf = async ({ client, signal }: NameContext, cid: string): Promise<NamedPin> =>
-  namedPinOf(await client.allocation(cid, { signal }).catch(absent) ?? { cid })
-
 /** Returns true if a name alone could mean a folder, a CID or nothing. The pattern only avoids the slow parsing of most names. */
 const needsTag = (name: string): boolean => name === '' || name.endsWith('/') || (/\w{40}/.test(name) && !isName(name))
 
@@ -87,8 +65,11 @@ export function selectorsOf (pins: readonly Named[]): (pin: Named) => string {
     for (const text of [pin.name.normalize(), withTag(pin).normalize()]) uses.set(text, (uses.get(text) ?? 0) + 1)
   }
   const isUnique = (text: string): boolean => uses.get(text.normalize()) === 1
-  return (pin) =>
-    (needsTag(pin.name) ? [withTag(pin)] : [pin.name, withTag(pin)]).find(isUnique) ?? withTag(pin, Infinity)
+  return (pin) => {
+    if (!needsTag(pin.name) && isUnique(pin.name)) return pin.name
+    if (pin.published !== undefined) return publishedPrefix + pin.name
+    return isUnique(withTag(pin)) ? withTag(pin) : withTag(pin, Infinity)
+  }
 }
 
 /** Lists the meanings of `NAME` or `NAME@TAG`, with normalized names. A name may itself contain an @. */
@@ -104,18 +85,29 @@ const readingsOf = (text: string) =>
     segments: parts.slice(at + 1).filter((segment) => segment !== '')
   })).reverse()
 
+export const withoutPrefix = (text: string): string =>
+  text.startsWith(publishedPrefix) && text !== publishedPrefix ? text.slice(publishedPrefix.length) : text
+
+/** Returns what a tag selects of a file or of a published name. */
+const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
+  tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => cid.endsWith(tag))
+
 /** Looks up all names at once. A name may contain slashes, so the longest one that exists is used. */
 export async function matchNames (context: NameContext, texts: readonly string[]): Promise<ReadonlyMap<string, Match>> {
   const byName = new Map<string, NamedPin[]>(
     texts.flatMap(readingsOf).flatMap(({ selectors }) => selectors.map(({ name }) => [name, []]))
   )
-  const filters = byName.size > maxQueries || byName.has('') ? [{}] : Array.from(byName.keys(), (name) => ({ name }))
+  const names = new Set([...byName.keys()].flatMap((name) => [name, withoutPrefix(name)]))
+  const filters = byName.size > maxQueries || byName.has('') ? [undefined] : Array.from(names, (name) => ({ name }))
   for (const filter of filters) {
-    for await (const pin of namedPins(context, filter)) byName.get(pin.name.normalize())?.push(pin)
+    for await (const pin of namedPins(context, filter)) {
+      byName.get(pin.name.normalize())?.push(pin)
+      if (pin.published !== undefined) byName.get(publishedPrefix + pin.name)?.push(pin)
+    }
   }
   return new Map(texts.map((text) => {
     const matches = readingsOf(text).map(({ selectors, segments }) => ({
-      pins: selectors.flatMap(({ name, tag }) => byName.get(name)?.filter(({ cid }) => cid.endsWith(tag)) ?? []),
+      pins: selectors.flatMap(({ name, tag }) => byName.get(name)?.flatMap((pin) => taggedPins(pin, tag)) ?? []),
       segments
     }))
     const { segments = [] } = matches.find(({ pins }) => pins.length > 0) ?? {}
@@ -152,7 +144,7 @@ function onlyPin ({ err, program }: NameContext, text: string, { pins, segments 
 /** Converts a match to a content path. Throws as `onlyPin` does. */
 export function targetOf (context: NameContext, text: string, match: Match): Target {
   const pin = onlyPin(context, text, match)
-  return { path: ['/ipfs', pin.cid, ...match.segments].join('/'), pin }
+  return { path: [storedPath(pin), ...match.segments].join('/'), pin }
 }
 
 /** `ipfs-cluster-ctl` takes no names, as in the Go implementation. */
@@ -172,16 +164,19 @@ export async function resolveTargets (context: NameContext, args: readonly strin
  * Resolves the names of whole pins to CIDs, and passes these and all other arguments to `parse`. Throws UsageError
  * unless every argument has exactly one meaning.
  */
-export async function resolveCids (
+export async function resolvePins (
   context: NameContext,
   args: readonly string[],
   parse: (text: string) => string = parseCid
-): Promise<string[]> {
+): Promise<ReadonlyArray<Pick<NamedPin, 'cid' | 'published'>>> {
   const matches = await matchArguments(context, args)
   return args.map((text) => {
     const match = matches.get(text)
-    if (match === undefined) return parse(text)
-    if (match.segments.length === 0) return parse(onlyPin(context, text, match).cid)
+    if (match === undefined) return { cid: parse(text) }
+    if (match.segments.length === 0) {
+      const { cid, published } = onlyPin(context, text, match)
+      return { cid: parse(cid), published }
+    }
     throw new UsageError(
       `${JSON.stringify(text)} is a path inside ${
         JSON.stringify(match.pins[0]?.name)
@@ -189,6 +184,16 @@ export async function resolveCids (
     )
   })
 }
+
+/** Resolves arguments as `resolvePins` does. A published name stands for `versionsOf` it, by default all of them. */
+export const resolveCids = async (
+  context: NameContext,
+  args: readonly string[],
+  versionsOf = (state: NameState): readonly NameVersion[] => state.versions
+): Promise<string[]> =>
+  (await resolvePins(context, args)).flatMap(({ cid, published }) =>
+    published === undefined ? cid : versionsOf(published).map((version) => version.cid)
+  )
 
 /** Returns a note if a file that was just added has the name of other files. Scans the pinset on the peer. */
 export async function sameNameNote (context: NameContext, name: string, cid: string): Promise<string> {

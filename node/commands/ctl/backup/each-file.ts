@@ -5,6 +5,7 @@ import { TaskGroup } from '../../../../src/async/task-group.ts'
 import { type BackupFile, IncompleteFileError } from '../../../../src/backup/archive.ts'
 import { formatCount, plural } from '../../../../src/encoding/counts.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
+import { versionOf } from '../../../../src/names/record.ts'
 import { type Pin } from '../../../../src/pin/pin.ts'
 import { listFolderOf } from '../../../backup/backup-folder.ts'
 import { type FileList, filesOf, listsIn, snapshotAt } from '../../../backup/file-lists.ts'
@@ -16,9 +17,9 @@ const concurrency = 16
 
 export const snapshotFlag = integer('the number of an earlier snapshot to use instead of the latest')
 
-/** Returns an argument that selects this file, even if others have its name. */
-export const labelOf = ({ name, cid }: Pin): string =>
-  name === '' ? cid.toString() : withTag({ name, cid: cid.toString() })
+/** Returns an argument that selects this file or version, even if others have its name. */
+export const labelOf = (pin: Pin): string =>
+  pin.name === '' ? pin.cid.toString() : withTag(versionOf(pin) ?? { name: pin.name, cid: pin.cid.toString() })
 
 /** Returns the lists of a snapshot, or of the latest one for the number 0. */
 export async function chooseSnapshot (folder: string, number: number): Promise<readonly FileList[]> {

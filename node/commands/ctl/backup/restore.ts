@@ -5,6 +5,7 @@ import { IncompleteFileError, requireComplete } from '../../../../src/backup/arc
 import { restoreFile } from '../../../../src/backup/restore.ts'
 import { plural } from '../../../../src/encoding/counts.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
+import { isVersion, versionOf } from '../../../../src/names/record.ts'
 import { pinToJson } from '../../../../src/pin/pin-json.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import { meets } from '../../../../src/pin/selection.ts'
@@ -15,7 +16,7 @@ import { command, type CommandContext, DamageError, toggle, UsageError } from '.
 import { humanBytes } from '../format/humanize.ts'
 import { formatDate } from '../format/table.ts'
 import { parseCid } from '../ids.ts'
-import { isName } from '../names.ts'
+import { isName, publishedPrefix } from '../names.ts'
 import { filterFlags, filterOf } from '../selection.ts'
 import { chooseSnapshot, forEachFile, labelOf, snapshotFlag } from './each-file.ts'
 import { remoteCluster } from './remote-cluster.ts'
@@ -30,6 +31,16 @@ const restoreFlags = {
 type Context = CommandContext<typeof restoreFlags>
 type Selector = (pin: Pin) => boolean
 
+/** Lists the names that select a pin. A published name selects all of its versions. */
+function argumentsOf (pin: Pin): readonly string[] {
+  const [published, label] = [versionOf(pin)?.name, labelOf(pin)]
+  return [
+    pin.name,
+    label,
+    ...published === undefined ? [] : [published, publishedPrefix + published, publishedPrefix + label]
+  ]
+}
+
 /** Returns the test for the selected files. Throws unless each name, and the filter, matches at least one. */
 async function selectorOf ({ args: [, ...names], flags }: Context, snapshot: readonly FileList[]): Promise<Selector> {
   const filter = filterOf(flags)
@@ -39,7 +50,7 @@ async function selectorOf ({ args: [, ...names], flags }: Context, snapshot: rea
   // A name that looks like a CID never selects a file.
   const keysOf = (pin: Pin): string[] => [
     pin.cid.toString(),
-    ...[pin.name, labelOf(pin)].map((text) => text.normalize()).filter((text) => wanted.has(text) && isName(text))
+    ...argumentsOf(pin).map((text) => text.normalize()).filter((text) => wanted.has(text) && isName(text))
   ]
   const selects: Selector = (pin) =>
     meets(conditions, pin) && (wanted.size === 0 || keysOf(pin).some((key) => wanted.has(key)))
@@ -106,7 +117,8 @@ async function restoreFiles (
 ): Promise<void> {
   const { client, flags, out, err, program } = context
   const counts = { restored: 0, repaired: 0, exists: 0, expired: 0, too_few_copies: 0 }
-  let unshared = 0
+  /** The files and names that were shared. All versions of a name count as one. */
+  const unshared = new Set<string>()
   const { failed, hasDamagedList } = await withArchive(
     folder,
     'read',
@@ -122,7 +134,9 @@ async function restoreFiles (
             ? 'expired'
             : await restoreFile({ pin: renewed(pin), parts: parts.map(renewed) }, archive, target, { signal })
           counts[outcome]++
-          if (isShared(pin) && (outcome === 'restored' || outcome === 'too_few_copies')) unshared++
+          if (isShared(pin) && (outcome === 'restored' || outcome === 'too_few_copies')) {
+            unshared.add(isVersion(pin) ? pin.name : pin.cid.toString())
+          }
         }
       })
   )
@@ -139,7 +153,7 @@ async function restoreFiles (
     + line(counts.repaired, 'file had no copy, and has', 'files had no copy, and have', 'been repaired.')
     + line(counts.exists, 'file was', 'files were', 'already in the cluster.')
     + line(counts.expired, 'expired file was', 'expired files were', 'skipped. See --include-expired.'))
-  err(line(unshared, 'shared file is', 'shared files are', `private now. To share again, use "${program} share".`))
+  err(line(unshared.size, 'shared file is', 'shared files are', `private now. To share again, use "${program} share".`))
   if (failed > 0) {
     throw new Error(`${plural(failed, 'file was', 'files were')} not restored, for the reasons above`)
   }
@@ -157,7 +171,7 @@ export const restore = command({
   usage: '<folder> [NAME|CID]…',
   description:
     `Brings back the files of a backup, with their names, numbers of copies and metadata, into a new or a running cluster.
-A name selects every file or whole folder that has it, and NAME@TAG one of them. An interrupted run continues when you repeat it.
+A name selects every file, whole folder or version that has it, and NAME@TAG one of them. An interrupted run continues when you repeat it.
 
 Files that the cluster has keep their options, and get their content back if no copy is left. Restored files are not
 shared. With too few machines, files are restored with fewer copies, and the exit code is 4.

@@ -6,6 +6,7 @@ import { errorText } from '../../../../src/component.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import { command, type CtlContext, isForPerson, text, UsageError } from '../command.ts'
 import { type Destination, download } from '../download.ts'
+import { storedPath } from '../named-pins.ts'
 import { namesNote, resolveTargets, type Target } from '../names.ts'
 import { createNew, safeFileName } from '../new-file.ts'
 import { searchTimeout, timeoutOf } from './cat.ts'
@@ -22,8 +23,12 @@ const isFolder = async (path: string): Promise<boolean> =>
 /** Returns the name of a new file: that of the pin, or the last segment of the path. */
 const newNameOf = ({ path, pin }: Target, extension = ''): string =>
   safeFileName(
-    (pin !== undefined && pin.name !== '' && path === `/ipfs/${pin.cid}` ? pin.name : nameOf(path)) + extension
+    (pin !== undefined && pin.name !== '' && path === storedPath(pin) ? pin.name : nameOf(path)) + extension
   )
+
+/** Returns a path that does not start at the root of a version, whose block would otherwise be in the CAR file. */
+const carPath = ({ path, pin }: Target): string =>
+  pin?.version === undefined ? path : path.replace(storedPath(pin), `/ipfs/${pin.version.content}`)
 
 async function saveCar ({ client, signal }: CtlContext, target: string, file: string, timeout?: number): Promise<void> {
   const query = new URLSearchParams({
@@ -51,6 +56,7 @@ With a NAME or with --format car, an existing file or directory is never changed
   examples: [
     ['get photos', 'save a directory as ./photos'],
     ['get photos/2024/cat.jpg', 'save one of its files as ./cat.jpg'],
+    ['get photos@k3x7qa -o old', 'save an earlier version as ./old'],
     ['get QmZ5Ya… -o restored', 'save a CID as ./restored'],
     ['get --format car photos', 'save all blocks as ./photos.car']
   ],
@@ -69,7 +75,7 @@ With a NAME or with --format car, an existing file or directory is never changed
     const name = isNew ? newNameOf(target, isCar ? '.car' : '') : nameOf(target.path)
     const path = await isFolder(wanted) ? join(wanted, name) : wanted
     const save = async (to: string): Promise<readonly Destination[]> => {
-      if (isCar) return await saveCar(context, target.path, to, timeout).then(() => [])
+      if (isCar) return await saveCar(context, carPath(target), to, timeout).then(() => [])
       const entries = await download(client, target.path, to, { signal, timeout })
       return entries.map((entry) => ({ ...entry, path: join(path, relative(to, entry.path)) }))
     }

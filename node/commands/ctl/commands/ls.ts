@@ -13,7 +13,8 @@ import { command, type CommandContext, text, toggle } from '../command.ts'
 import { formatDate, table } from '../format/table.ts'
 import { parseTarget } from '../ids.ts'
 import { PartlyFailedError } from '../many.ts'
-import { isName, matchNames, type NamedPin, namedPins, pinOf, selectorsOf, targetOf } from '../names.ts'
+import { type NamedPin, namedPins, pinOf } from '../named-pins.ts'
+import { isName, matchNames, publishedPrefix, selectorsOf, targetOf } from '../names.ts'
 import { unlessUnsupported } from '../overview.ts'
 import { searchTimeout, timeoutOf } from './cat.ts'
 
@@ -33,6 +34,10 @@ interface Item {
   readonly size: number | null
   readonly stored: InventoryFile | undefined
   readonly time: number
+  /** The CID of the version, if the item is part of a published name. */
+  readonly version?: string | undefined
+  /** The number of conflicts, if the item is part of a current version. */
+  readonly conflicts?: number | undefined
 }
 
 const stateTexts: Readonly<Record<FileState, string>> = {
@@ -47,13 +52,13 @@ const kinds = { file: 'file', raw: 'file', directory: 'folder', symlink: 'symlin
 const pageSize = 10_000
 const collator = new Intl.Collator(undefined, { numeric: true })
 
-function rowOf ({ name, kind, size, stored, time }: Item): readonly string[] {
+function rowOf ({ name, kind, size, stored, time, conflicts = 0 }: Item): readonly string[] {
   const { state = 'unknown', copies = 0, minimum = 0 } = stored ?? {}
   return [
     kind === 'folder' ? `${name}/` : name,
     size === null ? '-' : formatBytes(size),
     stored === undefined ? '-' : copies < minimum ? `${copies} of ${minimum}` : String(copies),
-    state === 'safe' && copies === 1 ? 'one copy' : stateTexts[state],
+    (state === 'safe' && copies === 1 ? 'one copy' : stateTexts[state]) + (conflicts > 0 ? ', conflict' : ''),
     formatDate(time)
   ]
 }
@@ -69,7 +74,18 @@ async function itemsOf ({ client, signal }: Context, pins: readonly NamedPin[]):
   const selectorOf = selectorsOf(pins)
   return pins.toSorted((one, other) => collator.compare(one.name, other.name) || other.time - one.time).map((pin) => {
     const stored = files.get(pin.cid)
-    return { ...pin, name: selectorOf(pin), kind: stored?.kind ?? null, size: stored?.size ?? null, stored }
+    const { cid, time, version, published } = pin
+    const item = { cid, name: selectorOf(pin), time, kind: stored?.kind ?? null, size: stored?.size ?? null, stored }
+    if (version === undefined) return item
+    // The inventory describes the content of the current version only.
+    const content = stored?.named === undefined ? { kind: null, size: version.size } : {}
+    return {
+      ...item,
+      ...content,
+      cid: version.content,
+      version: cid,
+      ...published && { conflicts: published.conflicts.length }
+    }
   })
 }
 
@@ -100,20 +116,25 @@ class Listing {
     }
     if (match?.pins.length === 0) {
       const below = await toArray(namedPins(context, { namePrefix: `${name}/` }))
+      if (`${name}/`.startsWith(publishedPrefix)) {
+        const namePrefix = `${name}/`.slice(publishedPrefix.length)
+        for await (const pin of namedPins(context, { namePrefix })) if (pin.published !== undefined) below.push(pin)
+      }
       if (below.length > 0) return yield* this.#pins(below)
     }
     const target = match === undefined ? { path: parseTarget(argument) } : targetOf(context, argument, match)
     const { root, segments } = readContentName(target.path)
+    const isInside = (match?.segments ?? segments).length > 0
     const [found] = await itemsOf(context, [target.pin ?? await pinOf(context, root)])
     if (found === undefined) return
     const item = { ...found, name }
     let file: Item | undefined = item
     try {
-      if (segments.length > 0 || mayBeFolder(item)) {
+      if (isInside || mayBeFolder(item)) {
         file = yield* this.#open(item, target.path, context.flags.recursive || this.#search !== '')
       }
     } catch (error) {
-      if (segments.length > 0 || target.pin === undefined) throw error
+      if (isInside || target.pin === undefined) throw error
       // The row of the pin itself shows whether it has a reachable copy.
       this.#fail(item, error)
     }
@@ -204,7 +225,9 @@ export const ls = command({
   description:
     `Lists the files of the cluster, or the contents of a folder, with size, copies, state and date. Other pinswarm commands accept the names as they are listed.
 
-If several files have the same name, such as two versions of a folder, each is listed as NAME@TAG, the newest first. The tag of a file never changes.`,
+If several files have the same name, each is listed as NAME@TAG, the newest first. The tag of a file never changes.
+
+A published name has one row, which reads /name/NAME if a file has that name too. NAME@VERSION selects a version from \`name log\`.`,
   examples: [
     ['ls', 'list all files'],
     ['ls photos/2024', 'list a folder'],

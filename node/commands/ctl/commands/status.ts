@@ -1,4 +1,5 @@
 /** `ipfs-cluster-ctl status`. */
+import { headsOf } from '../../../../src/names/history.ts'
 import { parseStatusFilter } from '../../../../src/pin/status.ts'
 import { StepError } from '../../cli/flags.ts'
 import { command, isForPerson, text, toggle, UsageError } from '../command.ts'
@@ -49,7 +50,7 @@ pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queu
         )
       }
     }
-    const cids = await resolveCids(context, args)
+    const cids = await resolveCids(context, args, headsOf)
     const [only] = cids
     if (only === undefined) {
       await printSelected(

@@ -96,13 +96,14 @@ export const unshare = command({
   }
 })
 
-/** Removes names with all of their versions, after one confirmation. `counts` has the number of versions of each. */
+/** Removes names with all of their versions, after one confirmation. */
 export async function removeNames (
   context: CtlContext,
-  counts: ReadonlyMap<string, number>,
+  names: readonly NameState[],
   isConfirmed: boolean
 ): Promise<void> {
   const { client, err, program, signal } = context
+  const counts = new Map(names.map(({ name, versions }) => [name, versions.length]))
   const titles = Array.from(counts, ([name, count]) => `${printable(name)} with ${plural(count, 'version')}`)
   if (!isConfirmed && !await askToConfirm(`Remove ${titles.join(', ')}?`, context)) {
     throw new UsageError('not confirmed, so nothing was removed')
@@ -127,9 +128,9 @@ export const rm = command({
     const { client, args: [given, id], flags, err, signal } = context
     const state = await requireName(context, given)
     const { name, versions } = state
-    const version = id === undefined ? undefined : selectVersion(context, state, id)
+    if (id === undefined) return await removeNames(context, [state], flags.yes)
+    const version = selectVersion(context, state, id)
     const next = versions.find((each) => each !== version)
-    if (version === undefined) return await removeNames(context, new Map([[name, versions.length]]), flags.yes)
     const removed = await nameCalls(client).remove(name, { version: version.cid, signal })
     await printVersions(context, removed, `Removed version ${versionId(version, versions)} of ${name}.`)
     if (next === undefined) err('That was its only version, so the name no longer exists.\n')

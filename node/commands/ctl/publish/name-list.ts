@@ -22,7 +22,7 @@ const summaryRow = ({ name, current, conflicts, versionCount }: NameSummary): re
   name,
   formatBytes(current.size),
   formatCount(versionCount),
-  formatDate(current.number),
+  formatDate(current.time ?? current.number),
   `${current.shared ? 'shared' : 'private'}${conflicts.length > 0 ? `, ${plural(conflicts.length, 'conflict')}` : ''}`
 ]
 
@@ -56,7 +56,7 @@ function versionRow (state: NameState, version: NameVersion): readonly string[] 
   ]
   return [
     versionId(version, state.versions),
-    formatDate(version.number, 'seconds'),
+    formatDate(version.time ?? version.number, 'seconds'),
     formatBytes(version.size),
     notes.join(', ')
   ]

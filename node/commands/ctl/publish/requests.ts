@@ -6,6 +6,7 @@ import { backoffTime } from '../../../../src/async/backoff.ts'
 import { systemClock } from '../../../../src/component.ts'
 import type { NameSource, NameState, PublishResult } from '../../../../src/names/names.ts'
 import { type CtlContext, UsageError } from '../command.ts'
+import { withoutPrefix } from '../names.ts'
 import { isInteractive, progressBar } from '../progress.ts'
 
 const maxAttempts = 4
@@ -24,8 +25,8 @@ export const findName = async ({ client, signal }: CtlContext, name: string): Pr
 
 /** Returns the state of the name in an argument, which may start with `/name/`. Throws if it does not exist. */
 export async function requireName (context: CtlContext, text = ''): Promise<NameState> {
-  const [, bare] = /^\/name\/(.+)$/.exec(text) ?? []
-  const state = await findName(context, text) ?? (bare === undefined ? undefined : await findName(context, bare))
+  const bare = withoutPrefix(text)
+  const state = await findName(context, text) ?? (bare === text ? undefined : await findName(context, bare))
   if (state !== undefined) return state
   throw new UsageError(
     `the name ${JSON.stringify(text)} does not exist. To list the names, run: ${context.program} name ls`

@@ -3,7 +3,7 @@ import { absent } from '../../../../../src/api/client/many.ts'
 import { plural } from '../../../../../src/encoding/counts.ts'
 import { pinReplicationJson } from '../../../../../src/replication/report-json.ts'
 import type { PinReplication } from '../../../../../src/replication/report.ts'
-import { command, type CtlContext, toggle, UsageError } from '../../command.ts'
+import { command, type CommandContext, type CtlContext, toggle, UsageError } from '../../command.ts'
 import { parseTarget } from '../../ids.ts'
 import {
   askToConfirm,
@@ -14,8 +14,8 @@ import {
   processItems,
   readList
 } from '../../lists/lists.ts'
-import { namesNote, resolveCids } from '../../names.ts'
-import { printChanges, waitFlags } from '../../wait.ts'
+import { namesNote, resolvePins } from '../../names.ts'
+import { printChanges, waitFlags, waitUntil } from '../../wait.ts'
 
 async function removeReappeared (context: CtlContext, isConfirmed: boolean): Promise<void> {
   const { client, err, signal } = context
@@ -37,12 +37,31 @@ async function removeReappeared (context: CtlContext, isConfirmed: boolean): Pro
   }, context)
 }
 
+/** Removes the published names and the pins that the arguments select. */
+async function removeArguments (context: CommandContext<typeof waitFlags>, isConfirmed: boolean): Promise<void> {
+  const { client, args, flags, signal } = context
+  const pins = await resolvePins(context, args.length === 0 ? [''] : args, parseTarget)
+  const names = pins.flatMap(({ published }) => published ?? [])
+  const versions = names.flatMap((name) => name.versions.map(({ cid }) => cid))
+  if (names.length > 0) await (await import('../../publish/name-change.ts')).removeNames(context, names, isConfirmed)
+  const removed = new Set(versions.map((cid) => parseTarget(cid)))
+  const targets = pins.map(({ cid }) => cid).filter((target) => !removed.has(target))
+  if (targets.length > 0) {
+    await printChanges(targets, 'unpinned', async (target) => await client.unpin(target, { signal }), context, flags)
+  }
+  for (const cid of flags.wait ? versions : []) {
+    await waitUntil(context, cid, 'unpinned', flags.waitLimit, flags.waitTimeout)
+  }
+}
+
 export const pinRm = command({
   usage: '<NAME|CID|path>…',
   notes: namesNote,
   description:
     `Removes CIDs from the pinset. Every peer unpins them. The embedded store keeps the content in its bin until the space
 is needed, and kubo until its next garbage collection. See also \`pin restore\` and \`pin erase\`.
+
+A published name is removed with all of its versions, after a confirmation. NAME@VERSION removes one version.
 
 --from reads a list as \`pin add\` does, but takes the CIDs of one field only. If the list has other CIDs that are not
 recognized, nothing is unpinned: choose the field with --field.
@@ -58,7 +77,7 @@ removed while a reconciler was changing their allocations. To keep one of them, 
   flags: {
     ...listFlags,
     reappeared: toggle('unpin all reappeared pins'),
-    yes: toggle('with --from or --reappeared: do not ask for confirmation', 'y'),
+    yes: toggle('with --from, --reappeared or a published name: do not ask for confirmation', 'y'),
     ...waitFlags
   },
   run: async (context) => {
@@ -70,16 +89,7 @@ removed while a reconciler was changing their allocations. To keep one of them, 
       }
       return await removeReappeared(context, flags.yes)
     }
-    if (flags.from === '') {
-      await printChanges(
-        await resolveCids(context, args.length === 0 ? [''] : args, parseTarget),
-        'unpinned',
-        async (target) => await client.unpin(target, { signal }),
-        context,
-        flags
-      )
-      return
-    }
+    if (flags.from === '') return await removeArguments(context, flags.yes)
     if (flags.field.length > 1) {
       throw new UsageError('pin rm accepts only one --field. Run it once for each field')
     }

@@ -15,7 +15,8 @@ import { wrap } from '../../../cli/wrap.ts'
 import type { CtlContext } from '../../command.ts'
 import { UsageError } from '../../command.ts'
 import { parseCid } from '../../ids.ts'
-import { pinOf, resolveTargets } from '../../names.ts'
+import { pinOf } from '../../named-pins.ts'
+import { resolveTargets } from '../../names.ts'
 
 export async function infoOf ({ client, signal }: CtlContext): Promise<SharingInfo> {
   try {

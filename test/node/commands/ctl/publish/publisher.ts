@@ -1,0 +1,70 @@
+/** Runs `pinswarm` in this process against an in-memory server that has names, with a folder to publish. */
+import { CID } from 'multiformats/cid'
+import { mkdir, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { expect } from 'vitest'
+import { runClient } from '../../../../../node/commands/client.ts'
+import { createApi } from '../../../../../src/api/api.ts'
+import { backupRoutes } from '../../../../../src/api/routes/backup.ts'
+import { editingRoutes } from '../../../../../src/api/routes/editing.ts'
+import { nameRoutes } from '../../../../../src/api/routes/names.ts'
+import { replicationRoutes } from '../../../../../src/api/routes/replication.ts'
+import type { NameState } from '../../../../../src/names/names.ts'
+import { watched } from '../../../../cluster/durability/watched.ts'
+import { EditingCluster } from '../../../../cluster/editing/editing-cluster.ts'
+import { serveApi } from '../../../http/serve-api.ts'
+import { temporaryFolder } from '../../../temporary-folder.ts'
+import { runInProcess } from '../../run-in-process.ts'
+
+interface Published {
+  readonly version: { readonly cid: string, readonly content: string }
+  readonly changed: boolean
+  readonly uploaded: { readonly files: number, readonly bytes: number }
+  readonly url: string | null
+}
+
+export const failure = (text: string, code = 1) => ({ code, stderr: expect.stringContaining(text) as string })
+
+export async function publisher () {
+  const [cluster, folder] = [await EditingCluster.of({}), await temporaryFolder()]
+  const { peer, peer: { names }, connector } = cluster.at(0)
+  if (names === undefined) throw new Error('the peer has no names')
+  const routes = [...nameRoutes, ...backupRoutes, ...editingRoutes, ...replicationRoutes(await watched(cluster.at(0)))]
+  const { host, port } = await serveApi(createApi(peer, { routes, clock: cluster.clock }))
+
+  /** Runs a command, and waits until all current versions are pinned, because the server's clock does not run. */
+  async function run (...args: string[]) {
+    const result = await runInProcess(runClient, ['--host', host, ...args])
+    for await (const { current } of names?.list() ?? []) await cluster.pinnedOn(1, CID.parse(current.cid))
+    return result
+  }
+  async function succeed (...args: string[]): Promise<string> {
+    const { code, stdout, stderr } = await run(...args)
+    expect(code, stderr).toBe(0)
+    return stdout
+  }
+  async function write (files: Readonly<Record<string, string | Uint8Array>>): Promise<void> {
+    for (const [path, content] of Object.entries(files)) {
+      await mkdir(dirname(join(folder, path)), { recursive: true })
+      await writeFile(join(folder, path), content)
+    }
+  }
+  /** Writes the files, and publishes the folder as `docs`. */
+  async function publish (files: Parameters<typeof write>[0] = {}, ...flags: string[]) {
+    await write(files)
+    const { code, stdout, stderr } = await run('--enc', 'json', 'publish', folder, '--name', 'docs', ...flags)
+    expect(code, stderr).toBe(0)
+    const result = JSON.parse(stdout) as Published
+    return { ...result, id: result.version.cid.slice(-6), stderr }
+  }
+  /** Publishes two versions of which neither knows the other, and returns the ID of the conflict. */
+  async function publishConflict (...flags: string[]): Promise<string> {
+    const { id, version } = await publish({ a: 'one' })
+    await succeed('name', 'rm', 'docs', id)
+    await publish({ a: 'two' }, ...flags)
+    await succeed('pin', 'restore', version.cid)
+    return id
+  }
+  const state = async (name = 'docs'): Promise<NameState | undefined> => await names.get(name)
+  return { peer, names, connector, routes, port, folder, run, succeed, write, publish, publishConflict, state }
+}
