@@ -1,8 +1,8 @@
 /** The syntax of names, and the names of their pins. */
 import { InvalidValueError } from '../errors.ts'
 
-/** The pin of each version is named with this prefix, followed by the name. */
-export const versionPrefix = 'pinswarm/names/'
+export { versionPrefix } from '../pin/versions.ts'
+
 /** The name of a website is this prefix, followed by its host. */
 export const sitePrefix = 'site:'
 /** The metadata entry that repeats the record of a version. */

@@ -12,6 +12,7 @@ import { beginWrites, type BlockStorage } from './block-storage.ts'
 import type { GcGuard, Protection } from './gc-guard.ts'
 import type { PinCheck } from './pin-check.ts'
 import type { PinRecords } from './pin-records.ts'
+import { SharedFetches } from './shared-fetches.ts'
 import type { Uploads } from './uploads.ts'
 
 export interface PinnerComponents {
@@ -40,6 +41,7 @@ export interface FetchHooks {
 
 export class Pinner {
   readonly #components: PinnerComponents
+  readonly #shared = new SharedFetches()
 
   constructor (components: PinnerComponents) {
     this.#components = components
@@ -140,7 +142,12 @@ export class Pinner {
         return undefined
       }
       const { onUnavailable, onRoot } = cid.equals(pin.cid) ? options : {}
-      const block = await fetcher.forPin(pin, cid, { signal, onBytes, onUnavailable, pace }, options.onFetched)
+      const block = await this.#shared.run(
+        pin,
+        cid,
+        { signal, onBytes, onUnavailable, pace },
+        (wanted) => fetcher.forPin(pin, cid, wanted, options.onFetched)
+      )
       if (onRoot !== undefined) {
         progress.pause()
         await onRoot(block, protection.visited)
