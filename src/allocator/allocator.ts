@@ -41,6 +41,8 @@ export interface AllocationRequest {
    * be chosen only to reach the minimum. Undefined if the size of the pin is unknown.
    */
   readonly fitOf?: FitOf | undefined
+  /** Ranks the peers that failure domains and space leave tied, highest first. It keeps the versions of a name together. */
+  readonly affinity?: ((peer: PeerId) => number) | undefined
   /** With rewards, returns the payout address of an admitted peer, which is its outermost failure domain. */
   readonly operatorOf?: ((peer: PeerId) => string | undefined) | undefined
   /** Returns the ID of a peer's machine, which is its innermost failure domain. A peer without one shares no machine. */

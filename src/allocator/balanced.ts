@@ -34,7 +34,7 @@ function allocate (
   metricNames: readonly string[],
   random: () => number
 ): readonly PeerId[] {
-  const { replicationFactorMin, replicationFactorMax, current, operatorOf } = request
+  const { replicationFactorMin, replicationFactorMax, current, operatorOf, affinity } = request
   if (replicationFactorMin < 0 && replicationFactorMax < 0) return []
 
   const { holding, priority, candidates } = classify(request, metricNames)
@@ -56,7 +56,7 @@ function allocate (
     if (count <= 0) break
     const ordered = chance === undefined ? sortByPartitions(shuffled(peers, random)) : drawn(peers, chance, random)
     chosen.push(
-      ...holding.length === 0 && rank <= fit.free && (chance ?? operatorOf) === undefined && !hostsMatter
+      ...holding.length === 0 && rank <= fit.free && (chance ?? operatorOf ?? affinity) === undefined && !hostsMatter
         ? ordered.slice(0, count)
         : spread(chosen, ordered, count, request)
     )
@@ -85,7 +85,8 @@ function drawn (
 
 /**
  * Selects up to `count` candidates, each from the failure domain with the fewest holders so far. Each partitionable
- * metric is one level of domains, and outer levels are compared first. Ties keep the order of the candidates.
+ * metric is one level of domains, and outer levels are compared first. Ties go to the highest affinity, and then keep
+ * the order of the candidates.
  */
 function spread (
   holders: readonly RankedPeer[],
@@ -99,6 +100,8 @@ function spread (
   }
   holders.forEach(use)
   const left = candidates.map((peer) => ({ peer, domains: domainsOf(peer, request) }))
+  const { affinity } = request
+  if (affinity !== undefined) left.sort((one, other) => affinity(other.peer.peer) - affinity(one.peer.peer))
   const load = (domain = ''): number => used.get(domain) ?? 0
   const chosen: RankedPeer[] = []
   while (chosen.length < count && left.length > 0) {

@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import type { AddedPinOptions, Adder } from '../adder/adder.ts'
-import type { Allocator } from '../allocator/allocator.ts'
+import type { AllocationRequest, Allocator } from '../allocator/allocator.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger, Startable } from '../component.ts'
 import type { Consensus, PinsetHooks } from '../consensus/consensus.ts'
 import type { InformerFactory } from '../informer/index.ts'
@@ -73,7 +73,12 @@ export interface PinEditorComponents extends PeerContext {
   /** Returns the number of replicas that a pin with factor -1 needs, if that is known. */
   readonly minimumOfAll?: (() => number | undefined) | undefined
   /** Completes the `current` holders of a pin. Those in `counted` count even if they are full or offline. */
-  readonly place: (pin: Pin, current: readonly PeerId[], counted: readonly PeerId[]) => readonly PeerId[]
+  readonly place: (
+    pin: Pin,
+    current: readonly PeerId[],
+    counted: readonly PeerId[],
+    ranking?: Pick<AllocationRequest, 'fitOf' | 'affinity'>
+  ) => readonly PeerId[]
   /** Returns what an upload needs to allocate peers and to send them blocks. */
   readonly upload?: (() => PeerAdderComponents) | undefined
   /** Returns true if pins may be allocated to the peer. */

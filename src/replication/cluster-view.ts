@@ -29,6 +29,13 @@ export interface Transfer {
   readonly isRepair: boolean
 }
 
+/** What the sizes of pins add to a layout. See `PinSizes`. */
+interface SizeSums {
+  readonly extraLoads: ReadonlyMap<string, number>
+  readonly extraTotal?: number
+  readonly arriving: ReadonlyMap<string, number>
+}
+
 /** Without a reconciler, no peer is draining and no replica is audited. */
 type Host<Peer extends PeerPresence> =
   & ReportHost<Peer>
@@ -239,7 +246,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   layout (
     this: ClusterView<PeerFacts>,
     transfers: readonly Transfer[],
-    { extraLoads, arriving }: Record<'extraLoads' | 'arriving', ReadonlyMap<string, number>>
+    { extraLoads, extraTotal = 0, arriving }: SizeSums
   ): Layout {
     const incoming = Map.groupBy(transfers, ({ peer }) => peer)
     const outgoing = Map.groupBy(transfers, ({ replaces }) => replaces)
@@ -253,7 +260,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       incoming: incoming.get(id)?.length ?? 0,
       outgoing: outgoing.get(id)?.reduce((sum, { weight }) => sum + weight, 0) ?? 0
     }))
-    return layoutOf(peers, this.total)
+    return layoutOf(peers, this.total + extraTotal)
   }
 
   /** Returns the peers that receive a status request in each scan: the online servers, and other peers with pins. */

@@ -1,11 +1,13 @@
 /**
  * Looks up the sizes of the pins that the reconciler decides on, and adds them up for each peer. It keeps no size once
- * its pin is no longer in use, so that its memory does not grow with the pinset.
+ * its pin is no longer in use, so that its memory does not grow with the number of ordinary pins.
  */
 import type { AbortOptions } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
+import { belongsToName } from '../pin/versions.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { PeerFacts, ReconcilerHost } from './host.ts'
+import { NameSurvey } from './name-survey.ts'
 import { needsReplicas } from './scanner.ts'
 
 type Host = Pick<ReconcilerHost, 'self' | 'sizes' | 'monotonic' | 'clock'>
@@ -33,12 +35,17 @@ export class PinSizes {
   #limit = Infinity
   /** For each peer, the total weight of its pins minus their number. */
   extraLoads = new Map<string, number>()
+  /** Corrects the number of replicas, so that each name counts once per holder. */
+  extraTotal = 0
+  /** The names as of the last scan, with the changes that the reconciler has made since. */
+  names: NameSurvey
   /** The bytes that each peer was fetching at the last scan, or has been assigned since. */
   arriving = new Map<string, number>()
 
   constructor (host: Host, view: ClusterView<PeerFacts>) {
     this.#host = host
     this.#view = view
+    this.names = new NameSurvey(view.statuses)
   }
 
   /** Returns the size in bytes of a pin that was passed to `load`, if it is known. */
@@ -48,6 +55,8 @@ export class PinSizes {
 
   /** Returns the size of a pin relative to the average. A pin of unknown size counts as an average one. */
   weightOf (pin: PinJson): number {
+    // A scan weighs the name instead of its versions.
+    if (this.#average > 0 && belongsToName(pin)) return 0
     const size = this.sizeOf(pin)
     return size === undefined || size > this.#limit || this.#average === 0 ? 1 : size / this.#average
   }
@@ -90,22 +99,33 @@ export class PinSizes {
     const { statuses, peers } = this.#view
     const now = this.#host.clock.now()
     const limit = [...peers.values()].reduce((most, { used, free }) => Math.max(most, used + free), 0)
-    const [arriving, bytes, counts] = [new Map<string, number>(), new Map<string, number>(), new Map<string, number>()]
+    const [arriving, bytes] = [new Map<string, number>(), new Map<string, number>()]
+    const extraLoads = new Map<string, number>()
     const total = { bytes: 0, replicas: 0 }
-    let spent = 0
+    const names = new NameSurvey(statuses)
+    let [spent, extraTotal] = [0, 0]
+    const weigh = (size: number | undefined, holders: readonly string[], max: number): void => {
+      if (size === undefined || size > limit) return
+      for (const [at, peer] of holders.entries()) {
+        add(bytes, peer, size)
+        add(extraLoads, peer, -1)
+        if (at >= max) continue
+        total.bytes += size
+        total.replicas++
+      }
+    }
+    /** Corrects the counts of the scanner, which include every version (-1), but no name (1). */
+    const recount = (change: 1 | -1, holders: readonly string[], max: number): void => {
+      for (const peer of holders) add(extraLoads, peer, change)
+      extraTotal += change * Math.max(0, Math.min(holders.length, max))
+    }
     const tally = (pin: PinJson): void => {
       const size = this.sizeOf(pin)
+      if (weighsAll && belongsToName(pin)) recount(-1, pin.allocations ?? [], pin.replication_factor_max)
+      else if (weighsAll) weigh(size, pin.allocations ?? [], pin.replication_factor_max)
       if (size === undefined) return
       for (const [peer, { kind, hasFailed }] of statuses.problemsOf(pin.cid) ?? []) {
         if ((kind === 'fetching' || kind === 'absent') && !hasFailed) add(arriving, peer, size)
-      }
-      if (!weighsAll || size > limit) return
-      for (const [at, peer] of (pin.allocations ?? []).entries()) {
-        add(bytes, peer, size)
-        add(counts, peer, 1)
-        if (at >= pin.replication_factor_max) continue
-        total.bytes += size
-        total.replicas++
       }
     }
     const isNeeded = (pin: PinJson): boolean =>
@@ -116,15 +136,21 @@ export class PinSizes {
         const pins = chunk.filter((pin) => isNeeded(pin) && needsReplicas(pin, now))
         spent += await this.load(pins, options, spent < requestBudget)
         pins.forEach(tally)
+        names.visit(chunk)
       },
       end: () => {
         this.arriving = arriving
+        this.names = names
         if (weighsAll) {
+          for (const { size, holders } of names.all()) {
+            recount(1, holders, Infinity)
+            weigh(size, holders, Infinity)
+          }
           const average = this.#average = total.bytes / Math.max(1, total.replicas)
           this.#limit = limit
-          this.extraLoads = new Map(
-            Array.from(average === 0 ? [] : bytes, ([peer, sum]) => [peer, sum / average - (counts.get(peer) ?? 0)])
-          )
+          for (const [peer, sum] of bytes) add(extraLoads, peer, sum / average)
+          this.extraLoads = average === 0 ? new Map() : extraLoads
+          this.extraTotal = average === 0 ? 0 : extraTotal
         }
         return spent < requestBudget
       }

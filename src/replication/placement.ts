@@ -1,4 +1,5 @@
 /** Computes each peer's quota of the replicas, and selects peers for new replicas. Pure. */
+import type { Affinity } from '../names/version-holders.ts'
 import type { PeerFacts } from './host.ts'
 
 /** A peer with what the reconciler has observed about it. */
@@ -88,10 +89,16 @@ export function preferring<T> (items: readonly T[], test: (item: T) => boolean):
   return preferred.length > 0 ? preferred : items
 }
 
+/** Returns the items with the highest score. */
+export function highestBy<T> (items: readonly T[], scoreOf: (item: T) => number): readonly T[] {
+  const highest = items.reduce((most, item) => Math.max(most, scoreOf(item)), -Infinity)
+  return items.filter((item) => scoreOf(item) === highest)
+}
+
 /**
- * Selects up to `count` of the candidates: unused failure domains first, then unused hosts, then peers that can fit
- * `size` bytes besides those on their way, then stable peers, then at random by free space. If all peers in unused
- * domains and hosts are busy with transfers, selects no more, so that the caller waits for them.
+ * Selects up to `count` of the candidates: unused failure domains first, then unused hosts, then the highest affinity.
+ * If all of those peers are busy with transfers, selects no more, so that the caller waits for them. Among them, it
+ * prefers peers that can fit `size` bytes besides those on their way, then stable peers, and then draws by free space.
  */
 export function place (
   candidates: readonly Site[],
@@ -99,7 +106,8 @@ export function place (
   count: number,
   random: () => number,
   usedHosts: readonly string[] = [],
-  size?: number
+  size?: number,
+  affinity?: Affinity
 ): readonly string[] {
   const fits = ({ free, arriving }: Site): boolean => size === undefined || free - arriving >= size
   const isReady = (site: Site): boolean => site.incoming < (fits(site) ? maxTransfers : 1)
@@ -114,7 +122,8 @@ export function place (
       ({ domain }) => !domains.has(domain)
     )
     const apart = preferring(diverse, ({ id, host = id }) => !hosts.has(host))
-    const best = preferring(preferring(apart.filter(isReady), fits), ({ stable }) => stable)
+    const closest = affinity === undefined ? apart : highestBy(apart, ({ id }) => affinity(id))
+    const best = preferring(preferring(closest.filter(isReady), fits), ({ stable }) => stable)
     let draw = random() * best.reduce((sum, each) => sum + chanceOf(each), 0)
     const site = best.find((each) => (draw -= chanceOf(each)) < 0) ?? best.at(-1)
     if (site === undefined) break

@@ -1,6 +1,16 @@
 /** Decides how the allocations of one pin change. Pure. docs/contributors/replication.md gives the reasons. */
+import type { Affinity } from '../names/version-holders.ts'
 import type { PinJson } from '../pin/pin-json.ts'
-import { isOverused, isUnderused, type Layout, place, preferring, type Site, staysBelowLimit } from './placement.ts'
+import {
+  highestBy,
+  isOverused,
+  isUnderused,
+  type Layout,
+  place,
+  preferring,
+  type Site,
+  staysBelowLimit
+} from './placement.ts'
 import type { BlockedReason } from './report.ts'
 
 export type ReplicaState = 'healthy' | 'pending' | 'unreachable' | 'failed' | 'unverified'
@@ -20,6 +30,12 @@ export interface Replica {
   readonly abandoned: boolean
 }
 
+export interface NameDemand {
+  readonly affinity: Affinity
+  /** The size of the current version in bytes, if it is known. */
+  readonly size: number | undefined
+}
+
 export interface Demand {
   readonly min: number
   readonly max: number
@@ -27,6 +43,8 @@ export interface Demand {
   readonly size?: number | undefined
   /** The load that one replica adds to its holder. @default 1 */
   readonly weight?: number | undefined
+  /** Set if the pin is a version of a name. */
+  readonly name?: NameDemand | undefined
 }
 
 export interface Policy {
@@ -70,7 +88,7 @@ const maxMoveTargets = 4
 
 /** Applies the first rule that matches. `replicas` has one entry per allocation. Undefined means nothing is due. */
 export function plan (
-  { min, max, size, weight = 1 }: Demand,
+  { min, max, size, weight = 1, name }: Demand,
   replicas: readonly Replica[],
   layout: Layout,
   policy: Policy
@@ -79,7 +97,7 @@ export function plan (
   const holders = replicas.map(({ peer }) => peer)
   const safe = replicas.filter(({ confirmed, draining, unproven }) => confirmed && !draining && !unproven)
     .map(({ peer }) => peer)
-  const situation = { min, max, size, weight, ...policy, replicas, holders, safe, layout }
+  const situation = { min, max, size, weight, name, ...policy, replicas, holders, safe, layout }
   if (!policy.mayRemove) return repair(situation)
   return remove(situation) ?? trim(situation) ?? repair(situation) ?? balance(situation)
 }
@@ -96,15 +114,21 @@ const domainOf = ({ sites }: Layout, peer: string): string => sites.get(peer)?.d
 const hostOf = ({ sites }: Layout, peer: string): string => sites.get(peer)?.host ?? peer
 
 function placeBeside (
-  { layout, random }: Situation,
+  { layout, random, name, size: ownSize = 0 }: Situation,
   holders: readonly string[],
   candidates: readonly Site[],
   count: number,
   size?: number
 ): readonly string[] {
   const domains = holders.map((peer) => domainOf(layout, peer))
-  return place(candidates, domains, count, random, holders.map((peer) => hostOf(layout, peer)), size)
+  const hosts = holders.map((peer) => hostOf(layout, peer))
+  // The other versions follow the first one, so even a small version prefers a peer that can fit the current one.
+  const needed = name === undefined ? size : Math.max(ownSize, name.size ?? 0)
+  return place(candidates, domains, count, random, hosts, needed, name?.affinity)
 }
+
+/** Returns true if the peer is allocated a version of the same name, and so probably needs few new blocks. */
+const hasVersion = ({ name }: Situation, { id }: Site): boolean => name !== undefined && name.affinity(id) > 0
 
 /**
  * Returns the load of a peer, changed by `change`, relative to its quota. Moves and trims compare peers with half of
@@ -114,14 +138,17 @@ const fullnessOf = (site: Site | undefined, change: number): number =>
   site === undefined ? 1 : site.quota === 0 ? Infinity : (site.load + change) / site.quota
 
 /**
- * Returns the holder to trim first: the most overloaded one, preferring those that share a failure domain, and among
- * them those that share a host. `added` is a new holder, whose load does not include this pin yet.
+ * Returns the holder to trim first: the most overloaded one, preferring those that share a failure domain, then those
+ * that share a host, and then those with the fewest versions of the name. `added` is a new holder, whose load does not
+ * include this pin yet.
  */
-function mostDispensable ({ layout, weight }: Situation, holders: readonly string[], added?: string): string {
+function mostDispensable ({ layout, weight, name }: Situation, holders: readonly string[], added?: string): string {
   const shares = (keyOf: typeof domainOf) => (peer: string): boolean =>
     holders.some((other) => other !== peer && keyOf(layout, other) === keyOf(layout, peer))
   const fullness = (peer: string): number => fullnessOf(layout.sites.get(peer), (peer === added ? weight : -weight) / 2)
-  return preferring(preferring(holders, shares(domainOf)), shares(hostOf)).reduce((worst, peer) =>
+  const redundant = preferring(preferring(holders, shares(domainOf)), shares(hostOf))
+  const candidates = name === undefined ? redundant : highestBy(redundant, (peer) => -name.affinity(peer))
+  return candidates.reduce((worst, peer) =>
     fullness(peer) > fullness(worst) || (fullness(peer) === fullness(worst) && peer > worst) ? peer : worst
   )
 }
@@ -148,10 +175,11 @@ function repair (situation: Situation): Decision | undefined {
     return { rule: 'blocked', reason: 'too many failed replicas' }
   }
   const eligible = newcomers(situation, layout.eligible)
-  const fitting = eligible.filter(({ free }) => free >= (size ?? 0))
+  const fits = ({ free }: Site): boolean => free >= (size ?? 0)
   // A peer with less space may already store most of the blocks. Only it can tell, and it refuses without fetching.
-  const isOffer = fitting.length === 0 && replicas.filter(({ outOfSpace }) => outOfSpace).length < maxRefusals
-  const candidates = isOffer ? eligible : fitting
+  const mayOffer = replicas.filter(({ outOfSpace }) => outOfSpace).length < maxRefusals
+  const isOffer = mayOffer && !eligible.some(fits)
+  const candidates = eligible.filter((site) => isOffer || fits(site) || (mayOffer && hasVersion(situation, site)))
   if (candidates.length === 0) return { rule: 'blocked', reason: 'no eligible peer' }
   const added = placeBeside(
     situation,
@@ -210,13 +238,15 @@ function balance (situation: Situation): Decision | undefined {
   const { max, rebalance, replicas, holders, safe, layout } = situation
   if (!rebalance || max < 2) return undefined
   const isMove = holders.length >= max
+  // Moving one version would copy the blocks that it shares with the others, and free almost nothing.
+  if (isMove && situation.name !== undefined) return undefined
   // A move ends with a removal, so it also waits until the holders have passed their audits.
   if (isMove ? safe.length < holders.length : replicas.some(({ confirmed, draining }) => !confirmed || draining)) {
     return undefined
   }
   const candidates = isMove
     ? moveTargets(situation)
-    : newcomers(situation, layout.targets).filter((site) => hasRoom(situation, site))
+    : newcomers(situation, layout.targets).filter((site) => hasRoom(situation, site) || hasVersion(situation, site))
   if (candidates.length === 0) return undefined
   const [added] = placeBeside(situation, holders, candidates, 1)
   const target = candidates.find(({ id }) => id === added)

@@ -317,6 +317,7 @@ export class Reconciler {
     if (this.#host.monotonic() - askedAt > confirmationLifetime) return
     if (!this.#mayWrite()) return void this.#backlog.unshift(...pins.map(({ cid }) => cid))
     layout = this.#layout()
+    const { names } = this.#sizes
     // The writes run concurrently, so that the consensus can commit them together.
     const writes = await Promise.allSettled(pins.flatMap((pin) => {
       const replicas = view.replicasOf(pin, responders.get(pin.cid) ?? new Set())
@@ -324,6 +325,8 @@ export class Reconciler {
       if (decision?.rule === 'wait') this.#waiting.push(pin.cid)
       if (decision === undefined || !('allocations' in decision)) return []
       reserve(layout, this.#demandOf(pin), replicas, decision)
+      // The other versions in this batch must follow this decision, although it is not written yet.
+      names.allocate(pin, decision.allocations)
       return this.#write(pin, replicas, decision, askedAt, options)
     }))
     await this.#pace(writes.length, options)
@@ -337,7 +340,8 @@ export class Reconciler {
   #demandOf (pin: PinJson): Demand {
     const min = pin.replication_factor_min < 0 ? -1 : this.#view.minimumOf(pin)
     const max = Math.max(min, pin.replication_factor_max)
-    return { min, max, size: this.#sizes.sizeOf(pin), weight: this.#sizes.weightOf(pin) }
+    const sizes = this.#sizes
+    return { min, max, size: sizes.sizeOf(pin), weight: sizes.weightOf(pin), name: sizes.names.demandOf(pin) }
   }
 
   #decide (pin: PinJson, replicas: readonly Replica[], layout: Layout): Decision | undefined {

@@ -1,3 +1,7 @@
+import { defaultSettings } from '../../src/names/history.ts'
+import type { VersionRecord } from '../../src/names/names.ts'
+import { encodeRecord, versionBlocks } from '../../src/names/record.ts'
+import { recordKey, versionPrefix } from '../../src/names/syntax.ts'
 import type { PinJson } from '../../src/pin/pin-json.ts'
 
 export const pinJson = (cid: string, min: number, max: number, allocations: readonly string[]): PinJson => ({
@@ -18,3 +22,16 @@ export const pinJson = (cid: string, min: number, max: number, allocations: read
   reference: null,
   timestamp: '2030-01-01T00:00:00Z'
 })
+
+/** Returns the pin of a version of the name `docs`. */
+export function versionJson (fields: Partial<VersionRecord>, allocations: readonly string[]): PinJson {
+  const defaults = { name: 'docs', content: 'bafkqaaa', size: 0, author: 'a', number: 1, seen: {}, request: '' }
+  const record = { ...defaultSettings, ...defaults, ...fields }
+  const text = encodeRecord(record)
+  const cid = versionBlocks(text, record).root.cid.toString()
+  return {
+    ...pinJson(cid, allocations.length, allocations.length, allocations),
+    name: versionPrefix + record.name,
+    metadata: { [recordKey]: text }
+  }
+}

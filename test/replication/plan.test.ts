@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { conflictOf } from '../../src/replication/conflicts.ts'
 import { Downtime } from '../../src/replication/downtime.ts'
 import { layoutOf, type ObservedPeer, place } from '../../src/replication/placement.ts'
-import { plan, type Policy, type Replica } from '../../src/replication/plan.ts'
+import { type NameDemand, plan, type Policy, type Replica } from '../../src/replication/plan.ts'
 import { timingFor } from '../../src/replication/timing.ts'
 import { seededRandom } from '../doubles/random.ts'
 import { pinJson } from './fixtures.ts'
@@ -44,7 +44,8 @@ function decide (
   [min, max, size, weight]: readonly [min: number, max: number, size?: number, weight?: number],
   holders: Record<string, Partial<Replica>>,
   peers: Peers = { z: {} },
-  policy: Partial<Policy> = {}
+  policy: Partial<Policy> = {},
+  name?: NameDemand
 ): string | undefined {
   const replicas = Object.entries(holders).map(([peer, replica]): Replica => ({
     peer,
@@ -59,10 +60,50 @@ function decide (
   }))
   const sites = layout({ ...Object.fromEntries(replicas.map(({ peer }) => [peer, {}])), ...peers })
   const defaults = { mayRemove: true, rebalance: false, wasRemoved: () => false, random: () => 0 }
-  const decision = plan({ min, max, size, weight }, replicas, sites, { ...defaults, ...policy })
+  const decision = plan({ min, max, size, weight, name }, replicas, sites, { ...defaults, ...policy })
   if (decision === undefined || decision.rule === 'wait') return decision?.rule
   return decision.rule === 'blocked' ? decision.reason : `${decision.rule} ${decision.allocations.join('')}`
 }
+
+describe('versions of a name', () => {
+  /** Each letter of `peers` stands for one version on that peer. */
+  const on = (peers: string, size = 1): NameDemand => ({
+    size,
+    affinity: (peer) => peers.split(peer.toString()).length - 1
+  })
+
+  it.for<[string, Peers, string]>([
+    ['goes to the peer with the most versions', {}, 'repair ad'],
+    ['is offered to that peer although its size does not fit', { d: { free: 1 } }, 'repair ad'],
+    ['goes there alone if its size does not fit', { d: { free: 1, incoming: 1 } }, 'wait'],
+    ['waits while that peer is busy', { d: { incoming: 100 } }, 'wait'],
+    ['prefers an unused failure domain', { b: { domain: 'other' } }, 'repair ab'],
+    ['prefers an unused host', { a: { host: 'one' }, d: { host: 'one' } }, 'repair ac']
+  ])('a repair %s', ([, peers, expected]) => {
+    expect(decide([2, 2, 50], { a: ok }, { b: {}, c: {}, d: {}, ...peers }, {}, on('cdd'))).toBe(expected)
+  })
+
+  it('goes to a peer with space after two refusals', () => {
+    expect(decide([2, 2, 50], { a: ok, b: full, c: full }, { d: { free: 1 }, e: {} }, {}, on('d'))).toBe('repair abce')
+  })
+
+  it('sends a small version to a peer that can fit the current one', () => {
+    expect(decide([2, 2, 1], { a: ok }, { b: { free: 10 }, c: {} }, {}, on('', 50))).toBe('repair ac')
+  })
+
+  it('trims the holder with the fewest versions, unless that loses a failure domain', () => {
+    const holders = { a: ok, b: ok, c: ok }
+    expect(decide([2, 2], holders, { c: { load: 99 } }, {}, on('abbccc'))).toBe('trim bc')
+    expect(decide([2, 2], holders, { a: { domain: 'other' } }, {}, on('abbccc'))).toBe('trim ac')
+  })
+
+  it('is raised to its maximum beside the other versions, but never moved', () => {
+    const [holders, policy] = [{ a: ok, b: ok }, { rebalance: true }]
+    expect(decide([2, 3, 50], holders, { c: {}, d: { free: 10 } }, policy, on('d'))).toBe('rebalance abd')
+    expect(decide([2, 2], holders, { c: { load: 0 } }, policy)).toBe('rebalance abc')
+    expect(decide([2, 2], holders, { c: { load: 0 } }, policy, on('ab'))).toBeUndefined()
+  })
+})
 
 describe('hosts', () => {
   const host = 'shared'

@@ -1,6 +1,6 @@
 /** Tests when the reconciler reads sizes, and how it accounts for them. */
 import { expect, it, vi } from 'vitest'
-import { pinJson } from './fixtures.ts'
+import { pinJson, versionJson } from './fixtures.ts'
 import { Archive } from './simulator/archive.ts'
 import { hour, minute } from './simulator/world.ts'
 
@@ -48,4 +48,49 @@ it.for([false, true])('reads no size in an idle cluster (rebalance: %s)', async 
   const read = vi.spyOn(archive, 'sizeOf')
   await run(3)
   expect([archive.reconciler.findings?.pins, read.mock.calls]).toEqual([2, []])
+})
+
+/** Adds versions with these sizes in GB, oldest first. Returns a function that lists their distinct allocations. */
+function addVersions (archive: Archive, sizes: readonly number[], holders: readonly string[], factor = 2) {
+  const cids = sizes.map((size, number) => {
+    const pin = versionJson({ number, size: size * gb }, holders)
+    archive.pins.set(pin.cid, { ...pin, replication_factor_min: factor, replication_factor_max: factor })
+    archive.sizes.set(pin.cid, size * gb)
+    for (const disk of archive.holdersOf(pin.cid)) disk.copies.add(pin.cid)
+    return pin.cid
+  })
+  return () => [...new Set(cids.map((cid) => archive.pins.get(cid)?.allocations?.join()))]
+}
+
+const times = (count: number, size: number): number[] => Array.from({ length: count }, () => size)
+
+it('repairs more versions than one batch holds onto the same peer', async () => {
+  const { archive, run } = archiveOf(times(8, 100), [])
+  const allocations = addVersions(archive, times(150, 0.01), ['p0', 'p1'])
+  Object.assign(archive.alive[1] ?? {}, { isDead: true })
+  await run(3)
+  expect(allocations()).toEqual([expect.stringMatching(/^p0,p[2-7]$/)])
+})
+
+it('uses further peers for versions that share no blocks and do not fit together', async () => {
+  const { archive, run } = archiveOf([100, 100, 4.5, 4.5, 4.5], [])
+  addVersions(archive, times(10, 1), ['p0', 'p1'])
+  Object.assign(archive.alive[1] ?? {}, { isDead: true })
+  await run(6)
+  expect([...archive.pins.keys()].map((cid) => archive.copiesOf(cid))).toEqual(times(10, 2))
+})
+
+it('trims all versions from the same holder', async () => {
+  const { archive, run } = archiveOf(times(3, 100), [])
+  const allocations = addVersions(archive, times(10, 1), ['p0', 'p1', 'p2'])
+  await run(1)
+  expect(allocations()).toEqual([expect.stringMatching(/^p.,p.$/)])
+})
+
+it('weighs a name once at its current size, and moves other pins instead', async () => {
+  const { archive, run, used } = archiveOf(times(4, 100), times(6, 1), true)
+  const allocations = addVersions(archive, [...times(9, 5), 2], ['p0', 'p1'])
+  await run(30)
+  // The used space omits the 2 GB of the name.
+  expect([allocations(), used()]).toEqual([['p0,p1'], [2, 2, 4, 4]])
 })

@@ -125,7 +125,7 @@ export function assemblePeer (
     isClockReliable: () => members.isClockReliable(),
     minimumOfAll: () => replication?.minimumOfAll,
     upload,
-    place: (pin, current, full) => pipeline.allocation.allocate(pin, { current, full }),
+    place: (pin, current, full, ranking) => pipeline.allocation.allocate(pin, { current, full, ...ranking }),
     isEligible: (peer) => pipeline.allocation.isEligible(peer)
   })
   if (editor !== undefined) Object.assign(handlers, { 'IPFSConnector.HasContent': editor.hasContent }, editor.handlers)

@@ -4,6 +4,7 @@ import { shuffled } from '../../collections/shuffle.ts'
 import type { AbortOptions } from '../../component.ts'
 import { plural } from '../../encoding/counts.ts'
 import { candidatesIn, candidatesText, PinRefusedError } from '../../errors.ts'
+import { VersionHolders } from '../../names/version-holders.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
 import type { PinEditorComponents } from '../components.ts'
@@ -24,11 +25,17 @@ export class HolderChoice {
   readonly #components: PinEditorComponents
   readonly #queries: HolderQueries
   readonly #holders: Holders
+  readonly #versions = new VersionHolders()
 
   constructor (components: PinEditorComponents) {
     this.#components = components
     this.#holders = new Holders(components)
     this.#queries = new HolderQueries(components, 'pinned')
+  }
+
+  /** Reads where the other versions of these pins are, so that `allocations` keeps each name together. */
+  async loadVersions (pins: readonly Pin[], options: AbortOptions): Promise<void> {
+    await this.#versions.load(this.#components.consensus.log.pinset, pins, options)
   }
 
   /** Returns the servers that report `pinned` for each of the pins, and that may hold allocations. */
@@ -49,6 +56,12 @@ export class HolderChoice {
 
   /** Returns the allocations for `after`. Throws if too few peers qualify, or if the content could be lost. */
   allocations (before: Pin, after: Pin, confirmed: readonly PeerId[] = []): readonly PeerId[] {
+    const chosen = this.#choose(before, after, confirmed)
+    this.#versions.set(after, chosen)
+    return chosen
+  }
+
+  #choose (before: Pin, after: Pin, confirmed: readonly PeerId[]): readonly PeerId[] {
     if (before.type === 'meta-pin' || hasSameFactors(before, after)) return before.allocations
     if (isEverywhere(after)) return []
     const kept = losesHolders(before, after) ? this.#keep(before, after, confirmed) : before.allocations
@@ -83,7 +96,7 @@ export class HolderChoice {
   /** Reports a shortage in terms of the pin's minimum. The allocator's error counts only the missing holders. */
   #place (pin: Pin, kept: readonly PeerId[]): readonly PeerId[] {
     try {
-      return this.#components.place(pin, kept, kept)
+      return this.#components.place(pin, kept, kept, { affinity: this.#versions.affinityOf(pin) })
     } catch (cause) {
       const candidates = candidatesIn(cause)
       if (candidates === undefined) throw cause
@@ -115,12 +128,13 @@ export class HolderChoice {
     const kept: PeerId[] = []
     const hostOf = (peer: PeerId): string => monitor.latestPing(peer)?.host ?? peer.toString()
     const beside = (peer: PeerId): number => kept.filter((other) => hostOf(other) === hostOf(peer)).length
+    const affinity = this.#versions.affinityOf(before) ?? (() => 0)
     for (const peers of [confirmed, others.filter(isOnline), others.filter((peer) => !isOnline(peer))]) {
       // Break ties at random, so that a bulk edit spreads the pins over the peers.
       const left = [...shuffled(peers, random)]
       while (kept.length < max && left.length > 0) {
         const best = left.reduce((one, other) =>
-          (load(other) - load(one) || beside(other) - beside(one)) < 0 ? other : one
+          (load(other) - load(one) || beside(other) - beside(one) || affinity(one) - affinity(other)) < 0 ? other : one
         )
         left.splice(left.indexOf(best), 1)
         used.set(domainOf(best), load(best) + 1)

@@ -8,6 +8,7 @@ import { clockLead } from '../members/clock-skew.ts'
 import { eraseHere } from './erase-here.ts'
 import { erasePins } from './erase.ts'
 import { InitialSync } from './initial-sync.ts'
+import { ImportPlacement } from './names/import-placement.ts'
 import { VersionPruner } from './names/pruner.ts'
 import { nameHandlers } from './names/rpc-handlers.ts'
 import { nameService } from './names/service.ts'
@@ -33,6 +34,7 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
     : undefined
   const pruner = new VersionPruner(peer)
   const names = upload && nameService({ ...peer, upload })
+  const placement = new ImportPlacement(peer)
   const tasks = new TaskGroup(peer, 'warn')
 
   return {
@@ -65,7 +67,7 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
     },
     backup: upload && {
       block: async (root, cid, abort) => await connector.blockGet(cid, { ...abort, root }),
-      pinImport: async (request, abort) => await importPin({ ...peer, upload }, request, abort)
+      pinImport: async (request, abort) => await importPin({ ...peer, upload, placement }, request, abort)
     },
     names,
     pinErase: (cids, abort) => erasePins(components, cids, abort),

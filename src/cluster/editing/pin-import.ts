@@ -16,8 +16,9 @@ import type { PinEditorComponents } from '../components.ts'
 import { preparePin } from '../pins/pin-rules.ts'
 import { partsOf } from '../pins/shards.ts'
 import { requireSynced } from './bulk.ts'
+import type { AllocatePin, ImportPlacement } from './names/import-placement.ts'
 
-type Components = PinEditorComponents & { readonly upload: () => AdderComponents }
+type Components = PinEditorComponents & { readonly upload: () => AdderComponents, readonly placement: ImportPlacement }
 
 export async function importPin (
   components: Components,
@@ -62,12 +63,12 @@ async function requireParts (components: Components, root: Pin, abort: AbortOpti
 }
 
 /** Allocates a new pin. With too few peers, it settles for those that exist, because one copy is better than none. */
-const chooser = (upload: AdderComponents, pin: Pin): ChoosePeers => (fitOf) => {
+const chooser = (allocate: AllocatePin, pin: Pin): ChoosePeers => (fitOf) => {
   try {
-    return upload.allocate(pin, fitOf)
+    return allocate(pin, fitOf)
   } catch (error) {
     if (!(error instanceof InsufficientAllocationsError)) throw error
-    return upload.allocate({ ...pin, replicationFactorMin: 1 }, fitOf)
+    return allocate({ ...pin, replicationFactorMin: 1 }, fitOf)
   }
 }
 
@@ -82,7 +83,8 @@ async function deliver (
   const transfer = new AbortController()
   const unlink = abortWith(transfer, signal)
   try {
-    const choose = chooser(upload, existing ?? pin)
+    const allocate = await components.placement.allocatorFor(existing ?? pin, { signal }) ?? upload.allocate
+    const choose = chooser(allocate, existing ?? pin)
     const peers = existing === undefined || isEverywhere(existing)
       ? await (upload.reserve?.(existing ?? pin, size, choose, transfer.signal) ?? choose())
       : existing.allocations

@@ -76,6 +76,7 @@ class EditRequest {
     const shrinking = plans.flatMap((plan) => 'changes' in plan ? plan.changes : [])
       .flatMap(({ before, after }) => losesHolders(before, after) ? before : [])
     const confirmed = await this.#holders.confirmed(shrinking, { signal })
+    await this.#holders.loadVersions(plans.flatMap((plan) => 'changes' in plan ? plan.root : []), { signal })
     const written = await Promise.all(plans.map(async (plan): Promise<Plan | EditResult> => {
       if (!('changes' in plan)) return plan
       const { root } = plan

@@ -3,6 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
 import { PinRefusedError } from '../../errors.ts'
+import { VersionHolders } from '../../names/version-holders.ts'
 import type { ContentState, RemovedPin, RemovedSelection, RestoreOptions, RestoreResult } from '../../pin/editing.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isEverywhere } from '../../pin/pin.ts'
@@ -67,6 +68,7 @@ class RestoreRequest {
   readonly #components: Components
   readonly #options: RestoreOptions
   readonly #queries: HolderQueries
+  readonly #versions = new VersionHolders()
 
   constructor (components: Components, options: RestoreOptions) {
     this.#components = components
@@ -89,6 +91,7 @@ class RestoreRequest {
       (pin) => isEverywhere(pin) ? servers : pin.allocations,
       { signal }
     )
+    await this.#versions.load(log.pinset, [...copies.keys()], { signal })
     const results = await Promise.all(plans.map(async (plan): Promise<RestoreResult> => {
       if (!('pins' in plan)) return plan
       const { root, pins } = plan
@@ -138,10 +141,12 @@ class RestoreRequest {
   }
 
   #restored (pin: Pin, copies: readonly Copy[]): Pin {
+    const allocations = this.#allocations(pin, copies)
+    this.#versions.set(pin, allocations)
     return {
       ...pin,
       metadata: unshared(pin.metadata),
-      allocations: this.#allocations(pin, copies),
+      allocations,
       expireAt: this.#hasExpired(pin) ? undefined : pin.expireAt
     }
   }
@@ -155,7 +160,8 @@ class RestoreRequest {
       copies.flatMap(({ peer, state, isOnline }) => state === wanted && isOnline ? peer : [])
     )
     try {
-      const placed = this.#components.place(pin, [...present, ...others.flat()], present)
+      const affinity = this.#versions.affinityOf(pin)
+      const placed = this.#components.place(pin, [...present, ...others.flat()], present, { affinity })
       const keepsCopy = present.length === 0 || present.some((peer) => placed.some((each) => each.equals(peer)))
       return keepsCopy ? placed : pin.allocations
     } catch {

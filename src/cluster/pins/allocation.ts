@@ -17,7 +17,7 @@ export interface AllocationComponents
   readonly draining?: (() => ReadonlySet<string>) | undefined
 }
 
-export type Holders = Pick<AllocationRequest, 'current' | 'full' | 'fitOf'>
+export type Holders = Pick<AllocationRequest, 'current' | 'full' | 'fitOf' | 'affinity'>
 const noHolders: Holders = { current: [] }
 
 export class PinAllocation {

@@ -16,7 +16,7 @@ export const minute = 60_000
 
 export interface ScriptOptions {
   /** @default 3 */
-  readonly peers?: 2 | 3 | undefined
+  readonly peers?: number | undefined
   /** @default true */
   readonly repair?: boolean | undefined
   readonly crdt?: CrdtConsensusOptions | undefined
