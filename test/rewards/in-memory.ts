@@ -17,7 +17,7 @@ import type { RelayHost } from '../../src/crdt-map/relay/relay.ts'
 import { ContentExchange } from '../../src/exchange/content.ts'
 import { ServedBlocks } from '../../src/exchange/served-blocks.ts'
 import { informers } from '../../src/informer/index.ts'
-import { pinWith } from '../../src/pin/pin.ts'
+import { type PinOptions, pinWith } from '../../src/pin/pin.ts'
 import type { OpenLink } from '../../src/rewards/audit/provers.ts'
 import type { PayerFiles } from '../../src/rewards/epoch-ends.ts'
 import { beginOf, epochAt, readTerms, type Terms } from '../../src/rewards/policy.ts'
@@ -216,12 +216,17 @@ export class MemoryCommunity {
     return member
   }
 
-  async pin ({ root, leaves }: Content, holders: readonly Member[], isEverywhere = false): Promise<void> {
+  async pin (
+    { root, leaves }: Content,
+    holders: readonly Member[],
+    isEverywhere = false,
+    options?: Partial<PinOptions>
+  ): Promise<void> {
     for (const { connector } of holders) for (const block of [root, ...leaves]) connector.addBlock(block)
     const factor = isEverywhere ? -1 : holders.length
     const allocations = isEverywhere ? [] : holders.map(({ id }) => peerIdFromString(id))
     await this.payer.context.consensus.log.put({
-      ...pinWith(root.cid, { replicationFactorMin: factor, replicationFactorMax: factor }),
+      ...pinWith(root.cid, { ...options, replicationFactorMin: factor, replicationFactorMax: factor }),
       allocations
     })
   }

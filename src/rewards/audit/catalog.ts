@@ -5,6 +5,10 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import type { AbortOptions, Clock } from '../../component.ts'
 import { isRequestable } from '../../exchange/content-frames.ts'
+import { newestFirst } from '../../names/history.ts'
+import type { NameVersion } from '../../names/names.ts'
+import { versionOf } from '../../names/record.ts'
+import type { PinJson } from '../../pin/pin-json.ts'
 import { pinTypeFlag } from '../../pin/pin.ts'
 import type { PinsetReader } from '../../pinset/pinset.ts'
 import { prefixRange, type Store, type StoreOperation } from '../../store/store.ts'
@@ -42,7 +46,7 @@ export interface PaidPin extends Facts {
 export interface Holdings {
   readonly allocated: ReadonlyMap<string, readonly PaidPin[]>
   readonly everywhere: readonly PaidPin[]
-  /** The CIDs of the shards and other pins that never earn rewards, by the peers that they are allocated to. */
+  /** The CIDs of shards, unpaid versions and other pins that earn nothing, by the peers that they are allocated to. */
   readonly unpaid?: ReadonlyMap<string, readonly string[]> | undefined
 }
 
@@ -90,15 +94,38 @@ export class Catalog {
       everywhere: [] as PaidPin[],
       unpaid: new Map<string, string[]>()
     }
-    const noteUnpaid = (cid: string, peers: readonly string[]): void => {
-      for (const peer of peers) if (holdings.unpaid.get(peer)?.push(cid) === undefined) holdings.unpaid.set(peer, [cid])
+    const noteUnpaid = (cid: string, peers: PinJson['allocations']): void => {
+      for (const peer of peers ?? []) {
+        if (holdings.unpaid.get(peer)?.push(cid) === undefined) holdings.unpaid.set(peer, [cid])
+      }
     }
     const now = clock.now()
+    const isOldEnough = (since: number): boolean => now - since >= minAgeSeconds * 1000
+    const credit = (pin: PaidPin, { replication_factor_min: factor, allocations }: PinJson): void => {
+      if (pin.size === 0 || excluded.has(pin.content)) return noteUnpaid(pin.cid, allocations)
+      if (!isOldEnough(pin.seenAt)) return
+      if (factor < 0) return void holdings.everywhere.push(pin)
+      for (const peer of allocations ?? []) {
+        // A new holder needs time to learn of the pin and to fetch it.
+        if (!isOldEnough(pin.allocatedAt?.[peer] ?? now)) continue
+        if (holdings.allocated.get(peer)?.push(pin) === undefined) holdings.allocated.set(peer, [pin])
+      }
+    }
+    // Versions share most of their blocks, so each name is paid only for its newest version that is old enough.
+    const paidVersions = new Map<string, { version: NameVersion, pin: PaidPin, line: PinJson }>()
+    const noteVersion = (version: NameVersion, pin: PaidPin, line: PinJson): void => {
+      const best = paidVersions.get(version.name)
+      const isBetter = isOldEnough(pin.seenAt) && (best === undefined || newestFirst(version, best.version) < 0)
+      if (isBetter) paidVersions.set(version.name, { version, pin, line })
+      const other = isBetter ? best?.line : line
+      if (other !== undefined) noteUnpaid(other.cid, other.allocations)
+    }
     for await (const lines of pinset.listed({ types: pinTypeFlag('pin') | pinTypeFlag('shard-pin'), signal })) {
       const updates: StoreOperation[] = []
-      for (const { cid, type, max_depth: depth, replication_factor_min: factor, allocations } of lines) {
+      for (const line of lines) {
+        const { cid, type, max_depth: depth, allocations } = line
         if (depth >= 0 || type === 'shard-pin') {
-          noteUnpaid(cid, allocations ?? [])
+          noteUnpaid(cid, allocations)
           continue
         }
         gone.delete(cid)
@@ -119,19 +146,16 @@ export class Catalog {
           known.set(cid, pin)
         }
         if (noteAllocations(pin, allocations ?? [], now) || pin !== before) updates.push(saved(pin))
-        const isUnpaid = pin.size === 0 || excluded.has(pin.content)
-        if (isUnpaid) noteUnpaid(cid, allocations ?? [])
-        if (isUnpaid || now - pin.seenAt < minAgeSeconds * 1000) continue
-        if (factor < 0) holdings.everywhere.push(pin)
-        else {
-          for (const peer of allocations ?? []) {
-            // A new holder needs time to learn of the pin and to fetch it.
-            if (now - (pin.allocatedAt?.[peer] ?? now) < minAgeSeconds * 1000) continue
-            if (holdings.allocated.get(peer)?.push(pin) === undefined) holdings.allocated.set(peer, [pin])
-          }
-        }
+        const version = versionOf(line)
+        if (version === undefined) credit(pin, line)
+        else noteVersion(version, pin, line)
       }
       await store.batch(updates)
+    }
+    for (const { version, pin, line } of paidVersions.values()) {
+      const content = CID.parse(version.content)
+      if (canBeAudited(content) && !excluded.has(contentKey(content))) credit(pin, line)
+      else noteUnpaid(line.cid, line.allocations)
     }
     for (const cid of gone) known.delete(cid)
     await store.batch(Array.from(gone, (cid) => ({ type: 'del', key: prefix + cid })))

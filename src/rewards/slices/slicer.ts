@@ -5,6 +5,7 @@ import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { dagSize } from '../../ipfs/dag/dag-size.ts'
 import { trackerStatusBits } from '../../pin/status.ts'
+import { belongsToName } from '../../pin/versions.ts'
 import type { ClaimIntake } from '../claim-intake.ts'
 import type { RewardsContext } from '../context.ts'
 import type { Policy } from '../policy.ts'
@@ -37,7 +38,9 @@ export class Slicer {
     const { self, ledger, tracker, connector, trees, isSigner, log } = this.#components
     const sizes = new Map<string, number>()
     if (sliceMinBytes > 0 && (isSigner() || (await ledger.roster()).admitted.has(self))) {
-      for await (const { cid } of tracker.statusAll(trackerStatusBits.pinned, options)) {
+      for await (const { cid, name } of tracker.statusAll(trackerStatusBits.pinned, options)) {
+        // A tree for each version would make every holder read the whole folder after each small edit.
+        if (belongsToName({ name })) continue
         const size = this.#sizes.get(cid.toString())
           ?? dagSize(cid, await connector.blockGetLocal(cid, options) ?? new Uint8Array(0))
         sizes.set(cid.toString(), size ?? 0)

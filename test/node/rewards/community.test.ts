@@ -1,6 +1,9 @@
 /** Tests the rewards rules with complete peers in simulated time. */
 import { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { defaultSettings } from '../../../src/names/history.ts'
+import { encodeRecord, versionBlocks } from '../../../src/names/record.ts'
+import { recordKey, versionPrefix } from '../../../src/names/syntax.ts'
 import { ClaimIntake, claimsPerDay } from '../../../src/rewards/claim-intake.ts'
 import { signRecord } from '../../../src/rewards/ledger/records.ts'
 import type { Terms } from '../../../src/rewards/policy.ts'
@@ -37,6 +40,27 @@ describe('paid bytes', { timeout: 60_000 }, () => {
     await community.pin({ ...content, root: { ...content.root, cid: CID.parse(pin).toV0() } }, [owner])
     await community.pin(contentOf(leavesOf('everywhere', 20)), [owner, other], true)
     expect([await paid(0), await paid(0, other)]).toEqual([size * 1.5, size / 2])
+  })
+
+  it('pays one version of a name, and the auditors agree', async () => {
+    const { community, owner, paid } = await open()
+    const sizes: number[] = []
+    for (const number of [1, 2, 3]) {
+      const folder = contentOf(leavesOf('folder', 10 + number))
+      const fields = { number, content: folder.root.cid.toString(), size: folder.size }
+      const version = { ...defaultSettings, ...fields, name: 'docs', author: 'a', seen: {}, request: '' }
+      const text = encodeRecord(version)
+      const { root, record } = versionBlocks(text, version)
+      const whole = {
+        root,
+        leaves: [record, folder.root, ...folder.leaves],
+        size: folder.size + root.bytes.length + text.length
+      }
+      await community.pin(whole, [owner], false, { name: `${versionPrefix}docs`, metadata: { [recordKey]: text } })
+      sizes.push(whole.size)
+    }
+    expect(await paid(0) - size).toBe(sizes.at(-1))
+    expect(await community.closed(0)).toMatchObject({ state: 'agreed' })
   })
 
   it('reports the bytes held and the bytes paid, with the reasons for a difference', async () => {
