@@ -1,4 +1,5 @@
 /** Opens a pinned static website through the gateway, by its share link and on a host of its own. */
+import { CID } from 'multiformats/cid'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort } from '../../ports.ts'
@@ -41,7 +42,26 @@ test('a website has its styles and scripts, and cannot use the API', async ({ pa
   const link = await page.getByRole('dialog').getByRole('link').innerText()
   await visit(link, 'null')
 
-  await editConfig(peer, 'gateway', { sites: { 'blog.localhost': cid } })
+  await editConfig(peer, 'gateway', {
+    sites: { 'blog.localhost': cid },
+    site_hosts: ['*.sites.localhost'],
+    subdomain_host: 'localhost'
+  })
   await expect.poll(peer.log).toContain('gateway.sites')
   await visit(`http://blog.localhost:${port}/old`, `http://blog.localhost:${port}`)
+  await visit(`http://localhost:${port}/ipfs/${cid}/`, `http://${CID.parse(cid).toV1()}.ipfs.localhost:${port}`)
+
+  // The browser shows each version of a published site without a reload.
+  for (const title of ['First', 'Second']) {
+    await writeFile(join(folder, 'assets/title.txt'), title.padEnd(500_000))
+    const path = (await ctl(peer, 'add', '-Q', '-r', folder)).trim()
+    const published = await fetch(`${peer.base}/names/site:a.sites.localhost?share=true&path=${path}`, {
+      method: 'POST'
+    })
+    expect(published.status).toBe(200)
+    const text = page.waitForResponse(/title\.txt$/)
+    await page.goto(`http://a.sites.localhost:${port}/index?${title}`)
+    await expect(page.getByRole('heading')).toHaveText(title)
+    expect((await text).headers()['content-encoding']).toBe('gzip')
+  }
 })

@@ -2,12 +2,17 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { multiaddr } from '@multiformats/multiaddr'
 import { createIPNSRecord, marshalIPNSRecord } from 'ipns'
 import { base36 } from 'multiformats/bases/base36'
-import { afterAll, expect, it } from 'vitest'
+import { afterAll, assert, expect, it } from 'vitest'
 import type { NameSources } from '../../../node/ipfs/names/names.ts'
 import { followName, resolveName } from '../../../node/ipfs/names/names.ts'
+import { nameResolver } from '../../../node/ipfs/names/sources.ts'
+import { json } from '../../../src/api/http/response.ts'
+import { defaultConfig } from '../../../src/config/config.ts'
 import { testCid } from '../../contract/values.ts'
+import { serveApi } from '../http/serve-api.ts'
 import { startDnsServer } from './dns-server.ts'
 
 const [one, two] = [`/ipfs/${testCid(1)}`, `/ipfs/${testCid(2)}`]
@@ -78,6 +83,27 @@ it('returns the record of the first name, and the shortest lifetimes in the chai
   const sources = { dnsServers, records: async () => [bytes] }
   expect(await followName(`/ipns/${id}`, sources)).toEqual({ path: one, ttl: 90_000, expiresAt, record: bytes })
   expect(await followName('/ipns/key.test', sources)).toEqual({ path: `${one}/k`, ttl: 60_000, expiresAt })
+})
+
+it('reads a record from kubo with its credentials, and validates it', async () => {
+  let served = await record(one, 1)
+  const requests: string[] = []
+  const { base } = await serveApi({
+    fetch: async ({ url, headers }) => {
+      requests.push(`${url} ${headers.get('authorization')}`)
+      return json({ Type: 5, Extra: Buffer.from(served).toString('base64') })
+    },
+    close: () => {}
+  })
+  const { ipfsConnector } = defaultConfig({ peername: 'a', secret: '', ipfs: 'ipfshttp' })
+  assert(ipfsConnector.kind === 'ipfshttp')
+  const nodeMultiaddress = multiaddr(`/ip4/127.0.0.1/tcp/${new URL(base).port}`)
+  const ipfshttp = { ...ipfsConnector.ipfshttp, nodeMultiaddress, nodeAuthorization: 'bearer:x' }
+  const resolve = nameResolver({ ...ipfsConnector, ipfshttp }, undefined)
+  expect(await resolve(`/ipns/${id}`, {})).toMatchObject({ path: one })
+  expect(requests).toEqual([`http://localhost/api/v0/routing/get?arg=/ipns/${name} Bearer x`])
+  served = await record(two, 2, 3_600_000, otherKey)
+  await expect(resolve(`/ipns/${id}`, {})).rejects.toThrow('no valid IPNS record')
 })
 
 it('accepts an embedded public key only for its own name', async () => {
