@@ -2,15 +2,22 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { folderAt } from '../../node/folder/folder.ts'
+import { changeTokens } from '../../node/folder/tokens.ts'
 import { redactUrl } from '../../node/http/access-log.ts'
 import type { NodePeer } from '../../node/peer.ts'
 import { createNodePeer } from '../../node/peer.ts'
+import { type Grant, newToken } from '../../src/api/auth/tokens.ts'
+import { clientOf } from '../../src/api/client/client-of.ts'
 import { JsonClient } from '../../src/api/client/json-client.ts'
 import { nameCalls } from '../../src/api/client/names.ts'
-import { defaultConfig } from '../../src/config/config.ts'
+import { linksApi } from '../../src/api/definitions/links.ts'
+import type { Config } from '../../src/config/config.ts'
 import { readConfig } from '../../src/config/decode.ts'
 import { encodeConfig } from '../../src/config/encode.ts'
 import type { JsonObject } from '../../src/config/json.ts'
+import { defaultsOf } from '../../src/config/schema/schema.ts'
+import { raftSchema } from '../../src/config/sections/raft.ts'
 import { file } from '../adder/fake-cluster.ts'
 import { collect } from '../contract/values.ts'
 import { runCtlAt } from './commands/ctl/peer.ts'
@@ -35,11 +42,9 @@ async function start (
     ...more
   }
   const folder = join(await temporaryFolder(), 'peer')
-  const document = encodeConfig(defaultConfig({ peername: 'peer', secret: '', ipfs: 'helia' }))
-  const { config } = readConfig({ ...document, ...consensus === 'raft' && { consensus: { raft: {} } } }, environment, {
-    peername: 'peer'
-  })
-  const peer = await createNodePeer({ folder, config, bootstrap: through?.addresses() })
+  const configure = (config: Config): Config =>
+    consensus === 'raft' ? { ...config, consensus: { ...config.consensus, raft: defaultsOf(raftSchema) } } : config
+  const peer = await createNodePeer({ folder, environment, configure, bootstrap: through?.addresses() })
   onTestFinished(async () => await peer.stop())
   await peer.start()
   await peer.ready()
@@ -139,6 +144,22 @@ it('names the shared parent that keeps a folder public, also on a peer that does
   })
   expect(await ctl(other, 'unshare', root)).toMatchObject({ code: 0 })
   expect(await statusOf(link)).toBe(404)
+})
+
+it('changes links only for a token with the scope `share` and a matching prefix', async () => {
+  const peer = await start({ CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'user:password' })
+  const body = { cid: (await addPhotos(peer))[0] }
+  const callsWith = async (grant: Omit<Grant, 'owner'>) => {
+    const { token, record } = await newToken({ owner: 'ana', ...grant }, Date.now())
+    await changeTokens(folderAt(peer.folder), (tokens) => [...tokens, record])
+    return clientOf(linksApi, new JsonClient({ url: apiOf(peer), credentials: { token } }))
+  }
+  const { id } = await (await callsWith({ scopes: ['read', 'share'], namePrefix: 'pho' })).linkCreate({ body })
+  for (const grant of [{ scopes: ['read', 'pin', 'unpin'] }, { scopes: ['read', 'share'], namePrefix: 'x' }] as const) {
+    const calls = await callsWith(grant)
+    await expect(calls.linkCreate({ body })).rejects.toMatchObject({ code: 403 })
+    await expect(calls.linkRevoke({ id })).rejects.toMatchObject({ code: 403 })
+  }
 })
 
 it('refuses a link if any server serves all pins', async () => {
