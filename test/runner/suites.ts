@@ -58,7 +58,7 @@ const withProcesses = [
   'node/{drain,readiness,sharing,stop}',
   'node/apis/{nftstorage-client,openapi-requests}',
   'node/commands/{completion,follow,golden,pinswarm,streams,usage}',
-  'node/commands/ctl/{add,add-options,editing,health-replication,hosts,lists,progress}',
+  'node/commands/ctl/{add,add-options,editing,health-replication,hosts,lists,progress,publish/*}',
   'node/commands/service/{daemon,join,reload,tokens}',
   'node/folder/{foreign-store,lock,no-hard-links,owner}',
   'node/http/listen',
@@ -80,7 +80,7 @@ const slow = [
   'node/project/{bench,container,docs-shell,raft-builds,replication-builds}',
   'node/{private-links,raft,rewards/cheats,rewards/rewards}',
   'e2e/servers/{faults,full-disk,repair,safety,space,store-disk}',
-  'interop/kubo/removals',
+  'interop/{kubo/removals,website}',
   'chaos/processes/*'
 ]
 

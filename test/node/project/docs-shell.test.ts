@@ -7,7 +7,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { chmod, copyFile, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { chmod, cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
@@ -132,7 +132,7 @@ test.skipIf(!canRun)(
       await writeFile(join(home, 'bin', program), `#!/usr/bin/env bash\nset -o pipefail\n${lines}\n`)
       await chmod(join(home, 'bin', program), 0o755)
     }
-    await copyFile(join(root, 'README.md'), join(home, 'README.md'))
+    for (const name of ['README.md', 'docs']) await cp(join(root, name), join(home, name), { recursive: true })
     const [program, ...args] = inNamespace([
       'bash',
       '-eE',

@@ -1,6 +1,7 @@
 /** Finds the URL of a shared name, and the reasons why it may not work. */
 import { isLoopbackUrl, linkNotes } from '../../../../src/api/client/share-links.ts'
 import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
+import { isSiteHost, mayBeSite } from '../../../../src/config/sections/gateway.ts'
 import { sitePrefix } from '../../../../src/names/syntax.ts'
 
 export interface Address {
@@ -9,7 +10,7 @@ export interface Address {
 }
 
 const noGateway =
-  'warning: this machine has no gateway. Unless another one serves the name, set gateway.listen_multiaddress.'
+  'warning: this machine has no gateway. Unless another one serves the name, run: pinswarm share --gateway on'
 
 /** Returns the URL of a site. A gateway with a loopback address is assumed to be behind a proxy for HTTPS. */
 function siteUrl (host: string, gateway = ''): string {
@@ -18,11 +19,23 @@ function siteUrl (host: string, gateway = ''): string {
   return `${protocol}//${host}${port === '' ? '' : `:${port}`}/`
 }
 
+function siteNotes (host: string, { url, site_hosts: siteHosts = [] }: SharingInfo): readonly string[] {
+  if (isSiteHost(host, { url, siteHosts })) return []
+  if (!mayBeSite(host, { url, siteHosts })) {
+    return [`warning: ${host} cannot be a site. Use a domain name with a dot, other than that of gateway.url.`]
+  }
+  return [
+    `warning: this machine does not serve ${host}. Unless another one does, add the host to gateway.site_hosts in service.json${
+      url === '' ? ', and run: pinswarm share --gateway on' : '.'
+    }`
+  ]
+}
+
 /** `info` describes the contacted peer. It is undefined if the token may not read it. */
 export function addressOf (name: string, info: SharingInfo | undefined): Address {
   if (name.startsWith(sitePrefix)) {
     const host = name.slice(sitePrefix.length)
-    return { url: siteUrl(host, info?.url), notes: info?.url === '' ? [noGateway] : [] }
+    return { url: siteUrl(host, info?.url), notes: info === undefined ? [] : siteNotes(host, info) }
   }
   const path = `/name/${encodeURIComponent(name)}/`
   if (info === undefined) return { notes: [`Every gateway of the cluster serves it at ${path}`] }

@@ -8,6 +8,7 @@ import { printable } from '../../../../src/encoding/printable.ts'
 import type { NameState, PublishResult } from '../../../../src/names/names.ts'
 import { formatBytes } from '../../../../src/overview/format.ts'
 import type { CtlContext } from '../command.ts'
+import { printNotes } from '../commands/share/targets.ts'
 import type { Totals } from '../upload-files.ts'
 import { waitUntil } from '../wait.ts'
 import { addressOf } from './address.ts'
@@ -20,7 +21,7 @@ export async function reportVersion (
   { version, changed, uploaded = { files: 0, bytes: 0 } }: PublishResult & { readonly uploaded?: Totals },
   before: NameState | undefined
 ): Promise<void> {
-  const { client, flags, out, err, signal } = context
+  const { client, flags, out, signal } = context
   const { name, size, cid } = version
   // The version exists by now, so a failure to find its address must not fail the command.
   const address = version.shared
@@ -38,14 +39,9 @@ export async function reportVersion (
     () => lines.map((line) => `${printable(line)}\n`).join('')
   )
   const conflicts = before?.conflicts.map((each) => versionId(each, before.versions)) ?? []
-  if (conflicts.length > 0) {
-    err(
-      `This replaces ${plural(conflicts.length, 'conflicting version')}, to which retention now applies: ${
-        conflicts.join(', ')
-      }\n`
-    )
-  }
-  for (const note of address?.notes ?? []) err(`${printable(note)}\n`)
+  const replaced = `This replaces ${plural(conflicts.length, 'conflicting version')}, to which retention now applies`
+  if (conflicts.length > 0) printNotes(context, [`${replaced}: ${conflicts.join(', ')}`])
+  printNotes(context, address?.notes ?? [])
   if (!flags.wait) return
   const minimum = asInteger(
     (await client.allocation(cid, { signal }))['replication_factor_min'],
