@@ -61,6 +61,7 @@ import { ValueReader } from '../../src/encoding/msgpack/value-reader.ts'
 import { frameMessage, readMessages } from '../../src/exchange/bitswap-frames.ts'
 import { decodeMessage, emptyMessage, encodeMessage, hashBlock, prefixOf } from '../../src/exchange/bitswap-message.ts'
 import { decodeRequest, decodeResponse, encodeRequest, responseParts } from '../../src/exchange/content-frames.ts'
+import { webhookReason } from '../../src/history/webhook-reason.ts'
 import { readPeerId } from '../../src/input/peer-id.ts'
 import { readPinList } from '../../src/input/pin-list.ts'
 import { readRate } from '../../src/input/rate.ts'
@@ -776,6 +777,12 @@ const linkDecoders = [
 export const decoders: readonly Decoder[] = [
   ...wire,
   ...dhtDecoders,
+  {
+    name: 'webhook-reason',
+    errors: [],
+    seeds: () => [encoder.encode('{"error":{"message":"no access to %2Fsecret"}}')],
+    decode: (bytes) => webhookReason(new TextDecoder().decode(bytes), new URL('https://hooks.invalid/secret'))
+  },
   {
     name: 'data-connection-proposal',
     errors: decodeError,
