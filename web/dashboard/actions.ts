@@ -1,14 +1,17 @@
 /** The dashboard's actions on pins, with undo support. */
 import type { PinRequest } from '../../src/api/client.ts'
 import { mapConcurrently } from '../../src/async/concurrently.ts'
+import type { NameState } from '../../src/names/names.ts'
 import type { PinEdit } from '../../src/pin/editing.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { unshared } from '../../src/pin/sharing.ts'
+import { fileKey } from '../../src/sharing/titles.ts'
 import { plural, titleOf } from './format.ts'
+import { namesOf } from './names/calls.ts'
 import { editPins, requestOf } from './pin-edits.ts'
 import { pinListOf } from './pin-list/pin-list.ts'
 import { problemText } from './problem.ts'
-import { confirmRemoval } from './removal.ts'
+import { confirmRemoval, type NamesByCid } from './removal.ts'
 import type { Session } from './session/session.ts'
 import { confirm } from './ui/dialog.tsx'
 import { toast, toastError } from './ui/toast.tsx'
@@ -47,40 +50,69 @@ function reportFailures (prefix: string, { failures }: Outcome<unknown>): void {
   }
 }
 
-const repin = async (session: Session, pins: readonly Pin[]): Promise<void> => {
+/** Finds the names of which these pins are versions. An action on such a pin applies to the whole name. */
+export function namesAmong (session: Session, cids: readonly string[]): NamesByCid {
+  const { table } = pinListOf(session)
+  const names = new Map<string, NameState>()
+  for (const cid of cids) {
+    const state = table.nameAt(table.row(cid) ?? -1)
+    if (state !== undefined) names.set(cid, state)
+  }
+  return names
+}
+
+/** Returns the CIDs of the versions that a name has now, newest first. */
+const versionsOf = async ({ client }: Session, name: string): Promise<readonly string[]> =>
+  (await (await namesOf(client)).get(name))?.versions.map(({ cid }) => cid) ?? []
+
+/** Counts all versions of a name as one file. */
+const countFiles = (pins: readonly Pin[]): number =>
+  new Set(pins.map(({ cid, name }) => fileKey({ cid: String(cid), name }))).size
+
+/** Returns the title of the only file among the pins, or else the number of files. */
+const filesText = (pins: readonly Pin[]): string =>
+  pins[0] !== undefined && countFiles(pins) === 1 ? titleOf(pins[0]) : plural(countFiles(pins), 'file')
+
+/** Undoes the removal of pins. */
+export async function repin (session: Session, pins: readonly Pin[]): Promise<void> {
   const outcome = await forAll(pins, async (pin) => await session.client.pin(pin.cid, restoreRequestOf(pin)))
   reportFailures('Could not restore', outcome)
-  if (outcome.done.length > 0) {
-    toast({
-      text: pins[0] !== undefined && pins.length === 1
-        ? `Restored ${titleOf(pins[0])}`
-        : `Restored ${plural(outcome.done.length, 'file')}`
-    })
-  }
+  if (outcome.done.length > 0) toast({ text: `Restored ${filesText(outcome.done)}` })
+}
+
+/** Removes a name, or only one of its versions. Returns the pins, with which `repin` can undo that. */
+export async function removeVersions (session: Session, name: string, version?: string): Promise<readonly Pin[]> {
+  const { client } = session
+  const cids = version === undefined ? await versionsOf(session, name) : [version]
+  const { done, failures } = await forAll(cids, async (cid) => await client.pinGet(cid))
+  if (failures.length > 0) throw failures[0]
+  await (await namesOf(client)).remove(name, { version })
+  return done
 }
 
 /** Restores removed pins from the peer's record. Asks for confirmation if there are several. */
 export async function restore (session: Session, pins: readonly Pin[]): Promise<void> {
-  const [first] = pins
-  const count = plural(pins.length, 'file')
   const text = 'The cluster will store them again, with their former options.'
-  if (first === undefined) return
-  if (pins.length > 1 && !await confirm({ title: `Restore ${count}?`, text, action: 'Restore' })) return
-  const requested = new Set(pins.map(({ cid }) => String(cid)))
+  if (pins.length === 0) return
+  if (countFiles(pins) > 1 && !await confirm({ title: `Restore ${filesText(pins)}?`, text, action: 'Restore' })) return
   const failures: unknown[] = []
-  let [restored, missing] = [0, 0]
+  const restored = new Set<string>()
+  let missing = 0
   try {
-    for await (const { cid, outcome, content, error } of session.client.pinRestore([...requested])) {
+    for await (
+      const { cid, outcome, content, error } of session.client.pinRestore(pins.map((pin) => String(pin.cid)))
+    ) {
       if (outcome === 'failed') failures.push(new Error(error))
-      if (outcome === 'restored' && requested.has(String(cid))) restored++
+      if (outcome === 'restored') restored.add(String(cid))
       if (content === 'missing') missing++
     }
   } catch (error) {
     failures.push(error)
   }
   reportFailures('Could not restore', { done: [], failures })
-  if (restored === 0) return
-  const done = `Restored ${pins.length === 1 ? titleOf(first) : plural(restored, 'file')}`
+  const files = pins.filter(({ cid }) => restored.has(String(cid)))
+  if (files.length === 0) return
+  const done = `Restored ${filesText(files)}`
   toast(
     missing === 0 ? { text: done } : {
       tone: 'error',
@@ -90,17 +122,24 @@ export async function restore (session: Session, pins: readonly Pin[]): Promise<
 }
 
 /** Unpins, after confirmation where needed, and offers to undo that. Returns true if anything was unpinned. */
-export async function unpin (session: Session, cids: readonly string[]): Promise<boolean> {
-  const isConfirmed = await confirmRemoval(session, cids).catch((error: unknown) =>
+export async function unpin (
+  session: Session,
+  cids: readonly string[],
+  names = namesAmong(session, cids)
+): Promise<boolean> {
+  const isConfirmed = await confirmRemoval(session, cids, names).catch((error: unknown) =>
     toastError('Could not remove', error)
   )
   if (isConfirmed !== true) return false
-  const outcome = await forAll(cids, async (cid) => await session.client.unpin(cid))
-  const { done } = outcome
+  const outcome = await forAll(cids, async (cid) => {
+    const name = names.get(cid)?.name
+    return name === undefined ? [await session.client.unpin(cid)] : await removeVersions(session, name)
+  })
+  const done = outcome.done.flat()
   reportFailures('Could not remove', outcome)
-  if (done[0] === undefined) return false
+  if (done.length === 0) return false
   toast({
-    text: `Removed ${done.length > 1 ? plural(done.length, 'file') : titleOf(done[0])}`,
+    text: `Removed ${filesText(done)}`,
     undo: async () => {
       await repin(session, done)
     }
@@ -110,16 +149,29 @@ export async function unpin (session: Session, cids: readonly string[]): Promise
 
 /** Retries failed pins on all peers. */
 export async function recover (session: Session, cids: readonly string[]): Promise<void> {
-  const outcome = await forAll(cids, async (cid) => await session.client.recover(cid))
+  const names = namesAmong(session, cids)
+  const outcome = await forAll(cids, async (cid) => {
+    for (const version of names.get(cid)?.versions ?? [{ cid }]) await session.client.recover(version.cid)
+  })
   pinListOf(session).refreshHealth()
   reportFailures('Could not retry', outcome)
   if (outcome.done.length > 0) toast({ text: `Retrying ${plural(outcome.done.length, 'file')}` })
 }
 
-/** Sets the replication factors of pins. Returns true if that succeeded for all of them. */
-export async function setCopies (session: Session, cids: readonly string[], factors: PinEdit): Promise<boolean> {
+/** Sets the replication factors of pins, and of all versions of names. Returns true if that succeeded for all of them. */
+export async function setCopies (
+  session: Session,
+  cids: readonly string[],
+  factors: PinEdit,
+  names: NamesByCid
+): Promise<boolean> {
   try {
-    const failures = await editPins(session.client, cids, factors)
+    const pins = cids.filter((cid) => !names.has(cid))
+    const failures = pins.length === 0 ? [] : [...await editPins(session.client, pins, factors)]
+    for (const { name } of names.values()) {
+      // A name counts as one file, however many of its versions fail.
+      failures.push(...(await editPins(session.client, await versionsOf(session, name), factors)).slice(0, 1))
+    }
     const changed = cids.length - failures.length
     reportFailures('Could not change', { done: [], failures })
     if (changed > 0) toast({ text: `Changed the copies of ${plural(changed, 'file')}` })

@@ -1,5 +1,7 @@
 /** Formats numbers, sizes and times for display, in the browser's locale. */
+import type { NameVersion } from '../../src/names/names.ts'
 import { formatBytes, formatDuration, plural } from '../../src/overview/format.ts'
+import { publishedName } from '../../src/sharing/titles.ts'
 import type { PinProgress } from '../../src/tracker/tracker.ts'
 
 export { formatBytes, formatCount, formatDuration, plural } from '../../src/overview/format.ts'
@@ -38,4 +40,11 @@ export const shorten = (text: string, head = 8, tail = 6): string =>
 /** Returns a pin's display name: its name, or else its shortened CID. */
 export const titleOf = (
   { cid, name }: { readonly cid: { readonly toString: () => string }, readonly name: string }
-): string => name === '' ? shorten(cid.toString()) : `“${name}”`
+): string => name === '' ? shorten(cid.toString()) : `“${publishedName({ cid: cid.toString(), name }) ?? name}”`
+
+/** Lists the first three items, and counts the others. */
+export const listText = (items: readonly string[]): string =>
+  new Intl.ListFormat('en').format(items.length > 3 ? [...items.slice(0, 3), plural(items.length - 3, 'other')] : items)
+
+/** Returns the Unix time in ms at which a version was published. */
+export const timeOfVersion = ({ time, number }: NameVersion): number => time ?? number

@@ -1,10 +1,14 @@
 /** Decides whether a removal needs confirmation, and says what it would remove. */
+import type { NameState } from '../../src/names/names.ts'
 import { isShared } from '../../src/pin/sharing.ts'
 import { inspect } from './content/read.ts'
-import { plural, titleOf } from './format.ts'
+import { listText, plural, titleOf } from './format.ts'
 import { pinListOf } from './pin-list/pin-list.ts'
 import type { Session } from './session/session.ts'
 import { confirm } from './ui/dialog.tsx'
+
+/** The names among some files, each by the CID of the version that stands for it. */
+export type NamesByCid = ReadonlyMap<string, NameState>
 
 /** The time in ms to wait for the content's first block, which tells a file from a folder. */
 const inspectTimeout = 5_000
@@ -22,27 +26,32 @@ async function isFolder (session: Session, cid: string): Promise<boolean | undef
     .then(({ kind }) => kind === 'directory', () => undefined)
 }
 
-async function confirmOne (session: Session, cid: string): Promise<boolean> {
-  const [pin, folder] = await Promise.all([session.client.pinGet(cid), isFolder(session, cid)])
+async function confirmOne (session: Session, cid: string, named: NameState | undefined): Promise<boolean> {
+  const [pin, folder] = await Promise.all([
+    session.client.pinGet(cid),
+    named === undefined ? isFolder(session, cid) : undefined
+  ])
   const hasLink = isShared(pin) || pinListOf(session).links.of({ cid, name: pin.name }).length > 0
   if (folder === false && !hasLink) return true
   return await ask(`Remove ${folder === true ? 'the folder ' : ''}${titleOf(pin)}?`, [
+    named !== undefined
+    && `This removes the name and its ${plural(named.versions.length, 'version')} from all machines.`,
     folder === true && 'This removes the whole folder, with every file in it, from all machines.',
     hasLink && 'It is shared, and its link will stop working.'
   ])
 }
 
-/** Resolves to true if the removal may go ahead. Only a single file that is not shared needs no confirmation. */
-export async function confirmRemoval (session: Session, cids: readonly string[]): Promise<boolean> {
-  if (cids[0] !== undefined && cids.length === 1) return await confirmOne(session, cids[0])
+/** Resolves to true if the removal may go ahead. It asks unless that is one plain, unshared file. */
+export async function confirmRemoval (session: Session, cids: readonly string[], names: NamesByCid): Promise<boolean> {
+  if (cids[0] !== undefined && cids.length === 1) return await confirmOne(session, cids[0], names.get(cids[0]))
   const { table, inventory } = pinListOf(session)
-  const titles = cids.slice(0, 3).map((cid) => titleOf({ cid, name: table.names[table.row(cid) ?? -1] ?? '' }))
-  if (cids.length > titles.length) titles.push(plural(cids.length - titles.length, 'other'))
+  const titles = cids.map((cid) => titleOf({ cid, name: table.names[table.row(cid) ?? -1] ?? '' }))
   const folders = cids.filter((cid) => inventory.folders.has(cid)).length
   const shared = cids.filter((cid) => pinListOf(session).sharingOf(table.row(cid) ?? -1) !== '').length
   return await ask(`Remove ${plural(cids.length, 'file')}?`, [
-    `This removes ${new Intl.ListFormat('en').format(titles)} from all machines.`,
+    `This removes ${listText(titles)} from all machines.`,
     folders > 0 && `That includes everything in ${plural(folders, 'folder')}.`,
+    names.size > 0 && `All versions of ${plural(names.size, 'name')} are removed.`,
     shared > 0 && `${plural(shared, 'share link')} will stop working.`
   ])
 }

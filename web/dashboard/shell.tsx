@@ -21,6 +21,7 @@ import { PinsView } from './views/pins.tsx'
 import { RewardsView, useHasRewards } from './views/rewards.tsx'
 
 const PinView = lazy(async () => (await import('./views/pin.tsx')).PinView)
+const NameView = lazy(async () => (await import('./views/name.tsx')).NameView)
 const AddView = lazy(async () => (await import('./views/add/add.tsx')).AddView)
 const SettingsView = lazy(async () => (await import('./views/settings.tsx')).SettingsView)
 const InviteDialog = lazy(async () => (await import('./views/invite.tsx')).InviteDialog)
@@ -58,13 +59,14 @@ const liveLabels: Readonly<Record<ConnectionState, readonly [Tone, string]>> = {
 function View (
   { session, route, health }: { readonly session: Session, readonly route: Route, readonly health: Health }
 ): JSX.Element {
-  const [view = '', cid] = route.parts
+  const [view = '', id] = route.parts
   if (view === 'overview' || movedViews.has(view)) {
     return <OverviewView session={session} health={health} showsDetails={route.query['details'] === '1'} />
   }
   if (view === 'pins') {
-    return cid === undefined ? <PinsView session={session} /> : <PinView key={cid} session={session} cid={cid} />
+    return id === undefined ? <PinsView session={session} /> : <PinView key={id} session={session} cid={id} />
   }
+  if (view === 'names' && id !== undefined) return <NameView key={id} session={session} name={id} />
   if (view === 'add' && mayChange(session)) return <AddView session={session} />
   if (view === 'add') {
     return (
@@ -172,7 +174,8 @@ function BlockedBanner (): JSX.Element {
 export function Shell ({ session }: { readonly session: Session }): JSX.Element {
   const route = useRoute()
   const main = useRef<HTMLElement>(null)
-  const view = route.parts[0] ?? 'overview'
+  // The page of a name belongs to the Files section.
+  const view = route.parts[0] === 'names' ? 'pins' : route.parts[0] ?? 'overview'
   const address = route.parts.join('/')
   const state = useConnectionState(session)
   const isAvailable: Readonly<Record<string, boolean>> = { add: mayChange(session), rewards: useHasRewards(session) }

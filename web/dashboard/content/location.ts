@@ -1,4 +1,4 @@
-/** The position within a pin, which the URL holds as `#/pins/<cid>?path=a/b.jpg`. */
+/** The position within a pin or a name, which the URL holds as `#/pins/<cid>?path=a/b.jpg` or `#/names/<name>?path=a`. */
 import type { ClusterClient } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/component.ts'
 import { percentDecode, percentEncode } from '../../../src/encoding/file-names.ts'
@@ -13,6 +13,10 @@ const escaped = (name: string): string => name.isWellFormed() && !name.includes(
 
 export const hrefOfPath = (root: string, path: Path): string =>
   hrefWith(['pins', root], { path: path.map(escaped).join('/') })
+
+/** Without `version`, the link always leads to the current version. */
+export const hrefOfName = (name: string, path: Path = [], version?: string): string =>
+  hrefWith(['names', name], { version, path: path.map(escaped).join('/') })
 
 export const parsePath = (text = ''): Path =>
   text.split('/').filter((name) => name !== '').map((name) => percentDecode(name) ?? name)

@@ -10,6 +10,8 @@ export class InventoryFeed {
   readonly sizes = new Map<string, number>()
   readonly folders = new Set<string>()
   readonly health = new Map<string, Health>()
+  /** The current versions of names whose `health` is that of another version, which is in a worse state. */
+  readonly degraded = new Set<string>()
   readonly watch: InventoryWatch
   readonly #session: Session
   readonly #onChange: () => void
@@ -35,6 +37,11 @@ export class InventoryFeed {
   /** True until the first listing is complete or has failed. */
   get isLoading (): boolean {
     return this.#loaded === undefined && !this.isUnavailable
+  }
+
+  /** Returns the health of exactly this pin, if the inventory has it. */
+  healthOfPin (cid: string): Health | undefined {
+    return this.isUnavailable || this.degraded.has(cid) ? undefined : this.health.get(cid)
   }
 
   /** Aborts a pending request, which may never be answered after an interruption. */
@@ -85,6 +92,8 @@ export class InventoryFeed {
       const health = shared.get(key) ?? { state, copies, minimum, missing }
       shared.set(key, health)
       this.health.set(cid, health)
+      if ((file.named?.degraded ?? 0) > 0) this.degraded.add(cid)
+      else this.degraded.delete(cid)
       if (size !== null) this.sizes.set(cid, size)
       if (kind === 'folder') this.folders.add(cid)
       if (pacer.isDue()) await pacer.pause()

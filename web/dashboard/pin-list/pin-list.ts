@@ -4,7 +4,7 @@ import { backoffTime } from '../../../src/async/backoff.ts'
 import { pinToJson } from '../../../src/pin/pin-json.ts'
 import type { PinProgress } from '../../../src/tracker/tracker.ts'
 import { subscribeTo } from '../listeners.ts'
-import { hrefWith } from '../route.ts'
+import { hrefOf, hrefWith } from '../route.ts'
 import type { Members } from '../session/members.ts'
 import { membersOf } from '../session/members.ts'
 import type { Session } from '../session/session.ts'
@@ -121,7 +121,13 @@ export class PinList implements RowSource {
   }
 
   sizeOf (row: number): number | undefined {
-    return this.sizes.get(this.table.cids[row] ?? '')
+    return this.sizes.get(this.table.cids[row] ?? '') ?? this.table.nameAt(row)?.current.size
+  }
+
+  /** Returns the link to the page of a row. */
+  hrefAt (row: number): string {
+    const name = this.table.nameAt(row)?.name
+    return name === undefined ? hrefOf('pins', this.table.cids[row] ?? '') : hrefOf('names', name)
   }
 
   /** Returns undefined until the peer has reported on the pin. */

@@ -49,7 +49,8 @@ function matcherOf (source: RowSource, { search, type, peer }: Criteria): (row: 
     (type === '' ? types[row] !== 'part' : source.typeOf(row) === type) && (peer === '' || isHeld(row))
     && words.every((word) =>
       searchTexts[row]?.includes(word) === true
-      || (word.length >= minCidSearch && cids[row]?.toLowerCase().includes(word) === true)
+      || (word.length >= minCidSearch
+        && `${cids[row] ?? ''} ${source.table.nameAt(row)?.current.content ?? ''}`.toLowerCase().includes(word))
     )
 }
 

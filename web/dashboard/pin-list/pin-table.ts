@@ -1,7 +1,12 @@
 /** Stores the pinset in columns, so that 100,000 pins take a few arrays instead of 100,000 objects. */
+import type { NameState, NameVersion } from '../../../src/names/names.ts'
+import { versionOf } from '../../../src/names/record.ts'
+import { recordKey, versionPrefix } from '../../../src/names/syntax.ts'
 import { folded } from '../../../src/pin/names.ts'
 import { shareKey } from '../../../src/pin/sharing.ts'
+import { timeOfVersion } from '../format.ts'
 import { type FileType, typeByName } from './file-types.ts'
+import { NameGroup } from './name-group.ts'
 
 /** Where a pin should be stored. */
 export interface Layout {
@@ -20,7 +25,11 @@ export interface PinRow extends Layout {
   readonly created: number
   /** True for a shard or a cluster DAG. */
   readonly isPart: boolean
+  /** Set if the pin is a version of a name. */
+  readonly version?: NameVersion | undefined
 }
+
+type Versions = NameGroup<PinRow & { readonly version: NameVersion }>
 
 const goZeroTime = '0001-'
 
@@ -31,11 +40,17 @@ const goZeroTime = '0001-'
 export function rowOf (line: Readonly<Record<string, unknown>>): PinRow | undefined {
   const { cid, name, metadata, timestamp, type, allocations, replication_factor_min: min } = line
   if (typeof cid !== 'string' || cid === '') return undefined
-  const entries = typeof metadata === 'object' && metadata !== null ? Object.entries(metadata) : []
+  const entries = Object.entries(typeof metadata === 'object' ? metadata ?? {} : {})
+    .map(([key, value]) => [key, typeof value === 'string' ? value : ''] as const)
+  // A direct pin does not keep the content, so it is not a version.
+  const version = typeof name === 'string' && name.startsWith(versionPrefix) && line['max_depth'] !== 0
+    ? versionOf({ cid, name, metadata: Object.fromEntries(entries) })
+    : undefined
   return {
     cid,
     name: typeof name === 'string' ? name : '',
-    metadata: entries.map(([key, value]) => `${key}=${typeof value === 'string' ? value : ''}`).join('\n'),
+    version,
+    metadata: entries.filter(([key]) => key !== recordKey).map((entry) => entry.join('=')).join('\n'),
     created: typeof timestamp === 'string' && !timestamp.startsWith(goZeroTime) ? Date.parse(timestamp) || 0 : 0,
     isPart: type === 'shard-pin' || type === 'clusterdag-pin',
     minimum: typeof min === 'number' ? min : -1,
@@ -54,7 +69,10 @@ const selectedBit = 1
 const goneBit = 2
 const sharedBit = 4
 
-/** Pin columns with an index by CID. Row numbers are stable; removed rows are only flagged. */
+/**
+ * Pin columns with an index by CID. Row numbers are stable; removed rows are only flagged. All versions of a name share
+ * one row, which shows the current version.
+ */
 export class PinTable {
   readonly cids: string[] = []
   readonly names: string[] = []
@@ -69,6 +87,9 @@ export class PinTable {
   readonly #flags: number[] = []
   readonly #layouts = new Map<string, Layout>()
   readonly #rows = new Map<string, number>()
+  /** The row of each name, and the versions of each such row. */
+  readonly #nameRows = new Map<string, number>()
+  readonly #versions = new Map<number, Versions>()
   #selected = 0
   #size = 0
 
@@ -76,7 +97,7 @@ export class PinTable {
   get length (): number {
     return this.cids.length
   }
-  /** Number of pins, excluding removed rows. */
+  /** Number of rows, excluding removed rows. */
   get size (): number {
     return this.#size
   }
@@ -88,34 +109,59 @@ export class PinTable {
     return this.#rows.get(cid)
   }
 
+  /** Returns the state of the name that a row shows, or undefined for an ordinary pin. */
+  nameAt (row: number): NameState | undefined {
+    return this.#versions.get(row)?.state
+  }
+
   /** Adds a pin, or updates the existing pin with the same CID. Returns the row number. */
   put (pin: PinRow): number {
-    const known = this.#rows.get(pin.cid)
-    const row = known ?? this.cids.length
-    if (known === undefined) {
-      this.#rows.set(pin.cid, row)
-      this.cids.push(pin.cid)
+    const { cid, version } = pin
+    // A Go peer can erase the record of a version, and a restore can bring it back.
+    if (this.#versions.has(this.row(cid) ?? -1) !== (version !== undefined)) this.remove(cid)
+    const row = (version === undefined ? this.row(cid) : this.#nameRows.get(pin.name)) ?? this.cids.length
+    if (row === this.cids.length) {
       this.#flags.push(0)
       this.#size++
     }
+    this.#rows.set(cid, row)
+    if (version !== undefined) {
+      const versions: Versions = this.#versions.get(row) ?? new NameGroup()
+      versions.put({ ...pin, version })
+      this.#versions.set(row, versions)
+      this.#nameRows.set(pin.name, row)
+    }
+    this.#fill(row, this.#versions.get(row)?.current ?? pin)
+    return row
+  }
+
+  #fill (row: number, pin: PinRow): void {
+    const title = pin.version?.name ?? pin.name
+    this.cids[row] = pin.cid
     this.names[row] = pin.name
     this.#mark(row, sharedBit, pin.metadata.split('\n').includes(`${shareKey}=${pin.cid}`))
-    this.created[row] = pin.created
-    this.types[row] = pin.isPart ? 'part' : typeByName(pin.name)
-    this.searchTexts[row] = folded(pin.metadata === '' ? pin.name : `${pin.name}\n${pin.metadata}`)
-    this.sortKeys[row] = naturalKey(pin.name)
+    this.created[row] = pin.version === undefined ? pin.created : timeOfVersion(pin.version)
+    this.types[row] = pin.isPart ? 'part' : typeByName(title)
+    this.searchTexts[row] = folded(pin.metadata === '' ? title : `${title}\n${pin.metadata}`)
+    this.sortKeys[row] = naturalKey(title)
     const key = `${pin.minimum} ${pin.holders.join()}`
     const layout = this.#layouts.get(key) ?? { minimum: pin.minimum, holders: pin.holders }
     this.#layouts.set(key, this.layouts[row] = layout)
-    return row
   }
 
   remove (cid: string): boolean {
     const row = this.#rows.get(cid)
     if (row === undefined) return false
+    this.#rows.delete(cid)
+    const versions = this.#versions.get(row)
+    versions?.remove(cid)
+    if (versions?.current !== undefined) {
+      this.#fill(row, versions.current)
+      return true
+    }
+    if (this.#versions.delete(row)) this.#nameRows.delete(this.names[row] ?? '')
     this.select(row, false)
     this.#mark(row, goneBit, true)
-    this.#rows.delete(cid)
     this.#size--
     return true
   }

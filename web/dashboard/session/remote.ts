@@ -1,5 +1,5 @@
 /** A session with a remote peer, using its REST API over HTTP. */
-import type { ClientOptions } from '../../../src/api/client.ts'
+import type { AddCallOptions, ClientOptions } from '../../../src/api/client.ts'
 import { ClusterClient, webTransport } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/component.ts'
 import { httpStatus } from '../problem.ts'
@@ -48,6 +48,8 @@ export function remoteSession (options: RemoteOptions, { onLeft, onRefused }: Re
   const live = new LiveStream({ events: (given) => client.events(given), probe })
   const running = live.run()
   const base: ClientOptions = { url: options.url, credentials: options.login }
+  const uploader = (onUpload: AddCallOptions['onUpload']): ClusterClient =>
+    new ClusterClient({ ...base, transport: uploadTransport(onUpload) })
   const close = async (): Promise<void> => {
     live.stop()
     await running
@@ -67,8 +69,8 @@ export function remoteSession (options: RemoteOptions, { onLeft, onRefused }: Re
         : tokenClient(options.url, token)
     },
     title: new URL(options.url).host,
-    add: (entries, { onUpload, ...add }) =>
-      new ClusterClient({ ...base, transport: uploadTransport(onUpload) }).add(entries, add),
+    add: (entries, { onUpload, ...add }) => uploader(onUpload).add(entries, add),
+    uploader,
     contentLinks: contentLinksAt(options.url, options.login, fetchWithoutPrompt),
     leave: async () => {
       await close()

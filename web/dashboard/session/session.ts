@@ -53,6 +53,8 @@ export interface Session {
   readonly title: string
   /** Adds files and reports the number of bytes sent. Works in every browser. */
   readonly add: (entries: readonly UploadEntry[], options: AddCallOptions) => AsyncIterable<Added>
+  /** Returns a client that reports the bytes it sends. If absent, `client` supports the option `onUpload`. */
+  readonly uploader?: ((onUpload: AddCallOptions['onUpload']) => ClusterClient) | undefined
   /**
    * Returns URLs for the content with this CID, whose `path` starts with the CID of its pin. They are valid for an hour.
    * Without this method, content can be read only through `client`.

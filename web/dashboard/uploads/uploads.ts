@@ -2,6 +2,7 @@
 import type { AddCallOptions, PinRequest, UploadEntry } from '../../../src/api/client.ts'
 import { pauseFor, withTimeout } from '../../../src/async/signals.ts'
 import { systemClock } from '../../../src/component.ts'
+import { errorCodeOf } from '../../../src/error-codes.ts'
 import { subscribeTo } from '../listeners.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { isOutOfSpace, isUnreachable, problemText } from '../problem.ts'
@@ -13,7 +14,7 @@ import { confirmUnload } from './before-unload.ts'
  */
 export type UploadState =
   | { readonly kind: 'waiting' | 'sending' | 'paused' | 'cancelled' }
-  /** `storedAs` is the name that the content had if it was already pinned. */
+  /** `storedAs` is the name that the content had if it was already pinned. `cid` is empty for a version of a name. */
   | { readonly kind: 'done', readonly cid: string, readonly storedAs?: string | undefined }
   | { readonly kind: 'failed', readonly error: string, readonly canRetry: boolean }
 
@@ -22,6 +23,8 @@ export interface Upload {
   readonly id: number
   readonly title: string
   readonly isFolder: boolean
+  /** The name of which the upload creates a version, if any. */
+  readonly publishedAs?: string | undefined
   readonly totalBytes: number
   readonly entries: number
   readonly sentBytes: number
@@ -72,9 +75,15 @@ async function unreadableIn ({ entries }: UploadItem): Promise<string | undefine
   return undefined
 }
 
+/** Sends an upload as a version of a name. It must be safe to call again after a failure. */
+interface Publisher {
+  readonly name: string
+  readonly publish: (options: Pick<AddCallOptions, 'signal' | 'onUpload'>) => Promise<void>
+}
+
 interface Task extends Upload {
   readonly item: UploadItem
-  readonly request: PinRequest & { readonly wrapWithDirectory?: boolean, readonly keepName?: boolean }
+  readonly request: Publisher | PinRequest & { readonly wrapWithDirectory?: boolean, readonly keepName?: boolean }
   readonly abort: AbortController
 }
 
@@ -114,6 +123,7 @@ export class Uploads {
       id,
       title: item.title,
       isFolder: item.isFolder,
+      publishedAs: 'publish' in request ? request.name : undefined,
       totalBytes: item.bytes,
       entries,
       sentBytes: 0,
@@ -172,6 +182,10 @@ export class Uploads {
         if (unreadable !== undefined) {
           return this.#fail(id, `could not read ${unreadable} because it was changed or removed. Select it again`)
         }
+        if (errorCodeOf(error) === 'heads_changed') {
+          // A lost race can be retried. A refusal because the user's confirmation is outdated cannot.
+          return this.#fail(id, problemText(error), error instanceof Error && error.name === 'HeadsChangedError')
+        }
         if (!isUnreachable(error) || !isReplayable(item) || tries === maxTries) {
           return this.#fail(id, problemText(error), !isOutOfSpace(error))
         }
@@ -210,6 +224,10 @@ export class Uploads {
     let size: number | undefined
     const onUpload = (sentBytes: number): void => {
       this.#set(id, { sentBytes })
+    }
+    if ('publish' in request) {
+      await request.publish({ onUpload, signal: abort.signal })
+      return { kind: 'done', cid }
     }
     const options: AddCallOptions = {
       ...request,

@@ -118,6 +118,8 @@ interface Props {
   readonly namePlaceholder?: string | undefined
   /** Whether to show the name field. If hidden, pins are named after their files. @default true */
   readonly hasName?: boolean | undefined
+  /** Whether to offer an expiry and metadata. @default true */
+  readonly hasMore?: boolean | undefined
 }
 
 export function CopiesFields ({ draft, onChange, error }: Pick<Props, 'draft' | 'onChange' | 'error'>): JSX.Element {
@@ -155,7 +157,7 @@ export function CopiesFields ({ draft, onChange, error }: Pick<Props, 'draft' | 
 }
 
 export function OptionsFields (
-  { draft, onChange, error, open = false, namePlaceholder, hasName = true }: Props
+  { draft, onChange, error, open = false, namePlaceholder, hasName = true, hasMore = true }: Props
 ): JSX.Element {
   const id = useId()
   const set = (change: Partial<OptionsDraft>): void => {
@@ -178,6 +180,7 @@ export function OptionsFields (
       <CopiesFields draft={draft} onChange={onChange} error={error} />
       <details
         class="more"
+        hidden={!hasMore}
         open={open || draft.expires !== '' || draft.metadata !== '' || error?.field === 'expires'
           || error?.field === 'metadata'}
       >

@@ -1,25 +1,24 @@
 /** The detail view of a pin: its content, its holders and their progress, and its options. */
 import { CID } from 'multiformats/cid'
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
-import { codeOfStatus } from '../../../src/foreign-errors.ts'
+import { useEffect, useState } from 'preact/hooks'
+import { versionOf } from '../../../src/names/record.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { recover, restoreRequestOf, unpin } from '../actions.ts'
-import { hrefOfPath, parsePath } from '../content/location.ts'
+import { hrefOfName, hrefOfPath, parsePath } from '../content/location.ts'
 import { titleOf } from '../format.ts'
 import { isRetryable } from '../pin-list/health.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { httpStatus } from '../problem.ts'
-import { hrefOf, useRoute } from '../route.ts'
+import { hrefOf, redirect, useRoute } from '../route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
-import { Button, CopyText, Empty, ErrorState, LinkButton, Loading, toast, toastError, useChanges } from '../ui/index.ts'
-import { toneOf } from '../ui/status.tsx'
+import { Button, Empty, ErrorState, LinkButton, Loading, toast, toastError, useChanges } from '../ui/index.ts'
 import { PinContent } from './pin/content.tsx'
 import type { PinDetails } from './pin/details.ts'
-import { usePinDetails } from './pin/details.ts'
+import { hasRetryableError, usePinDetails } from './pin/details.ts'
 import { PinHolders, useCopies } from './pin/holders.tsx'
-import { usePageKeys } from './pin/navigation.tsx'
+import { PageHead, useEscapeUp } from './pin/navigation.tsx'
 import { EditDialog, PinFacts } from './pin/options.tsx'
 import { ShareButton } from './pin/share.tsx'
 import '../styles/pin.css'
@@ -58,13 +57,6 @@ function NotPinned (
     </Empty>
   )
 }
-
-/** A copy that lacks space does not count, because its machine retries by itself when it has more. */
-const hasRetryableError = ({ statuses }: PinDetails): boolean =>
-  statuses.kind === 'loaded'
-  && [...statuses.value.values()].some((info) =>
-    toneOf(info.status) === 'bad' && info.status !== 'cluster_error' && codeOfStatus(info) !== 'out_of_space'
-  )
 
 function Actions (
   { session, pin, details }: { readonly session: Session, readonly pin: Pin, readonly details: PinDetails }
@@ -139,7 +131,14 @@ function Body (
   if (details.isGone) return <NotPinned session={session} cid={cid} last={pin.value} />
   return (
     <div class="pin-columns">
-      <PinContent session={session} pin={pin.value} statuses={statuses} />
+      <PinContent
+        session={session}
+        pin={pin.value}
+        statuses={statuses}
+        root={cid}
+        rootName={pin.value.name || cid.slice(-12)}
+        hrefOf={(path) => hrefOfPath(cid, path)}
+      />
       <div class="pin-column">
         <PinHolders session={session} pin={pin.value} statuses={statuses} progress={progress} onRetry={reload} />
         <SizedFacts session={session} pin={pin.value} />
@@ -152,25 +151,18 @@ function PinPage ({ session, cid }: { readonly session: Session, readonly cid: s
   const details = usePinDetails(session, cid)
   const pin = details.pin.kind === 'loaded' ? details.pin.value : undefined
   const path = parsePath(useRoute().query['path'])
-  usePageKeys((key) => {
-    if (key === 'Escape') {
-      location.hash = path.length === 0 ? pinListOf(session).href : hrefOfPath(cid, path.slice(0, -1))
-    }
-  })
+  useEscapeUp(session, path, (to) => hrefOfPath(cid, to))
+  // A version is shown on the page of its name, without the folder that wraps its content.
+  const name = pin?.mode === 'recursive' ? versionOf(pin)?.name : undefined
+  useEffect(() => {
+    if (name !== undefined) redirect(hrefOfName(name, path.slice(1), cid))
+  }, [name])
+  if (name !== undefined) return <Loading />
   return (
     <div class="view">
-      <header class="view-head">
-        <div class="view-title">
-          <nav aria-label="Breadcrumb">
-            <a class="back" href={pinListOf(session).href}>Files</a>
-          </nav>
-          <h1 class="pin-title">
-            <bdi>{pin === undefined || pin.name === '' ? 'File' : pin.name}</bdi>
-          </h1>
-          <CopyText text={cid} label="Copy the CID" />
-        </div>
+      <PageHead session={session} title={pin === undefined || pin.name === '' ? 'File' : pin.name} cid={cid}>
         {pin !== undefined && !details.isGone && <Actions session={session} pin={pin} details={details} />}
-      </header>
+      </PageHead>
       <Body session={session} cid={cid} details={details} />
     </div>
   )

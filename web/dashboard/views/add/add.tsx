@@ -1,16 +1,30 @@
 /** The Add view: uploads files and folders, or pins existing content by CID. */
 import type { JSX } from 'preact'
-import { useRef, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
+import { parseName } from '../../../../src/names/syntax.ts'
 import { namesTogether } from '../../../../src/pin/names.ts'
+import { publishUpload } from '../../names/changes.ts'
 import type { Session } from '../../session/session.ts'
-import { Button, Choice, formatBytes, formatCount, Icon, Panel, plural, ViewHead } from '../../ui/index.ts'
+import {
+  Button,
+  Checkbox,
+  Choice,
+  Failure,
+  formatBytes,
+  formatCount,
+  Icon,
+  Panel,
+  plural,
+  ViewHead
+} from '../../ui/index.ts'
 import { clashIn } from '../../uploads/name-clashes.ts'
 import type { UploadItem } from '../../uploads/uploads.ts'
 import { uploadsOf } from '../../uploads/uploads.ts'
 import type { OptionsError } from '../pin-options.tsx'
 import { emptyOptions, OptionsFields, requestFrom } from '../pin-options.tsx'
 import { stage, useStaged } from './drop.tsx'
-import { itemsOfFiles, together } from './items.ts'
+import { together, unwrapped } from './items.ts'
+import { PickButton } from './pick-button.tsx'
 import { PinForm } from './pin.tsx'
 import { maxRows, UploadList } from './uploads.tsx'
 import '../../styles/add.css'
@@ -19,56 +33,14 @@ type Grouping = 'each' | 'together'
 const groupings: ReadonlyArray<readonly [Grouping, string]> = [['each', 'Separate files'], ['together', 'One folder']]
 
 function Chooser ({ onItems }: { readonly onItems: (items: readonly UploadItem[]) => void }): JSX.Element {
-  const files = useRef<HTMLInputElement>(null)
-  const folder = useRef<HTMLInputElement>(null)
-  const take = (input: HTMLInputElement): void => {
-    onItems(itemsOfFiles([...input.files ?? []]))
-    input.value = ''
-  }
   return (
     <div class="chooser">
       <Icon name="upload" size={24} />
       <p>Drop files or folders here, or anywhere on the page</p>
       <div class="form-actions">
-        <Button
-          icon="file"
-          onClick={() => {
-            files.current?.click()
-          }}
-        >
-          Choose files
-        </Button>
-        <Button
-          icon="folder"
-          onClick={() => {
-            folder.current?.click()
-          }}
-        >
-          Choose a folder
-        </Button>
+        <PickButton kind="files" onItems={onItems}>Choose files</PickButton>
+        <PickButton kind="folder" onItems={onItems}>Choose a folder</PickButton>
       </div>
-      <input
-        ref={files}
-        class="sr-only"
-        type="file"
-        multiple
-        tabIndex={-1}
-        aria-label="Files to add"
-        onChange={(event) => {
-          take(event.currentTarget)
-        }}
-      />
-      <input
-        ref={folder}
-        class="sr-only"
-        type="file"
-        tabIndex={-1}
-        aria-label="Folder to add"
-        {...{ webkitdirectory: true }}
-        onChange={(event) => {
-          take(event.currentTarget)
-        }}
-      />
     </div>
   )
 }
@@ -107,13 +79,16 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
   const [grouping, setGrouping] = useState<Grouping>('each')
   const [error, setError] = useState<OptionsError>()
   const [clash, setClash] = useState<string>()
+  const [keepsVersions, setKeepsVersions] = useState(false)
+  const [failure, setFailure] = useState<unknown>()
   const isFolder = items.length > 1 && grouping === 'together'
   // Offers the name field only if the upload creates a single pin, because several pins with one name would be
   // indistinguishable.
   const hasName = items.length === 1 || isFolder
+  const isPublished = hasName && keepsVersions
   const add = async (event: Event): Promise<void> => {
     event.preventDefault()
-    const parsed = requestFrom(draft)
+    const parsed = requestFrom(isPublished ? { ...draft, expires: '', metadata: '' } : draft)
     if ('error' in parsed) return setError(parsed.error)
     // Ignores read errors here, because the upload itself reports an unreadable file.
     const found = isFolder ? await clashIn(items.flatMap(({ entries }) => entries)).catch(() => undefined) : undefined
@@ -122,11 +97,21 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
     const uploads = uploadsOf(session)
     const name = hasName ? parsed.request.name ?? '' : ''
     const request = { ...parsed.request, keepName: name === '' }
-    if (isFolder) {
-      const title = name === '' ? namesTogether(items.map((item) => item.title)) : name
+    const title = name === '' ? namesTogether(items.map((item) => item.title)) : name
+    if (isPublished && items[0] !== undefined) {
+      const { replicationFactorMin, replicationFactorMax } = request
+      const item = isFolder ? together(items, title) : unwrapped(items[0])
+      if (
+        !await publishUpload(session, parseName(name || item.title), item, {
+          replicationFactorMin,
+          replicationFactorMax
+        })
+      ) return
+    } else if (isFolder) {
       uploads.add(together(items, title), { ...request, name: title, wrapWithDirectory: true })
     } else for (const item of items) uploads.add(item, { ...request, name: name === '' ? item.title : name })
     stage([])
+    setKeepsVersions(false)
     setDraft(emptyOptions)
     setError(undefined)
   }
@@ -141,7 +126,8 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
         <form
           class="form"
           onSubmit={(event) => {
-            void add(event)
+            setFailure(undefined)
+            add(event).catch(setFailure)
           }}
         >
           <StagedList
@@ -163,6 +149,14 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
             />
           )}
           {clash !== undefined && <p class="upload-error" role="alert">{clash}</p>}
+          {hasName && (
+            <Checkbox
+              label="Publish under a name"
+              checked={keepsVersions}
+              onChange={setKeepsVersions}
+              hint="You can change the content later. Its address stays the same, and earlier versions are kept."
+            />
+          )}
           <OptionsFields
             draft={draft}
             onChange={(next) => {
@@ -170,12 +164,15 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
               setError(undefined)
             }}
             error={error}
+            hasMore={!isPublished}
             hasName={hasName}
             namePlaceholder={isFolder ? 'Name for the folder' : 'Defaults to the file name'}
           />
+          {failure !== undefined && <Failure what="Could not add" error={failure} />}
           <div class="form-actions">
             <Button type="submit" tone="primary">
-              Add {items.length === 1 ? items[0]?.title ?? '' : plural(items.length, 'item')}
+              {isPublished ? 'Publish' : 'Add'}{' '}
+              {items.length === 1 ? items[0]?.title ?? '' : plural(items.length, 'item')}
             </Button>
             <Button
               onClick={() => {

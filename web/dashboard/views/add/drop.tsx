@@ -1,6 +1,6 @@
 /** Handles files and folders that are dropped on any view, and lists them in the Add view as waiting to be added. */
 import type { JSX } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import { navigate } from '../../route.ts'
 import { Icon } from '../../ui/icons.tsx'
 import { toastError } from '../../ui/toast.tsx'
@@ -31,12 +31,32 @@ export function stage (items: readonly UploadItem[]): void {
   for (const listener of listeners) listener()
 }
 
+interface DropTarget {
+  readonly title: string
+  readonly onItems: (items: readonly UploadItem[]) => void
+}
+
+let target: DropTarget | undefined
+
+/** Sends dropped files to the calling component instead of the Add view, for as long as it is shown. */
+export function useDropTarget (given: DropTarget): void {
+  useLayoutEffect(() => {
+    target = given
+    return () => {
+      if (target === given) target = undefined
+    }
+  })
+}
+
 const hasFiles = (event: DragEvent): boolean => event.dataTransfer?.types.includes('Files') === true
 
 async function stageDropped (transfer: DataTransfer): Promise<void> {
+  // Reading a large folder takes time, during which the user may open another page.
+  const receiver = target
   try {
     const items = await itemsOfDrop(transfer)
     if (items.length === 0) return
+    if (receiver !== undefined) return receiver.onItems(items)
     stage([...staged, ...items])
     navigate('add')
   } catch (error) {
@@ -77,7 +97,7 @@ export function AddDrop (): JSX.Element | null {
       <div class="drop-veil">
         <div>
           <Icon name="upload" size={32} />
-          <p>Drop files to add them</p>
+          <p>Drop files to add them{target !== undefined && ` to “${target.title}”`}</p>
         </div>
       </div>
     )

@@ -89,3 +89,10 @@ export async function itemsOfDrop ({ items, files }: DataTransfer): Promise<read
 /** Combines several items into one folder item. */
 export const together = (items: readonly UploadItem[], title: string): UploadItem =>
   itemOf(title, true, items.flatMap(({ entries }) => entries))
+
+/** Makes the paths of a folder's entries relative to that folder. Returns a file unchanged. */
+export function unwrapped (item: UploadItem): UploadItem {
+  if (!item.isFolder) return item
+  const entries = item.entries.map((entry) => ({ ...entry, path: entry.path.slice(item.title.length + 1) }))
+  return { ...item, entries: entries.filter(({ path }) => path !== '') }
+}

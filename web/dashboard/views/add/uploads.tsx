@@ -8,7 +8,7 @@ import { isActive, uploadsOf } from '../../uploads/uploads.ts'
 import { useUploads } from './uploading.tsx'
 
 function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploads: Uploads }): JSX.Element {
-  const { id, title, state, totalBytes, sentBytes, addedEntries, entries, isFolder } = upload
+  const { id, title, state, totalBytes, sentBytes, addedEntries, entries, isFolder, publishedAs } = upload
   const sent = Math.min(sentBytes, totalBytes)
   switch (state.kind) {
     case 'waiting':
@@ -25,6 +25,9 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
         </p>
       )
     case 'done':
+      if (publishedAs !== undefined) {
+        return <a class="upload-name" href={hrefOf('names', publishedAs)}>published to {publishedAs}</a>
+      }
       return (
         <a href={hrefOf('pins', state.cid)}>
           {state.storedAs === undefined
@@ -39,7 +42,7 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
           value={totalBytes === 0 ? undefined : sent < totalBytes ? sent / totalBytes : undefined}
           text={sent < totalBytes
             ? `${formatBytes(sent)} of ${formatBytes(totalBytes)}`
-            : isFolder
+            : isFolder && publishedAs === undefined
             ? `${formatCount(addedEntries)} of ${formatCount(entries)} files added`
             : 'adding'}
         />
@@ -61,9 +64,14 @@ function listed (all: readonly Upload[]): readonly Upload[] {
   return [...newest.filter(hasPriority), ...newest.filter((upload) => !hasPriority(upload))].slice(0, maxRows)
 }
 
-export function UploadList ({ session }: { readonly session: Session }): JSX.Element | null {
+/** With `name`, lists only the unfinished and failed uploads to that name. */
+export function UploadList (
+  { session, name }: { readonly session: Session, readonly name?: string }
+): JSX.Element | null {
   const uploads = uploadsOf(session)
-  const { all } = useUploads(session)
+  const all = useUploads(session).all.filter((upload) =>
+    name === undefined || (upload.publishedAs === name && (isActive(upload) || upload.state.kind === 'failed'))
+  )
   if (all.length === 0) return null
   const ended = all.filter((upload) => !isActive(upload)).length
   const done = all.filter(({ state }) => state.kind === 'done').length
@@ -71,7 +79,7 @@ export function UploadList ({ session }: { readonly session: Session }): JSX.Ele
     <section class="uploads" aria-label="Uploads">
       <p class="sr-only" role="status">{done} of {all.length} added</p>
       <div class="uploads-head">
-        <h3 class="num">{done} of {all.length} added</h3>
+        {name === undefined ? <h3 class="num">{done} of {all.length} added</h3> : <h2>Uploads</h2>}
         {ended > 0 && (
           <Button
             tone="quiet"

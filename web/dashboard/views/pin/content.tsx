@@ -3,7 +3,8 @@ import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import type { Item } from '../../content/location.ts'
-import { hrefOfPath, itemFinder, parsePath } from '../../content/location.ts'
+import { itemFinder, parsePath } from '../../content/location.ts'
+import type { Content } from '../../content/read.ts'
 import type { Copies } from '../../copies.ts'
 import { useRoute } from '../../route.ts'
 import type { ContentLinks, Session } from '../../session/session.ts'
@@ -13,7 +14,7 @@ import { Empty, ErrorState, Loading } from '../../ui/index.ts'
 import type { Statuses } from './details.ts'
 import { useCopies } from './holders.tsx'
 import { ItemContent } from './item.tsx'
-import { Crumbs, Stepper } from './navigation.tsx'
+import { Crumbs, type HrefOf, Stepper } from './navigation.tsx'
 
 /** Time in ms to wait for the content before showing an explanation of the delay. */
 const hintDelay = 5_000
@@ -53,20 +54,32 @@ function Searching (
 /** How often the links of the open item are renewed, in ms. They expire after an hour. */
 const renewalInterval = 20 * 60_000
 
+/** Provides the controls that change the content. */
+export interface ContentEditor {
+  /** Returns the buttons for the open file or folder. */
+  readonly itemActions: (content: Content) => JSX.Element
+  /** Returns the button beside an entry of the open folder. */
+  readonly entryAction: (name: string) => JSX.Element
+}
+
 interface PinContentProps {
   readonly session: Session
   readonly pin: Pin
   readonly statuses: Loaded<Statuses>
+  /** The CID of the content. For a version of a name, it differs from the CID of the pin. */
+  readonly root: string
+  readonly rootName: string
+  readonly hrefOf: HrefOf
+  readonly editor?: ContentEditor | undefined
 }
 
-export function PinContent ({ session, pin, statuses }: PinContentProps): JSX.Element {
-  const root = pin.cid.toString()
+export function PinContent ({ session, pin, statuses, root, rootName, hrefOf, editor }: PinContentProps): JSX.Element {
   const path = parsePath(useRoute().query['path'])
-  const href = hrefOfPath(root, path)
+  const key = [root, ...path].join('/')
   const find = useMemo(() => itemFinder(session.client, root), [session, root])
   const [loaded, reload] = useLoaded(
     session,
-    href,
+    key,
     async (signal): Promise<readonly [Item, ContentLinks | undefined]> => {
       const item = await find(path, { signal })
       // A peer of an earlier release has no tickets. The content is then read through the client.
@@ -80,11 +93,10 @@ export function PinContent ({ session, pin, statuses }: PinContentProps): JSX.El
     const timer = setInterval(reload, renewalInterval)
     return () => clearInterval(timer)
   }, [reload])
-  const rootName = pin.name === '' ? root.slice(-12) : pin.name
   const name = path.at(-1)
   // The item that was shown last. While the next one loads, it keeps the stepper in place, and with it the focus.
   const last = useRef<{ readonly item: Item, readonly path: readonly string[] }>(undefined)
-  const cameFrom = useMemo(() => last.current?.path[path.length], [href])
+  const cameFrom = useMemo(() => last.current?.path[path.length], [key])
   if (loaded.kind === 'loaded') last.current = { item: loaded.value[0], path }
   const folderPath = path.slice(0, -1)
   const folder = last.current?.path.slice(0, -1).join('/') === folderPath.join('/')
@@ -94,23 +106,25 @@ export function PinContent ({ session, pin, statuses }: PinContentProps): JSX.El
     <section class="panel content" aria-label="Content">
       {name !== undefined && (
         <div class="content-bar">
-          <Crumbs root={root} rootName={rootName} path={path} />
-          {folder !== undefined && <Stepper root={root} folderPath={folderPath} folder={folder} name={name} />}
+          <Crumbs hrefOf={hrefOf} rootName={rootName} path={path} />
+          {folder !== undefined && <Stepper hrefOf={hrefOf} folderPath={folderPath} folder={folder} name={name} />}
         </div>
       )}
-      {loaded.kind === 'loading' && <Searching key={href} session={session} pin={pin} statuses={statuses} />}
+      {loaded.kind === 'loading' && <Searching key={key} session={session} pin={pin} statuses={statuses} />}
       {loaded.kind === 'failed' && (
         <ErrorState title="Could not load the content" error={loaded.error} onRetry={reload} />
       )}
       {loaded.kind === 'loaded' && (
         <ItemContent
-          key={href}
+          key={key}
           client={session.client}
           item={loaded.value[0]}
           links={loaded.value[1]}
           title={name ?? rootName}
           lastOpened={cameFrom}
-          hrefOf={(entry) => hrefOfPath(root, [...path, entry])}
+          hrefOf={(entry) => hrefOf([...path, entry])}
+          actions={editor?.itemActions(loaded.value[0].content)}
+          entryAction={editor?.entryAction}
         />
       )}
     </section>

@@ -1,5 +1,6 @@
 /** Tracks the live state of one pin: its options, its status on every peer, and the connected peer's progress. */
 import { useEffect, useState } from 'preact/hooks'
+import { codeOfStatus } from '../../../../src/foreign-errors.ts'
 import type { PinInfoShort } from '../../../../src/pin/pin-info.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import type { PinProgress } from '../../../../src/tracker/tracker.ts'
@@ -117,3 +118,10 @@ export function usePinDetails (session: Session, cid: string): PinDetails {
     }
   }
 }
+
+/** A copy that lacks space does not count, because its machine retries by itself when it has more. */
+export const hasRetryableError = ({ statuses }: PinDetails): boolean =>
+  statuses.kind === 'loaded'
+  && [...statuses.value.values()].some((info) =>
+    toneOf(info.status) === 'bad' && info.status !== 'cluster_error' && codeOfStatus(info) !== 'out_of_space'
+  )

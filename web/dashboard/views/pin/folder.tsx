@@ -69,11 +69,14 @@ interface PagedProps {
   readonly entries: readonly DirectoryEntry[]
   readonly lastOpened: string | undefined
   readonly hrefOf: (name: string) => string
+  readonly entryAction: ((name: string) => JSX.Element) | undefined
   readonly children: (entry: DirectoryEntry) => JSX.Element
 }
 
 /** A list of links that grows on request. It returns the focus to the entry that the user came back from. */
-function Paged ({ label, class: style, entries, lastOpened, hrefOf, children }: PagedProps): JSX.Element | null {
+function Paged (
+  { label, class: style, entries, lastOpened, hrefOf, entryAction, children }: PagedProps
+): JSX.Element | null {
   const last = entries.findIndex(({ name }) => name === lastOpened)
   const [shown, setShown] = useState((Math.floor(Math.max(0, last) / pageSize) + 1) * pageSize)
   const list = useRef<HTMLUListElement>(null)
@@ -87,6 +90,7 @@ function Paged ({ label, class: style, entries, lastOpened, hrefOf, children }: 
         {entries.slice(0, shown).map((entry) => (
           <li key={entry.name}>
             <a href={hrefOf(entry.name)} title={entry.name}>{children(entry)}</a>
+            {entryAction?.(entry.name)}
           </li>
         ))}
       </ul>
@@ -99,7 +103,7 @@ function Paged ({ label, class: style, entries, lastOpened, hrefOf, children }: 
   )
 }
 
-export interface FolderProps extends Pick<PagedProps, 'lastOpened' | 'hrefOf'> {
+export interface FolderProps extends Pick<PagedProps, 'lastOpened' | 'hrefOf' | 'entryAction'> {
   readonly client: ClusterClient
   readonly folder: Folder
 }

@@ -141,7 +141,7 @@ function ProgressLine ({ progress }: { readonly progress: PinProgress }): JSX.El
 export function useCopies (session: Session, pin: Pin, statuses: Loaded<Statuses>): Copies | undefined {
   const members = useMembers(session)
   const { inventory } = useChanges(pinListOf(session))
-  const reported = inventory.isUnavailable ? undefined : inventory.health.get(pin.cid.toString())
+  const reported = inventory.healthOfPin(pin.cid.toString())
   return statuses.kind === 'loaded' ? copiesOf(pin, statuses.value, members, reported) : undefined
 }
 

@@ -15,10 +15,12 @@ interface ItemProps extends Omit<FolderProps, 'folder'> {
   readonly item: Item
   readonly links: ContentLinks | undefined
   readonly title: string
+  /** Further buttons, beside the one that downloads the item. */
+  readonly actions: JSX.Element | undefined
 }
 
 function FileItem (
-  { client, item: { cid }, links, title, size, head }: ItemProps & Extract<Content, { kind: 'file' }>
+  { client, item: { cid }, links, title, actions, size, head }: ItemProps & Extract<Content, { kind: 'file' }>
 ): JSX.Element {
   const media = mediaOf(head)
   const fileName = fileNameOf(title, head)
@@ -42,6 +44,7 @@ function FileItem (
             url={links?.download(savedName)}
             open={(signal) => ({ size, content: client.cat(cid, { signal, timeout: 0 }) })}
           />
+          {actions}
         </div>
       </div>
       <PreviewBody preview={preview} file={file} />
@@ -61,7 +64,7 @@ function summaryOf ({ entries }: Folder): string {
 }
 
 export function ItemContent (props: ItemProps): JSX.Element {
-  const { item: { cid, content }, links, title, ...folderProps } = props
+  const { item: { cid, content }, links, title, actions, ...folderProps } = props
   if (content.kind === 'file') return <FileItem {...props} {...content} />
   if (content.kind === 'symlink') {
     return (
@@ -74,12 +77,15 @@ export function ItemContent (props: ItemProps): JSX.Element {
     <>
       <div class="content-bar">
         <p class="muted num">{summaryOf(content)}</p>
-        <DownloadButton
-          label="Download as ZIP"
-          name={`${title}.zip`}
-          url={links?.archive(title)}
-          open={async (signal) => await archiveOf(props.client, cid, title, { signal })}
-        />
+        <div class="view-actions">
+          {actions}
+          <DownloadButton
+            label="Download as ZIP"
+            name={`${title}.zip`}
+            url={links?.archive(title)}
+            open={async (signal) => await archiveOf(props.client, cid, title, { signal })}
+          />
+        </div>
       </div>
       <FolderContent {...folderProps} folder={content} />
     </>

@@ -3,7 +3,6 @@ import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import { type SortKey, startsDescending } from '../../pin-list/criteria.ts'
 import type { PinList } from '../../pin-list/pin-list.ts'
-import { navigate } from '../../route.ts'
 import { Icon } from '../../ui/icons.tsx'
 import { changeCriteria } from './filters.tsx'
 import { RowPool } from './row-pool.ts'
@@ -47,8 +46,8 @@ function selectRange (list: PinList, from: number, to: number, selected: boolean
 }
 
 function open (list: PinList, index: number): void {
-  const cid = list.table.cids[list.rows[index] ?? -1]
-  if (cid !== undefined) navigate('pins', cid)
+  const row = list.rows[index]
+  if (row !== undefined) location.hash = list.hrefAt(row)
 }
 
 /** Returns the new active row for a navigation key, or undefined for any other key. */

@@ -2,6 +2,8 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { RemovedPin } from '../../../../src/api/client.ts'
+import type { Pin } from '../../../../src/pin/pin.ts'
+import { publishedName } from '../../../../src/sharing/titles.ts'
 import { restore } from '../../actions.ts'
 import { pinListOf } from '../../pin-list/pin-list.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
@@ -9,34 +11,57 @@ import { mayChange } from '../../session/permissions.ts'
 import type { Session } from '../../session/session.ts'
 import type { Column } from '../../ui/index.ts'
 import { Button, Empty, ErrorState, formatCount, formatTime, LinkButton, Loading } from '../../ui/index.ts'
-import { Notice, Panel, shorten, Table, useLoaded, ViewHead } from '../../ui/index.ts'
+import { Notice, Panel, plural, shorten, Table, useLoaded, ViewHead } from '../../ui/index.ts'
 
 const limit = 500
+/** Versions of a name that were removed within this many ms of each other are listed and restored together. */
+const sameRemoval = 60_000
+
+interface RemovedFile extends RemovedPin {
+  /** The pin itself, or the versions of a name. */
+  readonly pins: Pin[]
+}
+
+const nameIn = ({ cid, name }: Pin): string | undefined => publishedName({ cid: String(cid), name })
+
+function nameOf ({ pin, pins }: RemovedFile): string {
+  const name = nameIn(pin)
+  return name === undefined
+    ? pin.name || shorten(String(pin.cid), 12, 8)
+    : `${name} (${plural(pins.length, 'version')})`
+}
 
 interface Removals {
-  readonly files: readonly RemovedPin[]
+  readonly files: readonly RemovedFile[]
   readonly isTruncated: boolean
 }
 
 /** Leaves out shards and cluster DAGs, which are restored with their file. */
 async function latestRemovals (session: Session, signal: AbortSignal): Promise<Removals> {
-  const files: RemovedPin[] = []
+  const files: RemovedFile[] = []
+  const byName = new Map<string, RemovedFile>()
   for await (const removed of session.client.removedPins({ signal })) {
     if (removed.pin.type !== 'pin' && removed.pin.type !== 'meta-pin') continue
-    if (files.length === limit) return { files, isTruncated: true }
-    files.push(removed)
+    const { pin, removedAt } = removed
+    const last = byName.get(pin.name)
+    const pins = last !== undefined && Math.abs(last.removedAt - removedAt) < sameRemoval ? last.pins : []
+    if (pins.length === 0) {
+      if (files.length === limit) return { files, isTruncated: true }
+      files.push({ ...removed, pins })
+    }
+    pins.push(pin)
+    if (nameIn(pin) !== undefined) byName.set(pin.name, { ...removed, pins })
   }
   return { files, isTruncated: false }
 }
 
 function RemovedTable ({ session, files, isTruncated }: Removals & { readonly session: Session }): JSX.Element {
-  const [restoring, setRestoring] = useState<readonly RemovedPin[]>([])
-  const run = (chosen: readonly RemovedPin[]): void => {
+  const [restoring, setRestoring] = useState<readonly RemovedFile[]>([])
+  const run = (chosen: readonly RemovedFile[]): void => {
     setRestoring(chosen)
-    void restore(session, chosen.map(({ pin }) => pin)).finally(() => setRestoring([]))
+    void restore(session, chosen.flatMap(({ pins }) => pins)).finally(() => setRestoring([]))
   }
-  const nameOf = ({ pin }: RemovedPin): string => pin.name === '' ? shorten(String(pin.cid), 12, 8) : pin.name
-  const action: Column<RemovedPin> = {
+  const action: Column<RemovedFile> = {
     key: 'restore',
     title: 'Action',
     numeric: true,
@@ -46,7 +71,7 @@ function RemovedTable ({ session, files, isTruncated }: Removals & { readonly se
       </Button>
     )
   }
-  const columns: ReadonlyArray<Column<RemovedPin>> = [
+  const columns: ReadonlyArray<Column<RemovedFile>> = [
     { key: 'name', title: 'Name', cell: (file) => <bdi class="removed-name">{nameOf(file)}</bdi> },
     { key: 'removed', title: 'Removed', cell: ({ removedAt }) => formatTime(removedAt) },
     {

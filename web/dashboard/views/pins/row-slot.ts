@@ -17,8 +17,8 @@ const text = (parent: HTMLElement): Text => parent.appendChild(document.createTe
 const svg = 'http://www.w3.org/2000/svg'
 
 /** Number of columns that are filled during fast scrolling. The remaining columns stay blank. */
-const quickColumns = 2
-const columns = ['name', 'sharing', 'status', 'reason', 'copies', 'size', 'added', 'shortCid'] as const
+const quickColumns = 3
+const columns = ['name', 'sharing', 'history', 'status', 'reason', 'copies', 'size', 'added', 'shortCid'] as const
 
 export class RowSlot {
   readonly element = document.createElement('div')
@@ -56,6 +56,7 @@ export class RowSlot {
     const parents = [
       this.#name,
       child(name, 'span', 'sharing'),
+      child(name, 'span', 'history-note'),
       this.#badge,
       child(status, 'span', 'reason'),
       ...['copies num', 'size num', 'added num', 'cid mono'].map((kind) => cell(element, kind))
@@ -80,7 +81,7 @@ export class RowSlot {
     this.element.hidden = true
   }
 
-  /** Updates the row's content. With `isQuick`, writes only the name and its mark. */
+  /** Updates the row's content. With `isQuick`, writes only the name and its marks. */
   fill (next: RowText, isActive: boolean, isQuick: boolean): void {
     const shown = this.#shown
     this.cid = next.cid
@@ -96,6 +97,10 @@ export class RowSlot {
     }
     if (shown?.isNamed !== next.isNamed) this.#name.classList.toggle('unnamed', !next.isNamed)
     if (shown?.sharing !== next.sharing) this.element.classList.toggle('shared', next.sharing !== '')
+    if (shown?.history !== next.history) {
+      this.element.classList.toggle('versioned', next.history !== '')
+      this.element.classList.toggle('conflicted', next.hasConflicts)
+    }
     if (shown?.tone !== next.tone) this.#badge.className = `badge ${next.tone}`
     this.#shown = next
   }
@@ -117,7 +122,7 @@ export class RowSlot {
     this.element.id = `${prefix}-${this.index}`
     this.element.ariaRowIndex = String(this.index + 2)
     this.element.dataset['index'] = String(this.index)
-    this.#name.href = `#/pins/${this.cid}`
+    this.#name.href = this.#shown?.href ?? ''
     this.#name.title = this.#shown?.isNamed === true ? this.#shown.name : ''
   }
 }

@@ -1,7 +1,7 @@
 /** Computes the display text of a pin row. */
 import type { FileState, MissingReason } from '../../../../src/api/client.ts'
 import { missingReasons } from '../../../../src/replication/inventory/report.ts'
-import { formatBytes, formatDay, shorten } from '../../format.ts'
+import { formatBytes, formatDay, plural, shorten } from '../../format.ts'
 import type { FileType } from '../../pin-list/file-types.ts'
 import type { Health } from '../../pin-list/health.ts'
 import type { PinList } from '../../pin-list/pin-list.ts'
@@ -9,6 +9,7 @@ import type { Tone } from '../../ui/status.tsx'
 
 export interface RowText {
   readonly cid: string
+  readonly href: string
   /** The CID, truncated in the middle. */
   readonly shortCid: string
   /** The name, or else the start and the end of the CID. */
@@ -16,6 +17,9 @@ export interface RowText {
   readonly isNamed: boolean
   readonly type: FileType
   readonly sharing: string
+  /** For a name, the number of its conflicts, or else of its versions. */
+  readonly history: string
+  readonly hasConflicts: boolean
   readonly tone: Tone
   readonly status: string
   /** Why copies are missing. */
@@ -64,21 +68,32 @@ const copiesOf = ({ state, copies, minimum, missing }: Health): string =>
 export function rowText (list: PinList, row: number, now: number): RowText {
   const { table } = list
   const cid = table.cids[row] ?? ''
-  const name = table.names[row] ?? ''
+  const named = table.nameAt(row)
+  const conflicts = named?.conflicts.length ?? 0
+  const name = named?.name ?? table.names[row] ?? ''
   const health = list.healthOf(row)
   const size = list.sizeOf(row)
   const [tone, status] = health === undefined ? ['idle', 'Checking…'] as const : labelOf(health)
   const { bytes = 0, totalBytes = 0 } = health?.state === 'pending' ? list.progress.get(cid) ?? {} : {}
   return {
     cid,
-    shortCid: shorten(cid, 4, 6),
+    href: list.hrefAt(row),
+    shortCid: shorten(named?.current.content ?? cid, 4, 6),
     name: name === '' ? shorten(cid, 12, 8) : name,
     isNamed: name !== '',
     type: list.typeOf(row),
     sharing: list.sharingOf(row),
+    history: named === undefined
+      ? ''
+      : conflicts > 0
+      ? plural(conflicts, 'conflict')
+      : plural(named.versions.length, 'version'),
+    hasConflicts: conflicts > 0,
     tone,
     status: totalBytes > 0 ? `${status} ${Math.min(99, Math.floor(100 * bytes / totalBytes))} %` : status,
-    reason: health === undefined ? '' : reasonOf(health, list),
+    reason: health === undefined
+      ? ''
+      : `${list.inventory.degraded.has(cid) ? 'older version: ' : ''}${reasonOf(health, list)}`,
     copies: health === undefined ? '' : copiesOf(health),
     size: size === undefined ? '–' : formatBytes(size),
     added: formatDay(table.created[row], now),

@@ -2,20 +2,27 @@
 import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import type { PinEdit } from '../../../../src/pin/editing.ts'
-import { recover, setCopies, unpin } from '../../actions.ts'
+import type { Pin } from '../../../../src/pin/pin.ts'
+import { namesAmong, recover, setCopies, unpin } from '../../actions.ts'
 import { isRetryable } from '../../pin-list/health.ts'
 import { type PinList, pinListOf } from '../../pin-list/pin-list.ts'
 import { mayChange } from '../../session/permissions.ts'
 import type { Session } from '../../session/session.ts'
 import { openDialog } from '../../ui/dialog.tsx'
 import { Button, Dialog, formatCount, Notice, plural } from '../../ui/index.ts'
-import { CopiesFields, emptyOptions, type OptionsDraft, requestFrom } from '../pin-options.tsx'
+import { CopiesFields, draftOf, emptyOptions, type OptionsDraft, requestFrom } from '../pin-options.tsx'
 
 function CopiesDialog (
-  { count, onEnd }: { readonly count: number, readonly onEnd: (edit?: PinEdit) => void }
+  { count, pin, onEnd }: {
+    readonly count: number,
+    readonly pin: Pin | undefined,
+    readonly onEnd: (edit?: PinEdit) => void
+  }
 ): JSX.Element {
-  const [draft, setDraft] = useState<OptionsDraft>({ ...emptyOptions, replication: 'copies' })
-  const parsed = requestFrom(draft)
+  const [draft, setDraft] = useState<OptionsDraft>(
+    pin === undefined ? { ...emptyOptions, replication: 'copies' } : draftOf(pin)
+  )
+  const parsed = requestFrom(draft, pin)
   const submit = (event: Event): void => {
     event.preventDefault()
     if ('error' in parsed) return
@@ -38,10 +45,16 @@ function CopiesDialog (
   )
 }
 
-async function changeCopies (session: Session, cids: readonly string[]): Promise<void> {
-  const edit = await openDialog<PinEdit>((end) => <CopiesDialog count={cids.length} onEnd={end} />)
+/** Asks for the number of copies, starting from those of `pin`, and sets it. */
+export async function changeCopies (
+  session: Session,
+  cids: readonly string[],
+  names = namesAmong(session, cids),
+  pin?: Pin
+): Promise<void> {
+  const edit = await openDialog<PinEdit>((end) => <CopiesDialog count={cids.length} pin={pin} onEnd={end} />)
   // The files may leave the current filter, and must not stay selected out of sight.
-  if (edit !== undefined && await setCopies(session, cids, edit)) pinListOf(session).clearSelection()
+  if (edit !== undefined && await setCopies(session, cids, edit, names)) pinListOf(session).clearSelection()
 }
 
 type Action = (session: Session, cids: readonly string[]) => Promise<unknown>

@@ -1,0 +1,204 @@
+/** Browser tests of names: their row, their page, and changing their content. */
+import type { Locator, Page } from '@playwright/test'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { ClusterClient } from '../../../src/api/client.ts'
+import { nameCalls } from '../../../src/api/client/names.ts'
+import { toArray } from '../../../src/async/to-array.ts'
+import type { NameVersion, PublishOptions } from '../../../src/names/names.ts'
+import type { PeerProcess } from '../../processes.ts'
+import { drop, errorsOf, expectAccessible, expectInside, goTo, isLive, rowOf, textFile } from '../support/dashboard.ts'
+import { expect, test } from '../support/fixtures.ts'
+
+function apiOf (node: PeerProcess) {
+  const client = new ClusterClient({ url: node.base })
+  const names = nameCalls(client.json)
+  /** Publishes a version of `notes` in which each file contains its own path. */
+  const publish = async (paths: readonly string[], options?: PublishOptions): Promise<NameVersion> => {
+    const entries = paths.map((path) => ({ kind: 'file', path, content: new Blob([path]) } as const))
+    return (await names.publish('notes', { kind: 'folder', entries }, options)).version
+  }
+  return { client, names, publish }
+}
+
+const click = async (scope: Page | Locator, name: string): Promise<void> =>
+  await scope.getByRole('button', { name, exact: true }).click()
+const entriesOf = (page: Page): Locator => page.getByRole('list', { name: 'Folder' }).locator('.entry-name')
+const versionsOf = (page: Page): Locator => page.getByRole('list', { name: 'Versions' }).getByRole('link')
+
+/** Checks that the page fits a phone and a desktop. */
+async function expectFits (page: Page): Promise<void> {
+  for (const width of [390, 1280]) {
+    await page.setViewportSize({ width, height: 800 })
+    await expectInside(page)
+  }
+}
+
+async function answer (page: Page, text: string | RegExp, button: string): Promise<void> {
+  await expect(page.getByRole('dialog')).toContainText(text)
+  await expectFits(page)
+  await click(page.getByRole('dialog'), button)
+}
+
+for (const mode of ['server', 'tab']) {
+  test(`edits, rolls back and removes a named folder in the dashboard of a ${mode}`, async ({ page, cluster }) => {
+    const errors = errorsOf(page)
+    const node = await cluster.peer('node')
+    const { client, names, publish } = apiOf(node)
+    const first = await publish(['first.txt'])
+    await page.goto(`${node.base}/webui/#${mode === 'tab' ? await cluster.link([node]) : ''}`)
+    if (mode === 'tab') await click(page, 'Join')
+    await isLive(page)
+    await goTo(page, 'Files')
+    await expect(rowOf(page, 'notes')).toContainText('1 version')
+    await publish(['2026/plan.txt', 'todo.txt'])
+    await expect(rowOf(page, 'notes')).toContainText(/^notes2 versionsOne copy/)
+    await rowOf(page, 'notes').getByRole('link').click()
+    await expect(page).toHaveURL(/#\/names\/notes$/)
+    await expect(entriesOf(page)).toHaveText(['2026', 'todo.txt'])
+    await expectFits(page)
+
+    await entriesOf(page).first().click()
+    await expect(entriesOf(page)).toHaveText(['plan.txt'])
+    await page.getByLabel('Files to add').setInputFiles([textFile('a.txt', 'a')])
+    await expect(entriesOf(page)).toHaveText(['a.txt', 'plan.txt'])
+    await drop(page, [textFile('a.txt', 'changed'), textFile('b.txt', 'b')])
+    await answer(page, 'already has a.txt', 'Add')
+    await expect(entriesOf(page)).toHaveText(['a.txt', 'b.txt', 'plan.txt'])
+    await click(page, 'Remove plan.txt')
+    await answer(page, 'Remove “plan.txt” from “notes”?', 'Remove')
+    await expect(entriesOf(page)).toHaveText(['a.txt', 'b.txt'])
+
+    await versionsOf(page).last().click()
+    await expect(entriesOf(page)).toHaveText(['first.txt'])
+    await expect(page.getByRole('button', { name: 'Add files' })).toBeHidden()
+    await entriesOf(page).click()
+    const [download] = await Promise.all([page.waitForEvent('download'), click(page, 'Download')])
+    expect(await readFile(await download.path(), 'utf8')).toBe('first.txt')
+    await expectFits(page)
+    await click(page, 'Restore this version')
+    await answer(page, 'published as a new version', 'Restore')
+    await expect(versionsOf(page)).toHaveCount(6)
+    await expect(page).toHaveURL(/#\/names\/notes$/)
+
+    await click(page, 'Retention…')
+    await page.getByLabel('Versions to keep').fill('8')
+    await page.getByLabel('Days to keep').fill('30')
+    await answer(page, 'will be removed', 'Save')
+    await expect(page.getByText('Keeps 8 versions, and every version for 30 days')).toBeVisible()
+    await click(page, 'Copies…')
+    await page.getByText('Custom').click()
+    await page.getByLabel('Minimum copies').fill('1')
+    await page.getByLabel('Maximum copies').fill('4')
+    await click(page, 'Save')
+    await expect.poll(async () => (await toArray(client.pins())).map((pin) => pin.replicationFactorMax))
+      .toEqual(Array(7).fill(4))
+    const before = await names.get('notes')
+    expect(before?.current).toMatchObject({ content: first.content, keep: 8, shared: false })
+
+    await goTo(page, 'Files')
+    await rowOf(page, 'notes').locator('.tick').click()
+    await click(page, 'Remove')
+    await answer(page, 'the name and its 7 versions', 'Remove')
+    await expect.poll(async () => await toArray(client.pins())).toEqual([])
+    await click(page, 'Undo')
+    await expect(rowOf(page, 'notes')).toContainText('7 versions')
+    await expect.poll(async () => await names.get('notes')).toEqual(before)
+    expect(errors).toEqual([])
+  })
+}
+
+test('asks before a change resolves a conflict or becomes public', async ({ page, cluster }) => {
+  const node = await cluster.peer('node')
+  const { client, names, publish } = apiOf(node)
+  // A version that is restored after the next one was published is a conflict.
+  const other = await publish(['other.txt'])
+  await names.remove('notes')
+  await publish(['a.txt'], { share: true })
+  await toArray(client.pinRestore([other.cid]))
+  await page.goto(`${node.base}/webui/#/pins`)
+  await expect(rowOf(page, 'notes')).toContainText('1 conflict')
+  await expectFits(page)
+  await page.goto(`${node.base}/webui/#/pins/${other.cid}`)
+  await expect(page.getByText('This is a conflicting version')).toBeVisible()
+  await expect(entriesOf(page)).toHaveText(['other.txt'])
+  await expectFits(page)
+  await page.getByRole('link', { name: 'Show the current version' }).click()
+  await expect(entriesOf(page)).toHaveText(['a.txt'])
+  await expectFits(page)
+  await expectAccessible(page)
+  await drop(page, [textFile('b.txt', 'b'), textFile('.env', 'secret')])
+  await answer(page, /left out: \.env.*resolves 1 conflict.*becomes public/, 'Add')
+  await expect(entriesOf(page)).toHaveText(['a.txt', 'b.txt'])
+  expect(await names.get('notes')).toMatchObject({ conflicts: [], current: { shared: true } })
+
+  // A name that is unshared while the dialog is open stays private.
+  await click(page, 'Remove b.txt')
+  await names.unshare('notes')
+  await click(page.getByRole('dialog'), 'Remove')
+  await expect(entriesOf(page)).toHaveText(['a.txt'])
+  expect((await names.get('notes'))?.current.shared).toBe(false)
+
+  // A name that is shared while the dialog is open does not get the file.
+  await drop(page, [textFile('a.txt', 'private')])
+  await expect(page.getByRole('dialog')).toBeVisible()
+  const shared = await publish(['a.txt'], { share: true })
+  await click(page.getByRole('dialog'), 'Add')
+  await expect(page.getByRole('region', { name: 'Uploads' })).toContainText('changed in the meantime')
+  await expectFits(page)
+  expect((await names.get('notes'))?.current.cid).toBe(shared.cid)
+
+  await versionsOf(page).last().click()
+  await click(page, 'Remove this version')
+  await answer(page, 'Remove the version of', 'Remove')
+  await expect(versionsOf(page)).toHaveCount(4)
+})
+
+test('publishes uploads under a name, queues edits, and restores a removed name', async ({ page, cluster }, info) => {
+  const node = await cluster.peer('node')
+  const name = 'trips/2026 #1?'
+  await mkdir(info.outputPath('trip'), { recursive: true })
+  await writeFile(
+    info.outputPath('trip/map.svg'),
+    '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 2 2"><circle r="2" fill="teal"/></svg>'
+  )
+  await page.goto(`${node.base}/webui/#/add`)
+  await page.getByLabel('Folder to add').setInputFiles(info.outputPath('trip'))
+  await page.getByLabel('Publish under a name').check()
+  await page.getByLabel('Name', { exact: true }).first().fill(name)
+  await expectFits(page)
+  await click(page, 'Publish trip')
+  await page.getByRole('link', { name: `published to ${name}` }).click()
+  await expect(page.locator('.thumbnail img')).toBeVisible()
+
+  const held = Promise.withResolvers<undefined>()
+  await page.route(/upload=edit/, async (route) => await held.promise.then(async () => await route.continue()))
+  for (const file of ['a.txt', 'b.txt']) await drop(page, [textFile(file, file)])
+  await expect(page.getByRole('progressbar', { name: 'Upload of a.txt' })).toBeVisible()
+  await expect(page.getByRole('region', { name: 'Uploads' })).toContainText('queued')
+  await expectFits(page)
+  held.resolve(undefined)
+  await expect(entriesOf(page)).toHaveText(['a.txt', 'b.txt'])
+
+  await goTo(page, 'Add')
+  await page.getByLabel('Files to add').setInputFiles([textFile('one.txt', 'one')])
+  await page.getByLabel('Publish under a name').check()
+  await page.getByLabel('Name', { exact: true }).first().fill(name)
+  await click(page, 'Publish one.txt')
+  await answer(page, 'replaces all of its content', 'Publish')
+  await page.goBack()
+  await page.getByLabel('File to add').setInputFiles([textFile('two.txt', 'two')])
+  await click(page, 'Publish')
+  await expect(page.getByRole('region', { name: 'Text of' })).toHaveText('two')
+  await expectFits(page)
+
+  await click(page, 'Remove')
+  await click(page.getByRole('dialog'), 'Remove')
+  await page.getByRole('link', { name: 'Recently removed' }).click()
+  await expectFits(page)
+  await click(page, `Restore ${name} (5 versions)`)
+  await goTo(page, 'Files')
+  await expect(rowOf(page, name)).toContainText('5 versions')
+  await page.goto(`${node.base}/webui/#/names/missing`)
+  await expect(page.getByRole('heading', { name: 'No such name' })).toBeVisible()
+  await expectFits(page)
+})

@@ -1,0 +1,118 @@
+/** Publishes changes to a name. The user must agree before a change resolves a conflict or becomes public. */
+import type { UploadEntry } from '../../../src/api/client.ts'
+import type { PublishCallOptions } from '../../../src/api/client/names.ts'
+import { ApiError } from '../../../src/api/errors.ts'
+import { headsOf } from '../../../src/names/history.ts'
+import type { NameSource, NameState, PublishOptions } from '../../../src/names/names.ts'
+import { listText, plural } from '../format.ts'
+import type { Session } from '../session/session.ts'
+import { confirm, type Confirmation } from '../ui/dialog.tsx'
+import { type UploadItem, uploadsOf } from '../uploads/uploads.ts'
+import { namesOf } from './calls.ts'
+
+export interface Change {
+  readonly name: string
+  /** The state that the user saw. It is undefined for a new name. */
+  readonly seen: NameState | undefined
+  readonly source: NameSource<readonly UploadEntry[]>
+}
+
+/** Returns what the user must know before any change to the name. */
+export const warningsOf = ({ name, current, conflicts }: NameState): readonly string[] => [
+  ...conflicts.length === 0 ? [] : [
+    `This also resolves ${
+      plural(conflicts.length, 'conflict')
+    } without merging. The other versions stay in the history only as long as old versions are kept.`
+  ],
+  ...current.shared ? [`“${name}” is shared, so this change becomes public.`] : []
+]
+
+/** Asks for confirmation, unless `text` is empty and there are no warnings. */
+export async function confirmChange (state: NameState, question: Confirmation): Promise<boolean> {
+  const text = [question.text, ...warningsOf(state)].join(' ').trim()
+  return text === '' || await confirm({ ...question, text })
+}
+
+/**
+ * Returns true if the change is still what the user agreed to. Adding files also applies to a newer version, such as
+ * the result of the previous upload in the queue.
+ */
+export function stillApplies ({ seen, source }: Change, latest: NameState | undefined): boolean {
+  if (seen === undefined || latest === undefined) return seen === latest
+  const isAddition = source.kind === 'edit' && source.remove === undefined
+  return (isAddition || latest.current.cid === seen.current.cid)
+    && (seen.current.shared || !latest.current.shared)
+    && latest.conflicts.every(({ cid }) => seen.conflicts.some((known) => known.cid === cid))
+}
+
+export async function publishChange (
+  session: Session,
+  change: Change,
+  options: PublishCallOptions = {}
+): Promise<void> {
+  const uploader = session.uploader?.(options.onUpload)
+  const names = await namesOf(uploader ?? session.client)
+  const latest = await names.get(change.name, { signal: options.signal })
+  // An earlier attempt may have succeeded without its response arriving.
+  if (latest?.versions.some(({ request }) => request === options.request) === true) return
+  if (!stillApplies(change, latest)) {
+    throw new ApiError(409, `“${change.name}” was changed in the meantime. Check it, and make your change again`, {
+      errorCode: 'heads_changed'
+    })
+  }
+  await names.publish(change.name, change.source, {
+    ...options,
+    ...uploader && { onUpload: undefined },
+    share: latest?.current.shared,
+    replaces: headsOf(latest).map(({ cid }) => cid)
+  })
+}
+
+interface NamedUpload extends Omit<Change, 'source'> {
+  readonly kind: 'file' | 'folder' | 'edit'
+  /** The paths of its entries are relative to the root of the name. */
+  readonly item: UploadItem
+  /** Says what the upload replaces, if anything. */
+  readonly note: string
+}
+
+/** Queues an upload to a name, after confirmation where needed. Returns false if the user declines. */
+export async function queueUpload (
+  session: Session,
+  { name, seen, kind, item, note }: NamedUpload,
+  options?: PublishOptions
+): Promise<boolean> {
+  const hiddenPart = ({ path }: UploadEntry): string | undefined =>
+    seen?.current.shared === true && kind !== 'file'
+      ? path.split('/').find((part) => part.startsWith('.') && !seen.current.hidden.includes(part))
+      : undefined
+  const hidden = [...new Set(item.entries.flatMap((entry) => hiddenPart(entry) ?? []))]
+  const entries = item.entries.filter((entry) => hiddenPart(entry) === undefined)
+  if (hidden.length > 0 && entries.length === 0) throw new Error(`“${name}” is shared, so it cannot take hidden files`)
+  const question = {
+    title: kind === 'edit' ? `Add ${item.title} to “${name}”?` : `Publish a new version of “${name}”?`,
+    text: hidden.length === 0 ? note : `${note} Hidden files are left out: ${listText(hidden)}.`,
+    action: kind === 'edit' ? 'Add' : 'Publish'
+  }
+  if (seen !== undefined && !await confirmChange(seen, question)) return false
+  // `crypto.randomUUID` is missing on pages that are served over plain HTTP.
+  const request = crypto.getRandomValues(new Uint32Array(4)).join('-')
+  const change = { name, seen, source: { kind, entries } }
+  uploadsOf(session).add(item, {
+    name,
+    publish: async (call) => await publishChange(session, change, { ...options, ...call, request, size: item.bytes })
+  })
+  return true
+}
+
+/** Queues an upload that becomes the whole content of a name, which may exist already. */
+export async function publishUpload (
+  session: Session,
+  name: string,
+  item: UploadItem,
+  options?: PublishOptions
+): Promise<boolean> {
+  const seen = await (await namesOf(session.client)).get(name)
+  const note = 'The upload replaces all of its content. The current version moves to the history.'
+  return await queueUpload(session, { name, seen, kind: item.isFolder ? 'folder' : 'file', item, note }, options)
+}

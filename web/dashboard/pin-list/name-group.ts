@@ -1,0 +1,31 @@
+/** Collects the versions of one name as their pins arrive, in any order. */
+import { newestFirst, stateOf } from '../../../src/names/history.ts'
+import type { NameState, NameVersion } from '../../../src/names/names.ts'
+
+export class NameGroup<Pin extends { readonly version: NameVersion }> {
+  readonly #pins = new Map<string, Pin>()
+  #current: Pin | undefined
+  #state: NameState | undefined
+
+  /** The pin of the current version. */
+  get current (): Pin | undefined {
+    return this.#current
+  }
+
+  /** Computed on demand, so that loading many versions does not sort them after each one. */
+  get state (): NameState | undefined {
+    return this.#state ??= stateOf(Array.from(this.#pins.values(), ({ version }) => version))
+  }
+
+  put (pin: Pin): void {
+    this.#pins.set(pin.version.cid, pin)
+    this.#state = undefined
+    if (this.#current === undefined || newestFirst(pin.version, this.#current.version) <= 0) this.#current = pin
+  }
+
+  remove (cid: string): void {
+    this.#pins.delete(cid)
+    this.#state = undefined
+    if (this.#current?.version.cid === cid) this.#current = this.#pins.get(this.state?.current.cid ?? '')
+  }
+}

@@ -1,0 +1,85 @@
+/** The actions on the page of a name. Each asks first where needed, and reports its outcome. */
+import type { NameState, NameVersion } from '../../../../src/names/names.ts'
+import { removeVersions, repin } from '../../actions.ts'
+import { hrefOfName, type Path } from '../../content/location.ts'
+import type { Folder } from '../../content/read.ts'
+import { formatTime, listText, plural, timeOfVersion } from '../../format.ts'
+import { confirmChange, publishChange, queueUpload } from '../../names/changes.ts'
+import { redirect } from '../../route.ts'
+import type { Session } from '../../session/session.ts'
+import { confirm, toast } from '../../ui/index.ts'
+import type { UploadItem } from '../../uploads/uploads.ts'
+import { together } from '../add/items.ts'
+
+export interface NameProps {
+  readonly session: Session
+  readonly state: NameState
+}
+
+export const dateOf = (version: NameVersion): string => formatTime(timeOfVersion(version))
+
+/** Runs `work` and then shows `href`, unless the user has gone to another page in the meantime. */
+async function thenShow (href: string, work: Promise<void>): Promise<void> {
+  const before = location.hash
+  await work
+  if (location.hash === before) redirect(href)
+}
+
+/** Adds files and folders to `folder`, which the current version has at `path`. */
+export async function addItems (
+  { session, state }: NameProps,
+  path: Path,
+  folder: Folder,
+  items: readonly UploadItem[]
+): Promise<void> {
+  const titles = items.map(({ title }) => title)
+  const existing = new Set(folder.entries.map(({ name }) => name))
+  const clashes = titles.filter((title) => existing.has(title))
+  const all = together(items, items.length === 1 ? titles.join() : plural(items.length, 'item'))
+  const entries = all.entries.map((entry) => ({ ...entry, path: [...path, entry.path].join('/') }))
+  const note = clashes.length === 0
+    ? ''
+    : `This folder already has ${listText(clashes)}. Files with the same path are replaced.`
+  const item = { ...all, entries, isFolder: items.some(({ isFolder }) => isFolder) }
+  await queueUpload(session, { name: state.name, seen: state, kind: 'edit', item, note })
+}
+
+export async function removePath ({ session, state }: NameProps, path: Path): Promise<void> {
+  const { name } = state
+  const title = `“${path.at(-1) ?? ''}”`
+  const text = 'You can get it back from the history, as long as a version that has it is kept.'
+  if (!await confirmChange(state, { title: `Remove ${title} from “${name}”?`, text, action: 'Remove', danger: true })) {
+    return
+  }
+  const source = { kind: 'edit', entries: [], remove: [path.join('/')] } as const
+  await thenShow(hrefOfName(name, path.slice(0, -1)), publishChange(session, { name, seen: state, source }))
+  toast({ text: `Removed ${title}` })
+}
+
+/** Publishes the content of a version again. For the current version, this only resolves the conflicts. */
+export async function makeCurrent ({ session, state }: NameProps, version: NameVersion): Promise<void> {
+  const { name } = state
+  const question = version.cid === state.current.cid
+    ? { title: 'Keep the current version?', text: 'The content stays as it is.', action: 'Keep' }
+    : {
+      title: `Restore the version of ${dateOf(version)}?`,
+      text: 'Its content is published as a new version. The current version moves to the history.',
+      action: 'Restore'
+    }
+  if (!await confirmChange(state, question)) return
+  const source = { kind: 'path', path: `/ipfs/${version.cid}/content` } as const
+  await thenShow(hrefOfName(name), publishChange(session, { name, seen: state, source }))
+  toast({ text: `“${name}” now has the content of ${dateOf(version)}` })
+}
+
+export async function removeVersion ({ session, state: { name } }: NameProps, version: NameVersion): Promise<void> {
+  const title = `the version of ${dateOf(version)}`
+  const text = 'Files that no other version has are removed from all machines.'
+  if (!await confirm({ title: `Remove ${title}?`, text, action: 'Remove', danger: true })) return
+  await thenShow(
+    hrefOfName(name),
+    removeVersions(session, name, version.cid).then((pins) => {
+      toast({ text: `Removed ${title}`, undo: async () => await repin(session, pins) })
+    })
+  )
+}

@@ -1,0 +1,124 @@
+/** Lists the versions of a name, and edits how long they are kept. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { maxVersions, settingsOf } from '../../../../src/names/history.ts'
+import type { NameVersion } from '../../../../src/names/names.ts'
+import { hrefOfName } from '../../content/location.ts'
+import { formatDuration } from '../../format.ts'
+import { publishChange, warningsOf } from '../../names/changes.ts'
+import { pinListOf } from '../../pin-list/pin-list.ts'
+import { mayChange } from '../../session/permissions.ts'
+import { openDialog } from '../../ui/dialog.tsx'
+import {
+  Badge,
+  Button,
+  Dialog,
+  Failure,
+  Field,
+  formatBytes,
+  Notice,
+  Panel,
+  plural,
+  Tag,
+  useChanges
+} from '../../ui/index.ts'
+import { labelOf } from '../pins/row-text.ts'
+import { dateOf, type NameProps } from './actions.ts'
+
+const day = 86_400_000
+const maxDays = 36_500
+
+function RetentionDialog ({ session, state, onClose }: NameProps & { readonly onClose: () => void }): JSX.Element {
+  const { name, current } = state
+  const before = settingsOf(state)
+  const daysBefore = String(Math.ceil(before.keepFor / day))
+  const [count, setCount] = useState(String(before.keep))
+  const [days, setDays] = useState(daysBefore)
+  const [failure, setFailure] = useState<unknown>()
+  const [busy, setBusy] = useState(false)
+  // A period that is not a whole number of days stays as it is, unless the user edits it.
+  const [keep, keepFor] = [Number(count), days === daysBefore ? before.keepFor : Number(days) * day]
+  const errorOf = (text: string, min: number, max: number): string | undefined =>
+    /^\d+$/.test(text) && Number(text) >= min && Number(text) <= max
+      ? undefined
+      : `Enter a whole number from ${min} to ${max}.`
+  const [countError, daysError] = [errorOf(count, 1, maxVersions - 1), errorOf(days, 0, maxDays)]
+  const warnings = [
+    ...keep < before.keep || keepFor < before.keepFor ? ['Versions beyond the new limits will be removed.'] : [],
+    // The content stays the same, so nothing new becomes public.
+    ...warningsOf({ ...state, current: { ...current, shared: false } })
+  ]
+  const submit = (event: Event): void => {
+    event.preventDefault()
+    if (busy || (countError ?? daysError) !== undefined) return
+    setBusy(true)
+    publishChange(session, { name, seen: state, source: { kind: 'path', path: current.content } }, { keep, keepFor })
+      .then(onClose, setFailure).finally(() => setBusy(false))
+  }
+  return (
+    <Dialog title={`Retention of “${name}”`} onClose={onClose}>
+      <form class="form" onSubmit={submit}>
+        <Field
+          label="Versions to keep"
+          type="number"
+          min={1}
+          value={count}
+          onInput={setCount}
+          error={countError}
+          hint="This includes the current version. Versions with the same content count once."
+        />
+        <Field
+          label="Days to keep a replaced version"
+          type="number"
+          min={0}
+          value={days}
+          onInput={setDays}
+          error={daysError}
+          hint="For this long, a version is kept even if there are more versions than that."
+        />
+        {warnings.length > 0 && <Notice tone="warning">{warnings.join(' ')}</Notice>}
+        {failure !== undefined && <Failure what="Could not save" error={failure} />}
+        <div class="dialog-actions">
+          <Button onClick={onClose}>Cancel</Button>
+          <Button tone="primary" type="submit" busy={busy}>Save</Button>
+        </div>
+      </form>
+    </Dialog>
+  )
+}
+
+export function History ({ shown, ...props }: NameProps & { readonly shown: NameVersion }): JSX.Element {
+  const { session, state } = props
+  const { inventory } = useChanges(pinListOf(session))
+  const { keep, keepFor } = settingsOf(state)
+  const edit = (): void => void openDialog((end) => <RetentionDialog {...props} onClose={() => end()} />)
+  const row = (version: NameVersion): JSX.Element => {
+    const { cid, size } = version
+    const isCurrent = cid === state.current.cid
+    const health = inventory.healthOfPin(cid)
+    const label = health === undefined || health.state === 'safe' ? undefined : labelOf(health)
+    return (
+      <li key={cid}>
+        <a href={hrefOfName(state.name, [], isCurrent ? undefined : cid)} aria-current={cid === shown.cid}>
+          <span class="entry-name num">{dateOf(version)}</span>
+          {isCurrent && <Tag>Current</Tag>}
+          {state.conflicts.some((conflict) => conflict.cid === cid) && <Badge tone="busy">Conflict</Badge>}
+          {label !== undefined && <Badge tone={label[0]}>{label[1]}</Badge>}
+          <span class="num">{formatBytes(size)}</span>
+        </a>
+      </li>
+    )
+  }
+  return (
+    <Panel title="History" aside={mayChange(session) && <Button icon="settings" onClick={edit}>Retention…</Button>}>
+      <ul class="folder versions" aria-label="Versions">{state.versions.map(row)}</ul>
+      <p class="muted">
+        Keeps {plural(keep, 'version')}
+        {keepFor > 0
+          && `, and every version for ${
+            keepFor % day === 0 ? plural(keepFor / day, 'day') : formatDuration(keepFor)
+          } after it is replaced`}.
+      </p>
+    </Panel>
+  )
+}
