@@ -124,7 +124,7 @@ export class PrivateLinks implements Startable {
 
   /** Stores a new link, and sends it to the other servers. Rejects if a server makes all pins public. */
   async create (request: Omit<Link, 'createdAt'>): Promise<CreatedLink> {
-    const { options, clock, monitor } = this.#peer.context
+    const { options, clock } = this.#peer.context
     const own = this.#protocol.openness()
     if (options.followerMode) throw new FollowerModeError()
     if (own.servesAll) throw servesAllError('this machine')
@@ -137,7 +137,7 @@ export class PrivateLinks implements Startable {
       const servers = await this.#publish()
       const mirror = servers.find(({ servesAll }) => servesAll)
       if (mirror !== undefined) throw servesAllError(mirror.name)
-      const hasGoPeer = monitor.latestValid('ping').some(({ peer }) => this.#isGoPeer(peer))
+      const hasGoPeer = this.#otherServers().some((server) => this.#isGoPeer(server.id))
       const unconfirmed = servers.filter(({ hasLinks }) => hasLinks !== true).map(({ name }) => name)
       return { id, token, link, unconfirmed, kubo: hasGoPeer || [own, ...servers].some(({ kubo }) => kubo) }
     } catch (error) {
@@ -170,23 +170,33 @@ export class PrivateLinks implements Startable {
 
   /** Stores the changes, and sends them to the online servers. Returns the other servers that may serve links. */
   async #publish (): Promise<readonly Server[]> {
-    const { self, clock } = this.#peer.context
+    const { clock } = this.#peer.context
     const { version } = this.#links
     await this.#links.save()
     // The servers that take too long are reported as unconfirmed, and get the change in the background.
     await within(clock, deliveryTimeout, this.#tasks, async (options) => await this.#exchange.withAll(options))
       .catch(() => {})
-    const servers = this.#peer.members().flatMap(({ id, name, kind }): Server | [] => {
+    const servers = this.#otherServers().flatMap(({ id, name }): Server | [] => {
       const last = this.#deliveries.get(id.toString())
       const delivery = last !== undefined && last.version >= version ? last.delivery : undefined
-      if (id.equals(self) || kind === 'tab' || delivery === 'unsupported' || this.#isGoPeer(id)) return []
-      return { name: name || id.toString(), ...delivery }
+      return delivery === 'unsupported' || this.#isGoPeer(id) ? [] : { name: name || id.toString(), ...delivery }
     })
     const verdicts = new Set(servers.map(({ isTrusted }) => isTrusted))
     if (verdicts.has(true) || !verdicts.has(false)) return servers
     throw new CodedError('the other machines do not trust this one. Manage links on a trusted machine', {
       errorCode: 'untrusted_peer'
     })
+  }
+
+  /** Includes offline servers, and new ones that are not in the list of members yet. */
+  #otherServers (): ReadonlyArray<{ readonly id: PeerId, readonly name: string }> {
+    const { self, monitor } = this.#peer.context
+    const online = monitor.latestValid('ping').map(({ peer: id }) => {
+      const { peerName: name = '', light } = monitor.latestPing(id) ?? {}
+      return { id, name, kind: light === true ? 'tab' : 'server' }
+    })
+    const all = new Map([...online, ...this.#peer.members()].map((member) => [member.id.toString(), member]))
+    return [...all.values()].filter(({ id, kind }) => kind === 'server' && !id.equals(self))
   }
 
   #isGoPeer (peer: PeerId): boolean {
@@ -196,11 +206,15 @@ export class PrivateLinks implements Startable {
 
   async #send (peer: PeerId, options: AbortOptions): Promise<void> {
     const { version } = this.#links
+    const key = peer.toString()
+    // A server that has responded before lacks the protocol only while it restarts, and still has its links.
+    const hasResponded = typeof this.#deliveries.get(key)?.delivery === 'object'
     const delivery = await sendLinks(this.#protocol, peer, options).catch((error: unknown) => {
-      if (error instanceof Error && error.name === 'UnsupportedProtocolError') return 'unsupported' as const
+      if (!hasResponded && error instanceof Error && error.name === 'UnsupportedProtocolError') {
+        return 'unsupported' as const
+      }
       throw error
     })
-    const key = peer.toString()
     if (version >= (this.#deliveries.get(key)?.version ?? 0)) this.#deliveries.set(key, { version, delivery })
     // A server without the protocol is tried again too, because it may still be starting.
     if (delivery === 'unsupported' || !delivery.hasLinks) throw new Error('the server did not take all links')

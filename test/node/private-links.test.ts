@@ -29,32 +29,35 @@ const withGateway = { CLUSTER_GATEWAY_LISTENMULTIADDRESS: anyPort }
 async function start (
   more: Record<string, string>,
   through?: NodePeer,
-  consensus: 'crdt' | 'raft' = 'crdt'
-): Promise<NodePeer> {
+  consensus: 'crdt' | 'raft' = 'crdt',
+  existing?: string
+): Promise<NodePeer & { readonly folder: string }> {
   const environment = {
     CLUSTER_SECRET: 'ab'.repeat(32),
     CLUSTER_MDNSINTERVAL: '0s',
-    CLUSTER_MONITORPINGINTERVAL: '2s',
     CLUSTER_LISTENMULTIADDRESS: anyPort,
     CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
     CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
     CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort,
     ...more
   }
-  const folder = join(await temporaryFolder(), 'peer')
+  const folder = existing ?? join(await temporaryFolder(), 'peer')
   const configure = (config: Config): Config =>
     consensus === 'raft' ? { ...config, consensus: { ...config.consensus, raft: defaultsOf(raftSchema) } } : config
   const peer = await createNodePeer({ folder, environment, configure, bootstrap: through?.addresses() })
   onTestFinished(async () => await peer.stop())
   await peer.start()
   await peer.ready()
-  for (const each of through === undefined ? [] : [peer, through]) {
+  const peers = through === undefined ? [peer] : [peer, through]
+  for (
+    const url of peers.flatMap((each) => ['ping', 'freespace'].map((name) => `${apiOf(each)}/monitor/metrics/${name}`))
+  ) {
     await vi.waitFor(
-      async () => expect(JSON.parse(await textOf(`${apiOf(each)}/monitor/metrics/ping`))).toHaveLength(2),
+      async () => expect(JSON.parse(await textOf(url))).toHaveLength(peers.length),
       30_000
     )
   }
-  return peer
+  return Object.assign(peer, { folder })
 }
 
 const ctl = async (peer: NodePeer, ...args: string[]) => await runCtlAt(peer.restAddresses()[0] ?? '', args)
@@ -84,12 +87,11 @@ async function addPhotos (peer: NodePeer): Promise<readonly [root: string, trip:
 it.for(['crdt', 'raft'] as const)(
   'serves only the linked path on every gateway, until it is revoked (%s)',
   async (consensus) => {
-    const holder = await start(withGateway, undefined, consensus)
-    const [root, trip] = await addPhotos(holder)
-    const { pathname: first } = new URL(await share(holder, '--label', 'Ana', `${root}/trip`))
-    await holder.stop()
-    await holder.start()
-    await holder.ready()
+    const stopped = await start(withGateway, undefined, consensus)
+    const [root, trip] = await addPhotos(stopped)
+    const { pathname: first } = new URL(await share(stopped, '--label', 'Ana', `${root}/trip`))
+    await stopped.stop()
+    const holder = await start(withGateway, undefined, consensus, stopped.folder)
     const other = await start(withGateway, holder, consensus)
     const { pathname: second } = new URL(await share(holder, '--expire-in', '1d', `${root}/trip/a.txt`))
     const gateways = [await gatewayOf(holder), await gatewayOf(other)]
@@ -112,7 +114,7 @@ it.for(['crdt', 'raft'] as const)(
     for (const gateway of gateways) {
       expect([await statusOf(gateway + first), await statusOf(gateway + second)]).toEqual([404, 200])
     }
-    await holder.unpin((await collect(holder.pins()))[0]?.cid ?? expect.unreachable())
+    expect((await ctl(holder, 'pin', 'rm', '--no-status', root)).code).toBe(0)
     expect((await ctl(holder, 'pin', 'restore', root)).code).toBe(0)
     for (const gateway of gateways) {
       await vi.waitFor(async () => expect(await statusOf(gateway + second)).toBe(404), 30_000)
