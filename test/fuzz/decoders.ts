@@ -100,6 +100,7 @@ import type { Decoder } from './decoder.ts'
 import { pieces, readAll } from './decoder.ts'
 import { dhtDecoders } from './dht.ts'
 import { levelFiles, tableAround } from './level-files.ts'
+import { nameDecoders } from './names.ts'
 import { raftDecoders } from './raft.ts'
 import { relayDecoders } from './relay.ts'
 import { rewardsDecoders } from './rewards.ts'
@@ -797,6 +798,7 @@ export const decoders: readonly Decoder[] = [
     decode: (bytes) => isVersion(versionPin({}, () => new TextDecoder().decode(bytes)))
   },
   ...linkDecoders,
+  ...nameDecoders,
   ...raftDecoders,
   ...relayDecoders,
   ...rewardsDecoders,

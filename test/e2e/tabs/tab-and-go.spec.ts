@@ -85,6 +85,9 @@ test.describe(`a tab among two Go peers${missing}`, () => {
       await expect.poll(() => peer.ctl('peers', 'ls')).not.toContain('ERROR')
     }
 
+    await expect(page.evaluate(async () => await lab.peer.names.publish('notes', 'text')))
+      .rejects.toThrow('the reachable servers run Go IPFS Cluster')
+
     // Content added by the tab reaches both kubo nodes.
     const bytes = randomBytes(700_000)
     const added = await page.evaluate(async (given) => await lab.addBytes('from-tab.bin', Uint8Array.from(given)), [

@@ -3,7 +3,6 @@ import type { NameClient, NameVersion } from 'pinswarm/web'
 
 export interface Item {
   readonly id: string
-  readonly time: number
   readonly text: string
 }
 
@@ -18,11 +17,11 @@ async function merge (names: NameClient, heads: readonly NameVersion[]): Promise
     heads.map(async (head) => JSON.parse(await (await names.read(head)).text()) as Item[])
   )
   const items = new Map(lists.flat().map((item) => [item.id, item]))
-  return [...items.values()].sort((one, other) => one.time - other.time || (one.id < other.id ? -1 : 1))
+  return [...items.values()]
 }
 
 export async function append (names: NameClient, text: string): Promise<void> {
-  const item: Item = { id: crypto.randomUUID(), time: Date.now(), text }
+  const item: Item = { id: crypto.randomUUID(), text }
   await names.update(name, async (heads) => JSON.stringify([...await merge(names, heads), item]))
 }
 

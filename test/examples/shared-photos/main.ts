@@ -96,8 +96,8 @@ async function run (join?: string): Promise<void> {
   await show(peer)
   // `events:dropped` is emitted without a subscription if events may have been missed, for example when another tab
   // takes over the peer.
-  for await (const { type } of peer.client.events({ types: ['pin:added'] })) {
-    if (type === 'pin:added' || type === 'events:dropped') await show(peer)
+  for await (const { type, data } of peer.client.events({ types: ['pin:added'] })) {
+    if ((type === 'pin:added' && data.metadata['kind'] === 'photo') || type === 'events:dropped') await show(peer)
   }
 }
 

@@ -1,6 +1,6 @@
 /** Runs the `@example` code of the API reference. test/e2e/examples/library.spec.ts runs the example for browsers. */
 import { execFile } from 'node:child_process'
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
@@ -35,6 +35,18 @@ async function run (code: string): Promise<string> {
 
 test('the examples of createNodePeer run', async () => {
   expect(await Promise.all((await examplesIn('node/peer.ts')).map(run))).toEqual([added, 'speed 100\n'])
+})
+
+test('the names example of the library guide runs, and its watch ends when the peer stops', async () => {
+  const guide = await readFile(join(root, 'docs/library.md'), 'utf8')
+  const [, example = ''] = /```ts\n(const \{ names \}[^`]*)\}\n```/.exec(guide) ?? []
+  const program = `import { createNodePeer } from 'pinswarm/node'
+    const peer = await createNodePeer({ folder: './peer', restApi: false })
+    await peer.start()
+    await peer.ready()
+    await peer.names.publish('tags', '["work"]')
+    ${example} void peer.stop() }`
+  expect(await run(program)).toBe('["work","holiday"]\n')
 })
 
 test('the example of ClusterClient runs', async () => {
