@@ -1,9 +1,18 @@
-/** Resolves paths through blocks other than DAG-PB, such as dag-cbor and dag-json. */
-import { walkPath } from 'ipfs-unixfs-exporter'
-import type { CID } from 'multiformats/cid'
+/**
+ * Resolves paths through dag-cbor and dag-json blocks. `walkPath` from ipfs-unixfs-exporter is not used, because it
+ * would add a second UnixFS reader to the browser bundle.
+ */
+import * as dagCbor from '@ipld/dag-cbor'
+import * as dagJson from '@ipld/dag-json'
+import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
 
-const absent = new Set(['NotFoundError', 'BadPathError', 'NoResolverError'])
+const cborCode = 0x51
+const decoders = new Map<number, (bytes: Uint8Array) => unknown>([
+  [dagCbor.code, dagCbor.decode],
+  [cborCode, dagCbor.decode],
+  [dagJson.code, dagJson.decode]
+])
 
 /**
  * Follows `segments` inside the block until they reach a link. Returns the link's target and the remaining segments, or
@@ -15,16 +24,12 @@ export async function followIpldLink (
   blockGet: (cid: CID, options: AbortOptions) => Promise<Uint8Array>,
   { signal }: AbortOptions
 ): Promise<{ readonly cid: CID, readonly remainder: readonly string[] } | undefined> {
-  const blocks = {
-    get: async function* (each: CID): AsyncGenerator<Uint8Array> {
-      yield await blockGet(each, { signal })
-    }
-  }
-  try {
-    // Skip the first entry of the walk, which is the starting block itself.
-    for await (const entry of walkPath(`${cid}/${segments.join('/')}`, blocks)) if (entry.roots.length > 1) return entry
-  } catch (error) {
-    if (!(error instanceof Error && absent.has(error.name))) throw error
+  let value = decoders.get(cid.code)?.(await blockGet(cid, { signal }))
+  for (const [index, key] of segments.entries()) {
+    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, key)) break
+    value = (value as Readonly<Record<string, unknown>>)[key]
+    const link = CID.asCID(value)
+    if (link !== null) return { cid: link, remainder: segments.slice(index + 1) }
   }
   return undefined
 }

@@ -1,4 +1,5 @@
 import * as dagCbor from '@ipld/dag-cbor'
+import * as dagJson from '@ipld/dag-json'
 import * as dagPb from '@ipld/dag-pb'
 import { peerIdFromString } from '@libp2p/peer-id'
 import fc from 'fast-check'
@@ -134,6 +135,21 @@ it('returns a dag-cbor block as raw bytes, and follows its links', async () => {
   expect(concat(await collect(node.content()))).toEqual(bytes)
   expect(String(await resolvePath(`/ipld/${object.cid}/nested/file`, get))).toBe(String(root))
   await expect(resolvePath(`/ipfs/${object.cid}/number`, get)).rejects.toMatchObject({ name: 'NotFoundError' })
+})
+
+it.each([dagCbor, dagJson])('follows a path through the lists and links of $name', async (codec) => {
+  const { root, ipfs, get } = await added([text('hello.txt', 'hello')])
+  const put = async (value: unknown): Promise<CID> => {
+    const bytes = codec.encode(value)
+    const cid = CID.createV1(codec.code, await sha256.digest(bytes))
+    ipfs.addBlock({ cid, bytes })
+    return cid
+  }
+  const top = await put({ list: [null, await put({ file: root })] })
+  expect(String(await resolvePath(`${top}/list/1/file`, get))).toBe(String(root))
+  for (const path of ['list', 'list/0/a', 'list/2', 'constructor/name']) {
+    await expect(resolvePath(`${top}/${path}`, get)).rejects.toMatchObject({ name: 'NotFoundError' })
+  }
 })
 
 it('rejects files whose declared sizes are wrong', async () => {
