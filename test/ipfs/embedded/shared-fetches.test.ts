@@ -1,15 +1,15 @@
 import { CID } from 'multiformats/cid'
 import { expect, it, vi } from 'vitest'
-import type { RemoteFetchOptions } from '../../src/ipfs/embedded/remote-blocks.ts'
-import { SharedFetches } from '../../src/ipfs/embedded/shared-fetches.ts'
-import { versionPrefix } from '../../src/names/syntax.ts'
-import { pinWith } from '../../src/pin/pin.ts'
+import type { RemoteFetchOptions } from '../../../src/ipfs/embedded/remote-blocks.ts'
+import { SharedFetches } from '../../../src/ipfs/embedded/shared-fetches.ts'
+import { versionPrefix } from '../../../src/names/syntax.ts'
+import { pinWith } from '../../../src/pin/pin.ts'
 
 it('passes progress to waiting versions, lets them abort, and continues after a failed fetch', async () => {
   const [shared, cid, bytes] = [new SharedFetches(), CID.parse('bafkqaaa'), Uint8Array.of(1)]
   const pin = pinWith(cid, { name: `${versionPrefix}docs` })
   const [transfer, abort, onBytes] = [Promise.withResolvers<Uint8Array>(), new AbortController(), vi.fn<() => void>()]
-  const slow = vi.fn(async (_: RemoteFetchOptions) => await transfer.promise)
+  const slow = vi.fn<(options: RemoteFetchOptions) => Promise<Uint8Array>>(async () => await transfer.promise)
   const first = shared.run(pin, cid, {}, slow)
   const aborted = shared.run(pin, cid, { signal: abort.signal }, slow)
   const last = shared.run(pin, cid, { onBytes }, async () => bytes)
