@@ -184,6 +184,23 @@ describe.runIf(has('network', 'kubo'))(`the public IPFS network${needs('network'
     await expect(peer.ctl('pin', 'add', '/ipns/other.example.org')).rejects.toThrow(/404[^]*no DNSLink record/)
   })
 
+  it('serves a listed IPNS name at the gateway once its content is shared', async () => {
+    const cid = await publisher.shell('echo named | ipfs add -Q')
+    await publisher.shell(`ipfs routing provide ${cid} && ipfs key gen site`)
+    const name = await publisher.shell(`ipfs name publish -Q --key site --ttl 90s ${cid}`)
+    const { host } = await internet.server('gateway')
+    const daemon = await startPeer(host, {
+      CLUSTER_GATEWAY_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/8090',
+      CLUSTER_GATEWAY_IPNS: name
+    })
+    const visit = async (): Promise<string> => await host.run(['curl', '-si', `http://127.0.0.1:8090/ipns/${name}`])
+    expect(await visit()).toMatch(/^HTTP\S+ 404/)
+    await daemon.ctl('pin', 'add', '--wait', '--wait-timeout', '2m', cid)
+    await daemon.ctl('share', cid)
+    expect(await visit()).toMatch(/max-age=90\b[^]*named/)
+    await daemon.stop()
+  })
+
   it(`pins ${mebibytes} MiB that only an outside kubo has`, async () => {
     const holder = await startKubo('holder')
     const cid = await holder.shell(`head -c ${mebibytes}M /dev/urandom | ipfs add -Q`)
