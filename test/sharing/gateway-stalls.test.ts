@@ -31,7 +31,7 @@ async function sharedFile (peer: TestContent, blocks: number, size: number): Pro
 
 it('reads ahead only for a client that reads, and reads each block once', async () => {
   const peer = new TestContent()
-  const path = await sharedFile(peer, 30, 20_000)
+  const path = await sharedFile(peer, 30, 16_384)
   peer.reads = 0
   const download = await stall(peer, `${path}?filename=a.mp4`, 'a')
   await peer.clock.advance(100)
@@ -73,7 +73,7 @@ it('serves local content while many reads from other peers hang', async () => {
   const hanging = Array.from({ length: 100 }, async () => (await peer.get(`/ipfs/${remote}`)).status)
   await peer.clock.advance(100)
   expect(await peer.text(`/ipfs/${local}`)).toBe('200 local')
-  expect(fetches).toHaveBeenCalledTimes(24)
+  expect(fetches).toHaveBeenCalledTimes(12)
   resolve(undefined)
   expect(new Set(await Promise.all(hanging))).toEqual(new Set([502]))
 })

@@ -7,15 +7,19 @@ import type { Clock } from '../../component.ts'
 import { monotonicTime } from '../../component.ts'
 
 /** The size of the budget, in bytes. */
-export const blockBudget = 32 << 20
+export const blockBudget = 16 << 20
 /** The bytes that are reserved for a block until its size is known. Few blocks are larger. */
 const reservation = 1 << 20
 /** The bytes that are counted for each block in addition to its size. */
 const overhead = 4096
 /** Blocks are read ahead only up to this many used bytes, so that new requests need not wait. */
 const readAheadLimit = blockBudget * 3 / 4
-/** A block is kept at least this long, in ms. Otherwise, busy requests would drop each other's blocks unsent. */
-const minLifetime = 250
+/**
+ * A block is dropped only if it has not been used for `minIdleTime`, or has been in memory for `turnTime`, in ms.
+ * Otherwise, busy requests would drop each other's blocks before they are sent.
+ */
+const minIdleTime = 100
+const turnTime = 1000
 /** Read-ahead replaces only blocks that have not been used for this long, in ms. */
 const idleTime = 2000
 
@@ -118,7 +122,9 @@ export class BlockBudget {
       const queue = this.#nextQueue()
       const [grant] = queue
       if (grant === undefined) return
-      if (!this.#free(blockBudget, ({ loadedAt }) => loadedAt + minLifetime)) return void this.#admitLater()
+      if (!this.#free(blockBudget, ({ loadedAt, usedAt }) => Math.min(usedAt + minIdleTime, loadedAt + turnTime))) {
+        return void this.#admitLater()
+      }
       this.#used += reservation
       this.#isTurnOfNew = queue !== this.#waiting.new
       queue.delete(grant)
@@ -129,7 +135,7 @@ export class BlockBudget {
   async #admitLater (): Promise<void> {
     if (this.#isRetryScheduled) return
     this.#isRetryScheduled = true
-    await this.#clock.sleep(minLifetime / 5)
+    await this.#clock.sleep(minIdleTime / 4)
     this.#isRetryScheduled = false
     this.#admit()
   }

@@ -5,8 +5,10 @@ import { blockChunks } from '../../ipfs/dag/block-source.ts'
 import { carBlockHeader, carHeader } from '../../ipfs/dag/car-writer.ts'
 import { depthFirstCids } from '../../ipfs/dag/depth-first.ts'
 import type { ByteSpan } from '../../ipfs/dag/file-content.ts'
+import { packed } from '../../ipfs/dag/pending-steps.ts'
 import type { UnixFsNode } from '../../ipfs/dag/unixfs-node.ts'
 import { unixFsNode } from '../../ipfs/dag/unixfs-node.ts'
+import type { Block } from '../../ipfs/ipfs.ts'
 import { badRequest } from '../errors.ts'
 import { choice } from '../routes/content-formats.ts'
 import type { Read, Target } from './target.ts'
@@ -42,11 +44,15 @@ interface Step {
   readonly span?: ByteSpan | undefined
 }
 
+function* wholeSteps (cids: Iterable<CID>): Generator<Step> {
+  for (const cid of cids) yield { cid }
+}
+
 /** Returns the links that belong to the same file or directory as their parent. */
-function entityLinks (node: UnixFsNode, span: ByteSpan | undefined): readonly Step[] {
+function entityLinks (node: UnixFsNode, span: ByteSpan | undefined): Iterable<Step> {
   if (node.kind === 'shard') return node.links.filter(({ name }) => name.length === node.prefixLength)
   if (node.kind !== 'file') return []
-  if (span === undefined) return node.parts
+  if (span === undefined) return wholeSteps(packed(node.parts.map(({ cid }) => cid)))
   let next = BigInt(node.bytes.length)
   return node.parts.flatMap(({ cid, size }) => {
     const [start, end] = [span.start - next, span.end - next]
@@ -56,7 +62,7 @@ function entityLinks (node: UnixFsNode, span: ByteSpan | undefined): readonly St
   })
 }
 
-function spanOf ({ cid, bytes }: Target, { scope, range }: CarRequest): ByteSpan | undefined {
+function spanOf ({ cid, bytes }: Block, { scope, range }: CarRequest): ByteSpan | undefined {
   if (scope !== 'entity' || range === undefined) return undefined
   const node = unixFsNode(cid, bytes)
   if (node.kind !== 'file') return undefined
@@ -83,27 +89,30 @@ async function* carChunks (
   for (const cids of lists) {
     for await (const cid of cids) {
       if (inlineBlock(cid) !== undefined) continue
-      yield await read(cid).then(({ length }) => carBlockHeader(cid, length))
+      yield await read.map(cid, ({ length }) => carBlockHeader(cid, length))
       yield* blockChunks(read, cid)
     }
   }
 }
 
 /** Yields a CAR file (version 1) with the blocks on the path, followed by the requested blocks in depth-first order. */
-export function carFile (target: Target, request: CarRequest, read: Read): AsyncGenerator<Uint8Array> {
+export async function* carFile (target: Target, request: CarRequest, read: Read): AsyncGenerator<Uint8Array> {
   const { scope, hasDuplicates } = request
-  const root: Step = { cid: target.cid, span: spanOf(target, request) }
+  const root: Step = {
+    cid: target.cid,
+    span: await read.map(target.cid, (bytes) => spanOf({ cid: target.cid, bytes }, request))
+  }
   const below = depthFirstCids(
     root,
     {
-      children: ({ cid, span }, bytes): readonly Step[] => {
+      children: ({ cid, span }, bytes): Iterable<Step> => {
         if (scope === 'entity') return entityLinks(unixFsNode(cid, bytes), span)
-        return scope === 'all' ? repeatedLinksOf(cid, bytes).map((link) => ({ cid: link })) : []
+        return scope === 'all' ? wholeSteps(packed(repeatedLinksOf(cid, bytes))) : []
       },
       key: ({ cid, span }) => hasDuplicates || span !== undefined ? undefined : cid.toString()
     },
     read
   )
   // With a range, the traversal can visit a block twice, for different bytes.
-  return carChunks(target.cid, read, target.onPath, root.span === undefined || hasDuplicates ? below : distinct(below))
+  yield* carChunks(target.cid, read, target.onPath, root.span === undefined || hasDuplicates ? below : distinct(below))
 }

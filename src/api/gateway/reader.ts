@@ -81,12 +81,11 @@ export async function authorize (
       return await timed(async (options, onBytes) => await members.fetchNow(cid, { ...options, onBytes, from }))
     }
   })
-  const read = async (cid: CID): Promise<Uint8Array> => {
+  const map: Read['map'] = async (cid, derive) => {
     // The block may be in memory from a time when its content was still public.
     await allow(cid)
-    const bytes = await blocks.get(cid)
-    if (bytes === undefined) throw new ApiError(502, 'no reachable peer has this content. Try again later')
-    return bytes
+    return await blocks.map(cid, derive)
   }
-  return Object.assign(read, { prefetch: blocks.prefetch.bind(blocks), chunk: blocks.chunk.bind(blocks) })
+  const read = async (cid: CID): Promise<Uint8Array> => await map(cid, (bytes) => bytes)
+  return Object.assign(read, { map, prefetch: blocks.prefetch.bind(blocks), chunk: blocks.chunk.bind(blocks) })
 }

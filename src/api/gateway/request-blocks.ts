@@ -3,6 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { Semaphore } from '../../async/semaphore.ts'
 import { onAbort, withTimeout } from '../../async/signals.ts'
 import type { Clock } from '../../component.ts'
+import { ApiError } from '../errors.ts'
 import type { HeldBlock } from './block-budget.ts'
 import { BlockBudget } from './block-budget.ts'
 import type { Progress } from './limits.ts'
@@ -12,15 +13,15 @@ import { busy } from './limits.ts'
 export type BlockOrigins = Readonly<Record<'local' | 'remote', (cid: CID) => Promise<Uint8Array | undefined>>>
 
 /** Maximum number of concurrent reads from other peers. If they all hang, a part of the budget remains for local reads. */
-const maxRemoteReads = 24
+const maxRemoteReads = 12
 /** The longest wait until a read from another peer can start, in ms. */
 const maxRemoteWait = 30_000
 /**
  * A chunk cannot be dropped while its client does not read. The requests therefore divide this many bytes among their
  * chunks, but each gets at least `minChunk`.
  */
-const chunkBytes = 4 << 20
-const minChunk = 32_768
+const chunkBytes = 2 << 20
+const minChunk = 16_384
 /** Number of recent blocks that a request keeps until its body starts. Until then, it often returns to a block. */
 const initialRecent = 4
 
@@ -64,26 +65,26 @@ export class RequestBlocks {
     })
   }
 
-  /** Returns a block, or undefined if no origin has it. */
-  async get (cid: CID): Promise<Uint8Array | undefined> {
+  /** Returns a value that is derived from a block. Throws ApiError if no origin has the block. */
+  async map<T> (cid: CID, derive: (block: Uint8Array) => T): Promise<T> {
     const key = cid.toString()
     const recent = this.#findRecent(key)
-    if (recent !== undefined) {
+    if (recent?.bytes !== undefined) {
       this.#shared.budget.touch(recent)
-      return recent.bytes
+      return derive(recent.bytes)
     }
     const limit = this.#progress.hasStarted ? 1 : initialRecent
     this.#trimRecent(limit - 1)
     const loading = this.#ahead.get(key) ?? this.#load(cid)
     this.#ahead.delete(key)
     const block = await loading
-    if (block === undefined) return undefined
+    if (block === undefined) throw new ApiError(502, 'no reachable peer has this content. Try again later')
     const { bytes } = block
     this.#shared.budget.touch(block)
     this.#recent.push({ key, block })
     this.#trimRecent(this.#ended.aborted ? 0 : limit)
     // A prefetched block may have been dropped in the meantime.
-    return bytes ?? await this.get(cid)
+    return bytes === undefined ? await this.map(cid, derive) : derive(bytes)
   }
 
   /** Starts to read a block, if the client has begun to read and there is memory to spare. */

@@ -59,8 +59,8 @@ export const nodeOf = async ({ cid }: Target, read: Read): Promise<ContentNode> 
   await readContent(cid.toString(), read)
 
 /** Returns the bytes of a block as a body that does not keep the block in memory. */
-const blockBody = ({ cid, bytes: { length } }: Target, read: Read): Seekable => ({
-  size: BigInt(length),
+const blockBody = ({ cid, size }: Target, read: Read): Seekable => ({
+  size: BigInt(size),
   content: (range) =>
     blockChunks(
       read,
@@ -120,8 +120,9 @@ export async function contentResponse (target: Target, exchange: Exchange): Prom
     case 'unixfs':
       return await unixFsResponse(target, exchange)
     case 'preview': {
+      const block = { cid, bytes: await exchange.read(cid) }
       const etag = `"DagIndex-${pagesVersion}_CID-${cid}"`
-      return serve({ type: htmlType, etag, isGenerated: true, body: () => ({ body: blockPage(target) }) }, exchange)
+      return serve({ type: htmlType, etag, isGenerated: true, body: () => ({ body: blockPage(block) }) }, exchange)
     }
     case 'tar':
       return archive(formatTypes.tar, 'x-tar', tarFile(cid, exchange.read))

@@ -13,7 +13,10 @@ import { ApiError } from '../errors.ts'
 export type Read = BlockSource
 
 /** The block at the end of a path. */
-export interface Target extends Block {
+export interface Target {
+  readonly cid: CID
+  /** The length of the block. */
+  readonly size: number
   /** The last segment of the path, or an empty string. */
   readonly name: string
   /** The root, and the CID that each link on the path points to. */
@@ -58,7 +61,7 @@ export async function findTarget (root: CID, path: readonly string[], read: Read
     ;({ cid, remainder: segments } = next)
     roots.push(cid)
   }
-  return { cid, bytes: await read(cid), name: path.at(-1) ?? '', roots, onPath }
+  return { cid, size: await read.map(cid, ({ length }) => length), name: path.at(-1) ?? '', roots, onPath }
 }
 
 /** Joins two paths, of which the second begins where the first ends. */

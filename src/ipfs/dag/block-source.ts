@@ -6,12 +6,14 @@ import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
 import type { BlockGet } from './resolve.ts'
 
-/** Number of upcoming blocks that a reader announces to its source. */
-export const readAhead = 8
-
 export interface BlockSource {
   /** Returns a block. Requesting the latest block again is normally free. */
   (cid: CID): Promise<Uint8Array>
+  /**
+   * Returns a value that is derived from a block. Prefer this for large blocks: a promise that has waited long is in
+   * V8's old generation, from which it would keep its block alive until a full garbage collection.
+   */
+  readonly map: <T>(cid: CID, derive: (block: Uint8Array) => T) => Promise<T>
   /** Announces that a block will be requested soon. */
   readonly prefetch: (cid: CID) => void
   /** Returns as much of the start of `bytes` as the consumer may receive at once. */
@@ -43,7 +45,8 @@ export function sourceOf (blockGet: BlockGet | BlockSource, options: AbortOption
     block.catch(() => {})
     ahead.set(cid, { block })
   }
-  return Object.assign(get, { prefetch, chunk: (bytes: Uint8Array) => bytes })
+  const map: BlockSource['map'] = async (cid, derive) => derive(await get(cid))
+  return Object.assign(get, { map, prefetch, chunk: (bytes: Uint8Array) => bytes })
 }
 
 /** Yields the part of a block that `select` returns. `select` is called again for each chunk. */
@@ -60,7 +63,7 @@ export async function* blockChunks (
     return source.chunk(bytes.subarray(at))
   }
   for (;;) {
-    const chunk = await source(cid).then(nextChunk)
+    const chunk = await source.map(cid, nextChunk)
     at += chunk.length
     if (chunk.length > 0) yield chunk
     if (at >= length) return

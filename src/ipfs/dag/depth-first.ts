@@ -4,12 +4,13 @@ import * as raw from 'multiformats/codecs/raw'
 import type { AbortOptions } from '../../component.ts'
 import type { Block } from '../ipfs.ts'
 import type { BlockSource } from './block-source.ts'
-import { readAhead, sourceOf } from './block-source.ts'
+import { sourceOf } from './block-source.ts'
+import { PendingSteps } from './pending-steps.ts'
 import type { BlockGet } from './resolve.ts'
 
 export interface Traversal<Step> {
   /** Returns the steps to take after a block, in order. It is not called for raw blocks, which have no links. */
-  readonly children: (step: Step, bytes: Uint8Array) => readonly Step[]
+  readonly children: (step: Step, bytes: Uint8Array) => Iterable<Step>
   /** Steps with the same key are taken only once. A step without a key is always taken. */
   readonly key: (step: Step) => string | undefined
 }
@@ -21,17 +22,16 @@ export async function* depthFirstCids<Step extends { readonly cid: CID }> (
   source: BlockSource
 ): AsyncGenerator<CID> {
   const seen = new Set<string | undefined>()
-  const stack = [root]
-  const descend = async (step: Step): Promise<void> => {
-    for (const child of children(step, await source(step.cid)).toReversed()) stack.push(child)
-  }
-  for (let step = stack.pop(); step !== undefined; step = stack.pop()) {
+  const pending = new PendingSteps<Step>()
+  const childrenOf = async (step: Step): Promise<Iterable<Step>> =>
+    await source.map(step.cid, (bytes) => children(step, bytes))
+  for (let step: Step | undefined = root; step !== undefined; step = pending.take()) {
     const name = key(step)
     if (seen.has(name)) continue
     if (name !== undefined) seen.add(name)
     yield step.cid
-    if (step.cid.code !== raw.code) await descend(step)
-    for (const next of stack.slice(-readAhead).reverse()) if (!seen.has(key(next))) source.prefetch(next.cid)
+    if (step.cid.code !== raw.code) pending.prepend(await childrenOf(step))
+    for (const next of pending.upcoming()) if (!seen.has(key(next))) source.prefetch(next.cid)
   }
 }
 

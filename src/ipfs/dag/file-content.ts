@@ -2,12 +2,12 @@
  * Reads a UnixFS file in order, prefetching a limited number of blocks. ipfs-unixfs-exporter is not used, because it
  * prefetches the whole file, and miscalculates ranges behind a node that has both data and links.
  */
-import { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import { abortWith } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
-import { concat } from '../../encoding/bytes.ts'
 import { DecodeError } from '../../errors.ts'
-import { blockChunks, readAhead, sourceOf } from './block-source.ts'
+import { blockChunks, sourceOf } from './block-source.ts'
+import { packed, PendingSteps } from './pending-steps.ts'
 import type { BlockGet } from './resolve.ts'
 import type { FilePart } from './unixfs-node.ts'
 import { unixFsNode } from './unixfs-node.ts'
@@ -23,12 +23,6 @@ interface Step extends FilePart {
   readonly at: bigint
 }
 
-/** The unread parts of one node. Only the first few are unpacked. */
-interface Level {
-  readonly next: Step[]
-  readonly rest: Iterator<Step, undefined>
-}
-
 export async function* fileContent (
   root: FilePart,
   span: ByteSpan,
@@ -38,18 +32,18 @@ export async function* fileContent (
   const abort = new AbortController()
   const detach = abortWith(abort, options.signal)
   const source = sourceOf(blockGet, { signal: abort.signal })
-  const levels: Level[] = []
+  const pending = new PendingSteps<Step>()
   try {
-    for (let next: Step | undefined = { ...root, at: 0n }; next !== undefined; next = levels.at(-1)?.next.shift()) {
+    for (let next: Step | undefined = { ...root, at: 0n }; next !== undefined; next = pending.take()) {
       const step = next
-      let below: Level | undefined
+      let below: Iterable<Step> | undefined
       yield* blockChunks(source, step.cid, (block) => {
         const { bytes, parts } = contentOf(step, block)
-        if (parts.length > 0) below ??= levelOf(parts, step.at + BigInt(bytes.length), span)
+        if (parts.length > 0) below ??= partsWithin(parts, step.at + BigInt(bytes.length), span)
         return within(bytes, step.at, span)
       })
-      if (below !== undefined) levels.push(below)
-      for (const { cid } of upcoming(levels)) source.prefetch(cid)
+      if (below !== undefined) pending.prepend(below)
+      for (const { cid } of pending.upcoming()) source.prefetch(cid)
     }
   } finally {
     detach()
@@ -57,36 +51,20 @@ export async function* fileContent (
   }
 }
 
-/** Returns the next few steps. Unpacks them as needed, and removes the levels that are finished. */
-function upcoming (levels: Level[]): readonly Step[] {
-  const steps: Step[] = []
-  for (let depth = levels.length - 1; steps.length < readAhead; depth--) {
-    const level = levels[depth]
-    if (level === undefined) break
-    while (level.next.length < readAhead) {
-      const { value } = level.rest.next()
-      if (value === undefined) break
-      level.next.push(value)
-    }
-    if (level.next.length === 0) levels.splice(depth, 1)
-    steps.push(...level.next)
-  }
-  return steps.slice(0, readAhead)
-}
+/** Returns the parts that overlap the span. The first of `parts` is at the offset `at`. */
+const partsWithin = (parts: readonly FilePart[], at: bigint, span: ByteSpan): Iterable<Step> =>
+  overlapping(packed(parts.map(({ cid }) => cid)), BigUint64Array.from(parts, ({ size }) => size), at, span)
 
-/** Packs the parts of a node. As objects, they would occupy up to a megabyte for as long as the file is read. */
-const levelOf = (parts: readonly FilePart[], at: bigint, span: ByteSpan): Level => ({
-  next: [],
-  rest: unpack(concat(parts.map(({ cid }) => cid.bytes)), BigUint64Array.from(parts, ({ size }) => size), at, span)
-})
-
-/** Yields the parts that overlap the span. The first part is at the offset `at`. */
-function* unpack (cids: Uint8Array, sizes: BigUint64Array, at: bigint, span: ByteSpan): Generator<Step, undefined> {
+function* overlapping (
+  cids: Iterator<CID, undefined>,
+  sizes: BigUint64Array,
+  at: bigint,
+  span: ByteSpan
+): Generator<Step> {
   for (const size of sizes) {
-    if (at >= span.end) return
-    const [cid, rest] = CID.decodeFirst(cids)
+    const { value: cid } = cids.next()
+    if (cid === undefined || at >= span.end) return
     if (size > 0n && at + size > span.start) yield { cid, size, at }
-    cids = rest
     at += size
   }
 }
