@@ -53,6 +53,8 @@ export interface HttpServerOptions {
   readonly writeTimeout?: number | undefined
   /** Closes a connection on which a response has made no progress for this long, in ms. @default no timeout */
   readonly stallTimeout?: number | undefined
+  /** The number of bytes that Node queues for a client that does not read. @default 65_536 */
+  readonly highWaterMark?: number | undefined
   /** How long an idle connection stays open, in ms. 0 disables the timeout. @default 120_000 */
   readonly idleTimeout?: number | undefined
   /**
@@ -178,6 +180,7 @@ class ApiHttpServer implements HttpServer {
       headersTimeout: Math.ceil(readTimeout === 0 ? readHeaderTimeout : Math.min(readHeaderTimeout, readTimeout)),
       keepAliveTimeout: Math.ceil(idleTimeout),
       connectionsCheckingInterval: 1000,
+      highWaterMark: this.#options.highWaterMark,
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: probeDelay,

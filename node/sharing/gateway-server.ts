@@ -4,6 +4,7 @@ import { Gateway, gatewayProblem } from '../../src/api/gateway/gateway.ts'
 import type { ComponentLogger } from '../../src/component.ts'
 import type { GatewayConfig } from '../../src/config/sections/gateway.ts'
 import { createHttpServer } from '../http/server.ts'
+import { bufferCollector } from '../system/collect-buffers.ts'
 import type { GatewayServer } from './gateway-listener.ts'
 
 export function gatewayServer (
@@ -11,7 +12,7 @@ export function gatewayServer (
   config: () => GatewayConfig
 ): GatewayServer {
   const { log, logger } = components
-  const api = new Gateway(components, config)
+  const api = new Gateway({ ...components, onBlockDropped: bufferCollector() }, config)
   const server = createHttpServer(
     { api, logger },
     {
@@ -20,7 +21,9 @@ export function gatewayServer (
       facility: 'gateway',
       maxHeaderBytes: 16_384,
       readTimeout: 30_000,
-      stallTimeout: 120_000,
+      // A paused video may stay connected for long, because it loses its memory and its slot when others need them.
+      stallTimeout: 1_800_000,
+      highWaterMark: 16_384,
       stopTimeout: 1000,
       problem: gatewayProblem,
       // The public must not be able to fill the log.

@@ -54,13 +54,22 @@ it.each([
   const expected = await (await peer.get(path, { headers })).bytes()
   const paused = await stall(peer, path, 'paused', headers)
   for (let count = 0; count < blockBudget / blockSize; count++) {
-    await peer.clock.advance(300)
+    await peer.clock.advance(2000)
     await stall(peer, path, String(count), headers)
   }
-  await peer.clock.advance(300)
+  await peer.clock.advance(2000)
   peer.reads = 0
   expect(await sha256.digest(await paused.finish())).toEqual(await sha256.digest(expected))
   expect(peer.reads).toBe(2)
+})
+
+it('completes more concurrent downloads than fit in the budget, without reading a block twice', async () => {
+  const peer = new TestContent()
+  const path = `/ipfs/${await peer.share(await peer.block(new Uint8Array(blockSize)))}`
+  peer.reads = 0
+  const lengths = Array.from({ length: 24 }, async () => (await (await peer.get(path)).bytes()).length)
+  expect(new Set(await Promise.all(lengths))).toEqual(new Set([blockSize]))
+  expect(peer.reads).toBe(24)
 })
 
 it('serves local content while many reads from other peers hang', async () => {

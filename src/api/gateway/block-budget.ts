@@ -15,38 +15,45 @@ const overhead = 4096
 /** Blocks are read ahead only up to this many used bytes, so that new requests need not wait. */
 const readAheadLimit = blockBudget * 3 / 4
 /**
- * A block is dropped only if it has not been used for `minIdleTime`, or has been in memory for `turnTime`, in ms.
- * Otherwise, busy requests would drop each other's blocks before they are sent.
+ * While requests wait for memory, a timer ticks at this interval, in ms. A block is then dropped if it has not been used
+ * for `idleTicks`, or has been in memory for `turnTicks`. Unlike the clock, ticks slow down on an overloaded machine,
+ * where requests would otherwise drop each other's blocks before they are sent.
  */
-const minIdleTime = 100
-const turnTime = 1000
-/** Read-ahead replaces only blocks that have not been used for this long, in ms. */
+const tickInterval = 10
+const idleTicks = 8
+const turnTicks = 128
+/** A block that has not been used for this long is dropped at once, even for read-ahead, in ms. */
 const idleTime = 2000
 
 /** A block in memory. The budget drops it by clearing `bytes`. */
 export interface HeldBlock {
   bytes: Uint8Array | undefined
-  readonly loadedAt: number
+  readonly loadedTick: number
+  usedTick: number
   usedAt: number
 }
 
 export class BlockBudget {
   readonly #clock: Clock
+  readonly #onDrop: () => void
   /** The blocks in memory, starting with the least recently used. */
   readonly #held = new Set<HeldBlock>()
   /** The two queues take turns, so that a new visitor does not wait behind all running downloads. */
   readonly #waiting = { new: new Set<() => void>(), running: new Set<() => void>() }
   #isTurnOfNew = true
   #isRetryScheduled = false
+  #tick = 0
   #used = 0
 
-  constructor (clock: Clock) {
+  /** `onDrop` is called when a block has been dropped for lack of memory. */
+  constructor (clock: Clock, onDrop = (): void => {}) {
+    this.#onDrop = onDrop
     this.#clock = clock
   }
 
   /** Returns true if a block can be read ahead without delaying any request. May drop idle blocks for that. */
   allowsReadAhead (): boolean {
-    return this.#nextQueue().size === 0 && this.#free(readAheadLimit, ({ usedAt }) => usedAt + idleTime)
+    return this.#nextQueue().size === 0 && this.#free(readAheadLimit)
   }
 
   /** Calls `read` as soon as there is memory for a block. Its result counts until it is dropped. */
@@ -59,8 +66,7 @@ export class BlockBudget {
     try {
       const bytes = await read()
       if (bytes === undefined) return undefined
-      const now = monotonicTime(this.#clock)
-      const block = { bytes, loadedAt: now, usedAt: now }
+      const block = { bytes, loadedTick: this.#tick, usedTick: this.#tick, usedAt: monotonicTime(this.#clock) }
       this.#held.add(block)
       this.#used += bytes.length + overhead
       return block
@@ -72,6 +78,7 @@ export class BlockBudget {
 
   /** Marks a block as the most recently used. */
   touch (block: HeldBlock): void {
+    block.usedTick = this.#tick
     block.usedAt = monotonicTime(this.#clock)
     if (this.#held.delete(block)) this.#held.add(block)
   }
@@ -88,13 +95,19 @@ export class BlockBudget {
     this.#held.delete(block)
   }
 
-  /** Drops expired blocks until another reservation fits within `limit`. Returns false if that is not possible. */
-  #free (limit: number, expiryOf: (block: HeldBlock) => number): boolean {
+  /**
+   * Drops blocks that are idle, or due at `tick`, until another reservation fits within `limit`. Returns false if that
+   * is not possible.
+   */
+  #free (limit: number, tick = 0): boolean {
     const fits = (): boolean => this.#used + reservation <= limit
     const now = monotonicTime(this.#clock)
     for (const block of this.#held) {
       if (fits()) break
-      if (expiryOf(block) <= now) this.#drop(block)
+      const isDue = tick >= Math.min(block.usedTick + idleTicks, block.loadedTick + turnTicks)
+      if (!isDue && now - block.usedAt < idleTime) continue
+      this.#drop(block)
+      this.#onDrop()
     }
     return fits()
   }
@@ -120,11 +133,10 @@ export class BlockBudget {
   #admit (): void {
     for (;;) {
       const queue = this.#nextQueue()
-      const [grant] = queue
+      // The latest new request goes first, so that it reads all blocks on its path before the first ones are dropped.
+      const [grant] = queue === this.#waiting.new ? [...queue].slice(-1) : queue
       if (grant === undefined) return
-      if (!this.#free(blockBudget, ({ loadedAt, usedAt }) => Math.min(usedAt + minIdleTime, loadedAt + turnTime))) {
-        return void this.#admitLater()
-      }
+      if (!this.#free(blockBudget, this.#tick)) return void this.#admitLater()
       this.#used += reservation
       this.#isTurnOfNew = queue !== this.#waiting.new
       queue.delete(grant)
@@ -135,7 +147,8 @@ export class BlockBudget {
   async #admitLater (): Promise<void> {
     if (this.#isRetryScheduled) return
     this.#isRetryScheduled = true
-    await this.#clock.sleep(minIdleTime / 4)
+    await this.#clock.sleep(tickInterval)
+    this.#tick++
     this.#isRetryScheduled = false
     this.#admit()
   }

@@ -28,6 +28,8 @@ import { serveMount } from './serve-mount.ts'
 export interface GatewayComponents extends RouterComponents, ReaderComponents {
   /** @default no upload limit */
   readonly upload?: Throttle | undefined
+  /** Called when a block has been dropped for lack of memory, so that the platform can free it soon. */
+  readonly onBlockDropped?: (() => void) | undefined
 }
 
 /** The number of bytes that are read before the status is sent, so that it can report an early failure. */
@@ -71,7 +73,7 @@ export class Gateway implements Api {
     this.#components = components
     this.#router = new Router(components, config)
     this.#limits = new Limits(components.clock, config())
-    this.#memory = new SharedMemory(components.clock)
+    this.#memory = new SharedMemory(components.clock, components.onBlockDropped)
     this.#log = limitedLog(components.log, components.clock.now)
   }
 

@@ -32,9 +32,9 @@ export class SharedMemory {
   readonly remoteReads = new Semaphore(maxRemoteReads)
   requests = 0
 
-  constructor (clock: Clock) {
+  constructor (clock: Clock, onDrop?: () => void) {
     this.clock = clock
-    this.budget = new BlockBudget(clock)
+    this.budget = new BlockBudget(clock, onDrop)
   }
 }
 
