@@ -8,6 +8,7 @@ import { redactUrl } from '../../node/http/access-log.ts'
 import type { NodePeer } from '../../node/peer.ts'
 import { createNodePeer } from '../../node/peer.ts'
 import { type Grant, newToken } from '../../src/api/auth/tokens.ts'
+import { ClusterClient } from '../../src/api/client.ts'
 import { clientOf } from '../../src/api/client/client-of.ts'
 import { JsonClient } from '../../src/api/client/json-client.ts'
 import { nameCalls } from '../../src/api/client/names.ts'
@@ -49,13 +50,11 @@ async function start (
   await peer.start()
   await peer.ready()
   const peers = through === undefined ? [peer] : [peer, through]
-  for (
-    const url of peers.flatMap((each) => ['ping', 'freespace'].map((name) => `${apiOf(each)}/monitor/metrics/${name}`))
-  ) {
-    await vi.waitFor(
-      async () => expect(JSON.parse(await textOf(url))).toHaveLength(peers.length),
-      30_000
-    )
+  for (const each of peers) {
+    const client = new ClusterClient({ url: apiOf(each), credentials: { user: 'user', password: 'password' } })
+    for (const name of ['ping', 'freespace']) {
+      await vi.waitFor(async () => expect(await client.metrics(name)).toHaveLength(peers.length), 30_000)
+    }
   }
   return Object.assign(peer, { folder })
 }
