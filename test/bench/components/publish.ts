@@ -66,7 +66,7 @@ try {
     addresses.push(await addressOf(peer.base))
   }
   const client = new ClusterClient({ url: peers[0]?.base })
-  for (const metric of ['ping', 'freespace']) {
+  for (const metric of ['ping', 'freespace', 'tag:group']) {
     while ((await client.metrics(metric)).length < peers.length) await sleep(200)
   }
   await measure('first run')

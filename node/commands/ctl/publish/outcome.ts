@@ -25,7 +25,7 @@ export async function reportVersion (
   const { name, size, cid } = version
   // The version exists by now, so a failure to find its address must not fail the command.
   const address = version.shared
-    ? addressOf(name, await clientOf(sharingApi, client, { signal }).sharing().catch(() => undefined))
+    ? addressOf(version, await clientOf(sharingApi, client, { signal }).sharing().catch(() => undefined))
     : undefined
   const id = versionId(version, before?.versions)
   const summary = changed ? `Published ${name} as version ${id}` : `${name} is unchanged at version ${id}`

@@ -1,3 +1,4 @@
+import { CID } from 'multiformats/cid'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdir, rm, symlink, writeFile } from 'node:fs/promises'
@@ -117,6 +118,17 @@ it('skips sockets, follows a link to the source, and publishes a single file', a
   expect(await succeed('cat', 'file')).toBe('one')
   await succeed('publish', folder, '-n', 'file')
   expect(await succeed('cat', 'file/a')).toBe('one')
+})
+
+it('publishes a path in the cluster, and an /ipns/ path up to a size', async () => {
+  const { run, succeed, publish, connector } = await publisher()
+  const { version: { content } } = await publish({ a: 'one', large: randomBytes(2000) })
+  await succeed('publish', `${content}/a`, '-n', 'part')
+  vi.spyOn(connector, 'resolve').mockResolvedValue(CID.parse(content))
+  const follow = ['publish', '/ipns/docs.test', '-n', 'mirror', '--max-size']
+  expect(await run(...follow, '1kB')).toMatchObject(failure('larger than max-size', 2))
+  await succeed(...follow, '3kB')
+  expect(await succeed('cat', 'part', 'mirror/a')).toBe('oneone')
 })
 
 it.runIf(process.platform === 'linux')('fails without a retry if a file cannot be read', async () => {
