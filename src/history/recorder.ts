@@ -10,6 +10,7 @@ import { errorText, timeSince } from '../component.ts'
 import type { PinsetHooks } from '../consensus/consensus.ts'
 import { plural } from '../encoding/counts.ts'
 import { listText } from '../format-list.ts'
+import { versionPrefix } from '../names/syntax.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { Store } from '../store/store.ts'
 import { History } from './history.ts'
@@ -44,6 +45,12 @@ const maxMergeTime = 3_600_000
 const maxNames = 3
 
 const noPins = (): Pins => ({ count: 0, names: [] })
+
+function titleOf (pin: Pin): string {
+  const isVersion = pin.name.startsWith(versionPrefix)
+  const name = isVersion ? pin.name.slice(versionPrefix.length) : pin.name
+  return `${isVersion ? 'a version of ' : ''}“${name.slice(0, 80).toWellFormed()}${name.length > 80 ? '…' : ''}”`
+}
 /** Matches the parts of sharded content, and the self-referencing pin that makes Go peers announce their heads. */
 const isInternal = (pin: Pin | undefined): boolean =>
   pin?.type === 'shard-pin' || pin?.type === 'clusterdag-pin' || pin?.reference?.equals(pin.cid) === true
@@ -73,7 +80,7 @@ export class Recorder implements Startable {
     const note = (pins: Pins, cid: CID, pin: Pin | undefined): void => {
       if (pins.count++ === 0) pins.cid = cid.toString()
       if (pins.names.length < maxNames && pin !== undefined && pin.name !== '') {
-        pins.names = [...pins.names, `“${pin.name.slice(0, 80).toWellFormed()}${pin.name.length > 80 ? '…' : ''}”`]
+        pins.names = [...pins.names, titleOf(pin)]
       }
     }
     return {

@@ -7,11 +7,11 @@ import type { Pin } from '../../src/pin/pin.ts'
 import { unshared } from '../../src/pin/sharing.ts'
 import { fileKey } from '../../src/sharing/titles.ts'
 import { plural, titleOf } from './format.ts'
-import { namesOf } from './names/calls.ts'
 import { editPins, requestOf } from './pin-edits.ts'
 import { pinListOf } from './pin-list/pin-list.ts'
 import { problemText } from './problem.ts'
 import { confirmRemoval, type NamesByCid } from './removal.ts'
+import { getName } from './session/get-name.ts'
 import type { Session } from './session/session.ts'
 import { confirm } from './ui/dialog.tsx'
 import { toast, toastError } from './ui/toast.tsx'
@@ -62,8 +62,8 @@ export function namesAmong (session: Session, cids: readonly string[]): NamesByC
 }
 
 /** Returns the CIDs of the versions that a name has now, newest first. */
-const versionsOf = async ({ client }: Session, name: string): Promise<readonly string[]> =>
-  (await (await namesOf(client)).get(name))?.versions.map(({ cid }) => cid) ?? []
+const versionsOf = async (session: Session, name: string): Promise<readonly string[]> =>
+  (await getName(session, name))?.versions.map(({ cid }) => cid) ?? []
 
 /** Counts all versions of a name as one file. */
 const countFiles = (pins: readonly Pin[]): number =>
@@ -86,7 +86,7 @@ export async function removeVersions (session: Session, name: string, version?: 
   const cids = version === undefined ? await versionsOf(session, name) : [version]
   const { done, failures } = await forAll(cids, async (cid) => await client.pinGet(cid))
   if (failures.length > 0) throw failures[0]
-  await (await namesOf(client)).remove(name, { version })
+  await client.names.remove(name, { version })
   return done
 }
 

@@ -2,16 +2,16 @@
 import type { Locator, Page } from '@playwright/test'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { ClusterClient } from '../../../src/api/client.ts'
-import { nameCalls } from '../../../src/api/client/names.ts'
 import { toArray } from '../../../src/async/to-array.ts'
 import type { NameVersion, PublishOptions } from '../../../src/names/names.ts'
+import { versionPin } from '../../names/versions.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { drop, errorsOf, expectAccessible, expectInside, goTo, isLive, rowOf, textFile } from '../support/dashboard.ts'
 import { expect, test } from '../support/fixtures.ts'
 
 function apiOf (node: PeerProcess) {
   const client = new ClusterClient({ url: node.base })
-  const names = nameCalls(client.json)
+  const { names } = client
   /** Publishes a version of `notes` in which each file contains its own path. */
   const publish = async (paths: readonly string[], options?: PublishOptions): Promise<NameVersion> => {
     const entries = paths.map((path) => ({ kind: 'file', path, content: new Blob([path]) } as const))
@@ -127,7 +127,7 @@ test('asks before a change resolves a conflict or becomes public', async ({ page
   await expectFits(page)
   await expectAccessible(page)
   await drop(page, [textFile('b.txt', 'b'), textFile('.env', 'secret')])
-  await answer(page, /left out: \.env.*resolves 1 conflict.*becomes public/, 'Add')
+  await answer(page, /becomes public.*resolves 1 conflict.*left out: \.env/, 'Add')
   await expect(entriesOf(page)).toHaveText(['a.txt', 'b.txt'])
   expect(await names.get('notes')).toMatchObject({ conflicts: [], current: { shared: true } })
 
@@ -200,5 +200,31 @@ test('publishes uploads under a name, queues edits, and restores a removed name'
   await expect(rowOf(page, name)).toContainText('5 versions')
   await page.goto(`${node.base}/webui/#/names/missing`)
   await expect(page.getByRole('heading', { name: 'No such name' })).toBeVisible()
+  await expectFits(page)
+})
+
+test('shows that a conflict lacks copies, and resolves the conflict', async ({ page, cluster }) => {
+  const node = await cluster.peer('node')
+  const { client, names, publish } = apiOf(node)
+  const current = await publish(['a.txt'])
+  // No machine has the blocks of this version.
+  const { cid, name, metadata } = versionPin({ number: current.number - 60_000 })
+  await client.pin(cid, { name, metadata })
+  await page.goto(`${node.base}/webui/`)
+  await expect(page.getByText('Added a version of “notes”').first()).toBeVisible()
+  await goTo(page, 'Files')
+  await expect(rowOf(page, 'notes')).toContainText('older version: ')
+  await expectFits(page)
+  await page.goto(`${node.base}/webui/#/pins/${current.cid}`)
+  await expect(page).toHaveURL(/#\/names\/notes$/)
+  await expect(versionsOf(page).last()).toContainText(/Conflict(Copying|No copy)/)
+  await expect(page.getByText('1 of 1 copy')).toBeVisible()
+  await expectFits(page)
+  await click(page, 'Keep this version')
+  await answer(page, 'resolves 1 conflict', 'Keep')
+  await expect(versionsOf(page)).toHaveCount(3)
+  expect(await names.get('notes')).toMatchObject({ conflicts: [], current: { content: current.content } })
+  await page.goto(`${node.base}/webui/#/names/notes?version=${current.content}`)
+  await expect(page.getByText('This version is no longer kept')).toBeVisible()
   await expectFits(page)
 })

@@ -4,7 +4,9 @@
  */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { pinToJson } from '../../../src/pin/pin-json.ts'
 import { PinTable, rowOf } from '../../../web/dashboard/pin-list/pin-table.ts'
+import { versionPin } from '../../names/versions.ts'
 
 const line = {
   cid: 'bafyone',
@@ -58,6 +60,25 @@ describe('parsing pin listing lines', () => {
 })
 
 describe('PinTable', () => {
+  it('shows the newest version of a name in one row, and a pin with an invalid record in its own', () => {
+    const versions = [2000, 3000, 4000].map((number) => pinToJson(versionPin({ number })))
+    const commands = fc.array(fc.tuple(fc.constantFrom('put', 'forge', 'remove'), fc.constantFrom(...versions)))
+    fc.assert(fc.property(commands, (run) => {
+      const table = new PinTable()
+      for (const [command, pin] of run) {
+        const row = rowOf({ ...pin, ...command === 'forge' && { metadata: versionPin({ size: 9 }).metadata } })
+        if (command === 'remove') table.remove(pin.cid)
+        else if (row !== undefined) table.put(row)
+      }
+      const after = (command: string): string[] =>
+        versions.filter((pin) => run.findLast(([, each]) => each === pin)?.[0] === command).map(({ cid }) => cid)
+      const expected = [...after('forge'), ...after('put').slice(-1)]
+      expect(table.cids.filter((_, row) => !table.isGone(row)).sort()).toEqual(expected.sort())
+      expect(table.size).toBe(expected.length)
+      expect(table.cids.flatMap((_, row) => table.nameAt(row)?.versions ?? [])).toHaveLength(after('put').length)
+    }))
+  })
+
   it('keeps correct counts as pins are added, updated, selected and removed', () => {
     const commands = fc.array(
       fc.tuple(fc.constantFrom('put', 'remove', 'select', 'unselect'), fc.integer({ min: 0, max: 9 })),

@@ -6,9 +6,9 @@ import { versionPrefix } from '../../../src/names/syntax.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { recover, unpin } from '../actions.ts'
 import { hrefOfName, parsePath, type Path } from '../content/location.ts'
-import { namesOf } from '../names/calls.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
-import { useRoute } from '../route.ts'
+import { setQuery, useRoute } from '../route.ts'
+import { getName } from '../session/get-name.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
 import { Empty, ErrorState, LinkButton, Loading, Notice, plural, useLoaded, valueOf } from '../ui/index.ts'
@@ -147,7 +147,7 @@ export function NameView ({ session, name }: { readonly session: Session, readon
   const [loaded, reload] = useLoaded(
     session,
     name,
-    async (signal) => await (await namesOf(session.client)).get(name, { signal }),
+    async (signal) => await getName(session, name, signal),
     // The event of a removal does not include the pin's name.
     ['pin:removed']
   )
@@ -156,6 +156,11 @@ export function NameView ({ session, name }: { readonly session: Session, readon
   }), [session])
   const state = valueOf(loaded)
   const version = state?.versions.find(({ cid }) => cid === (query['version'] ?? state.current.cid))
+  // A link to the version that is current must go on to follow the name. Otherwise, an edit would seem to have no effect.
+  const namesCurrent = state !== undefined && query['version'] === state.current.cid
+  useEffect(() => {
+    if (namesCurrent) setQuery({ version: undefined }, { replace: true })
+  }, [namesCurrent])
   if (state !== undefined && version !== undefined) {
     return (
       <div class="view name-view">

@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { parseName } from '../../../../src/names/syntax.ts'
 import { namesTogether } from '../../../../src/pin/names.ts'
-import { publishUpload } from '../../names/changes.ts'
+import { publishUpload } from '../../name-changes.ts'
 import type { Session } from '../../session/session.ts'
 import {
   Button,
@@ -154,7 +154,7 @@ function FilesForm ({ session }: { readonly session: Session }): JSX.Element {
               label="Publish under a name"
               checked={keepsVersions}
               onChange={setKeepsVersions}
-              hint="You can change the content later. Its address stays the same, and earlier versions are kept."
+              hint="You can change the content later, and earlier versions are kept. A new name is private."
             />
           )}
           <OptionsFields

@@ -77,7 +77,7 @@ export function UploadList (
   const done = all.filter(({ state }) => state.kind === 'done').length
   return (
     <section class="uploads" aria-label="Uploads">
-      <p class="sr-only" role="status">{done} of {all.length} added</p>
+      {name === undefined && <p class="sr-only" role="status">{done} of {all.length} added</p>}
       <div class="uploads-head">
         {name === undefined ? <h3 class="num">{done} of {all.length} added</h3> : <h2>Uploads</h2>}
         {ended > 0 && (

@@ -3,8 +3,8 @@ import type { NameState, NameVersion } from '../../../../src/names/names.ts'
 import { removeVersions, repin } from '../../actions.ts'
 import { hrefOfName, type Path } from '../../content/location.ts'
 import type { Folder } from '../../content/read.ts'
-import { formatTime, listText, plural, timeOfVersion } from '../../format.ts'
-import { confirmChange, publishChange, queueUpload } from '../../names/changes.ts'
+import { listText, plural, timeOfVersion } from '../../format.ts'
+import { confirmChange, publishChange, queueUpload } from '../../name-changes.ts'
 import { redirect } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
 import { confirm, toast } from '../../ui/index.ts'
@@ -16,7 +16,9 @@ export interface NameProps {
   readonly state: NameState
 }
 
-export const dateOf = (version: NameVersion): string => formatTime(timeOfVersion(version))
+/** Includes the seconds, because edits often follow each other within a minute. */
+const dateFormat = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' })
+export const dateOf = (version: NameVersion): string => dateFormat.format(timeOfVersion(version))
 
 /** Runs `work` and then shows `href`, unless the user has gone to another page in the meantime. */
 async function thenShow (href: string, work: Promise<void>): Promise<void> {

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import type { Path } from '../../content/location.ts'
 import type { Folder } from '../../content/read.ts'
-import { publishUpload } from '../../names/changes.ts'
+import { publishUpload } from '../../name-changes.ts'
 import { toastError } from '../../ui/index.ts'
 import type { UploadItem } from '../../uploads/uploads.ts'
 import { useDropTarget } from '../add/drop.tsx'

@@ -1,14 +1,14 @@
 /** Publishes changes to a name. The user must agree before a change resolves a conflict or becomes public. */
-import type { UploadEntry } from '../../../src/api/client.ts'
-import type { PublishCallOptions } from '../../../src/api/client/names.ts'
-import { ApiError } from '../../../src/api/errors.ts'
-import { headsOf } from '../../../src/names/history.ts'
-import type { NameSource, NameState, PublishOptions } from '../../../src/names/names.ts'
-import { listText, plural } from '../format.ts'
-import type { Session } from '../session/session.ts'
-import { confirm, type Confirmation } from '../ui/dialog.tsx'
-import { type UploadItem, uploadsOf } from '../uploads/uploads.ts'
-import { namesOf } from './calls.ts'
+import type { UploadEntry } from '../../src/api/client.ts'
+import type { PublishCallOptions } from '../../src/api/client/names.ts'
+import { ApiError } from '../../src/api/errors.ts'
+import { headsOf } from '../../src/names/history.ts'
+import type { NameSource, NameState, PublishOptions } from '../../src/names/names.ts'
+import { listText, plural } from './format.ts'
+import { getName } from './session/get-name.ts'
+import type { Session } from './session/session.ts'
+import { confirm, type Confirmation } from './ui/dialog.tsx'
+import { type UploadItem, uploadsOf } from './uploads/uploads.ts'
 
 export interface Change {
   readonly name: string
@@ -19,17 +19,16 @@ export interface Change {
 
 /** Returns what the user must know before any change to the name. */
 export const warningsOf = ({ name, current, conflicts }: NameState): readonly string[] => [
+  ...current.shared ? [`“${name}” is shared, so this change becomes public.`] : [],
   ...conflicts.length === 0 ? [] : [
-    `This also resolves ${
-      plural(conflicts.length, 'conflict')
-    } without merging. The other versions stay in the history only as long as old versions are kept.`
-  ],
-  ...current.shared ? [`“${name}” is shared, so this change becomes public.`] : []
+    `This resolves ${plural(conflicts.length, 'conflict')} without merging.`,
+    'The other versions become old versions, which are removed in time.'
+  ]
 ]
 
 /** Asks for confirmation, unless `text` is empty and there are no warnings. */
 export async function confirmChange (state: NameState, question: Confirmation): Promise<boolean> {
-  const text = [question.text, ...warningsOf(state)].join(' ').trim()
+  const text = [...warningsOf(state), question.text].join(' ').trim()
   return text === '' || await confirm({ ...question, text })
 }
 
@@ -37,7 +36,7 @@ export async function confirmChange (state: NameState, question: Confirmation): 
  * Returns true if the change is still what the user agreed to. Adding files also applies to a newer version, such as
  * the result of the previous upload in the queue.
  */
-export function stillApplies ({ seen, source }: Change, latest: NameState | undefined): boolean {
+function stillApplies ({ seen, source }: Change, latest: NameState | undefined): boolean {
   if (seen === undefined || latest === undefined) return seen === latest
   const isAddition = source.kind === 'edit' && source.remove === undefined
   return (isAddition || latest.current.cid === seen.current.cid)
@@ -51,12 +50,12 @@ export async function publishChange (
   options: PublishCallOptions = {}
 ): Promise<void> {
   const uploader = session.uploader?.(options.onUpload)
-  const names = await namesOf(uploader ?? session.client)
+  const { names } = uploader ?? session.client
   const latest = await names.get(change.name, { signal: options.signal })
   // An earlier attempt may have succeeded without its response arriving.
   if (latest?.versions.some(({ request }) => request === options.request) === true) return
   if (!stillApplies(change, latest)) {
-    throw new ApiError(409, `“${change.name}” was changed in the meantime. Check it, and make your change again`, {
+    throw new ApiError(409, 'the name was changed in the meantime. Check it, and make your change again', {
       errorCode: 'heads_changed'
     })
   }
@@ -112,7 +111,7 @@ export async function publishUpload (
   item: UploadItem,
   options?: PublishOptions
 ): Promise<boolean> {
-  const seen = await (await namesOf(session.client)).get(name)
+  const seen = await getName(session, name)
   const note = 'The upload replaces all of its content. The current version moves to the history.'
   return await queueUpload(session, { name, seen, kind: item.isFolder ? 'folder' : 'file', item, note }, options)
 }

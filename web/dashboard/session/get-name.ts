@@ -1,0 +1,15 @@
+/** Reads a name from the connected peer. */
+import type { NameState } from '../../../src/names/names.ts'
+import { httpStatus } from '../problem.ts'
+import type { Session } from './session.ts'
+
+/** Returns undefined if the name does not exist. Go peers and earlier releases list its versions, but lack the route. */
+export const getName = async (
+  { client }: Session,
+  name: string,
+  signal?: AbortSignal
+): Promise<NameState | undefined> =>
+  await client.names.get(name, { signal }).catch((error: unknown) => {
+    if (httpStatus(error) !== 404) throw error
+    throw new Error('this machine does not support names. Use one that runs a newer pinswarm')
+  })
