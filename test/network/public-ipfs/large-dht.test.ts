@@ -2,13 +2,13 @@
 import { once } from 'node:events'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { createInterface } from 'node:readline'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { maxConnections } from '../../../node/ipfs/public/connection-trimmer.ts'
 import type { SharingInfo } from '../../../src/api/definitions/sharing.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { Daemon } from '../daemon.ts'
 import { Internet } from '../internet.ts'
-import { eventually } from '../schedule.ts'
 import { Kubo } from './kubo.ts'
 
 const serverCount = maxConnections * 1.5
@@ -45,16 +45,22 @@ describe.runIf(has('network', 'kubo'))(`a DHT of ${serverCount} servers${needs('
     const add = 'for path; do curl -fsS -F "file=@$path" http://127.0.0.1:9094/add; done'
     const cids: readonly string[] = (await peer.host.run(['sh', '-ec', add, 'sh', ...paths])).match(/Qm\w{44}/g) ?? []
     const before = await peer.usage()
+    const counts: number[] = []
+    const counter = peer.host.spawn([
+      'sh',
+      '-c',
+      'while sleep 1; do ss -Htn state established dst 11.0.0.0/8 | wc -l; done'
+    ])
+    createInterface(counter.stdout).on('line', (line) => counts.push(Number(line)))
     await peer.run(['pinswarm', 'share', ...cids])
-    await eventually(async () =>
-      expect((await peer.get<SharingInfo>('/sharing')).announce).toMatchObject({ announced: rootCount })
+    await vi.waitFor(
+      async () => expect((await peer.get<SharingInfo>('/sharing')).announce).toMatchObject({ announced: rootCount }),
+      { timeout: 600_000, interval: 1000 }
     )
-    const cpu = (await peer.usage()).cpu - before.cpu
-    const connections = Number(await peer.host.shell('ss -Htn state established dst 11.0.0.0/8 | wc -l'))
-    process.stdout.write(
-      `${rootCount} roots took ${cpu.toFixed(1)} s of CPU time, and left ${connections} connections\n`
-    )
-    expect(connections).toBeLessThan(maxConnections * 2 / 3)
+    const [cpu, peak] = [(await peer.usage()).cpu - before.cpu, Math.max(...counts)]
+    process.stdout.write(`${rootCount} roots took ${cpu.toFixed(1)} s of CPU time, and up to ${peak} connections\n`)
+    expect(peak).toBeGreaterThan(0)
+    expect(peak).toBeLessThan(maxConnections * 0.8)
 
     const visitor = await Kubo.start(internet, 'visitor', 'dhtclient', [])
     const { ipfs } = await peer.get<{ ipfs: { addresses: string[] } }>('/id')
