@@ -1,17 +1,12 @@
 /** `pinswarm name rollback`, `name set`, `name unshare` and `name rm`. */
 import { nameCalls } from '../../../../src/api/client/names.ts'
-import { versionJson } from '../../../../src/api/definitions/names.ts'
-import { plural } from '../../../../src/encoding/counts.ts'
-import { printable } from '../../../../src/encoding/printable.ts'
 import { defaultSettings, headsOf } from '../../../../src/names/history.ts'
 import type { NameState, NameVersion, PublishOptions } from '../../../../src/names/names.ts'
-import { versionPrefix } from '../../../../src/names/syntax.ts'
-import { quoted } from '../../invocation.ts'
-import { command, type CommandContext, type CtlContext, repeated, toggle, UsageError } from '../command.ts'
-import { askToConfirm } from '../lists/lists.ts'
+import { command, type CommandContext, repeated, toggle, UsageError } from '../command.ts'
+import { requireName, sendVersion } from '../name-requests.ts'
+import { printVersions, removeNames } from '../remove-names.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
 import { reportVersion } from './outcome.ts'
-import { explainUnsupported, requireName, sendVersion } from './requests.ts'
 import { selectVersion, versionId } from './versions.ts'
 
 /** Publishes the content of a version again, unless the name has changed since `state` was read. */
@@ -78,10 +73,6 @@ export const set = command({
   }
 })
 
-async function printVersions ({ out }: CtlContext, versions: readonly NameVersion[], summary: string): Promise<void> {
-  await out.value(versions.map(versionJson.encode), () => `${printable(summary)}\n`)
-}
-
 export const unshare = command({
   usage: '<NAME>',
   minArguments: 1,
@@ -95,25 +86,6 @@ export const unshare = command({
     await printVersions(context, versions, `${name} ${versions.length > 0 ? 'is no longer shared' : 'was not shared'}.`)
   }
 })
-
-/** Removes names with all of their versions, after one confirmation. */
-export async function removeNames (
-  context: CtlContext,
-  names: readonly NameState[],
-  isConfirmed: boolean
-): Promise<void> {
-  const { client, err, program, signal } = context
-  const counts = new Map(names.map(({ name, versions }) => [name, versions.length]))
-  const titles = Array.from(counts, ([name, count]) => `${printable(name)} with ${plural(count, 'version')}`)
-  if (!isConfirmed && !await askToConfirm(`Remove ${titles.join(', ')}?`, context)) {
-    throw new UsageError('not confirmed, so nothing was removed')
-  }
-  for (const name of counts.keys()) {
-    const removed = await nameCalls(client).remove(name, { signal }).catch(explainUnsupported)
-    await printVersions(context, removed, `Removed ${name} with ${plural(removed.length, 'version')}.`)
-    err(`To undo, run: ${program} pin restore --since 1h --name ${printable(quoted(versionPrefix + name))}\n`)
-  }
-}
 
 export const rm = command({
   usage: '<NAME> [VERSION]',

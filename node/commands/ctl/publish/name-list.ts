@@ -12,8 +12,8 @@ import { formatBytes } from '../../../../src/overview/format.ts'
 import { quoted } from '../../invocation.ts'
 import { command } from '../command.ts'
 import { formatDate, table } from '../format/table.ts'
+import { explainUnsupported, requireName } from '../name-requests.ts'
 import { prettyJson } from '../output.ts'
-import { explainUnsupported, requireName } from './requests.ts'
 import { versionId } from './versions.ts'
 
 const day = 86_400_000

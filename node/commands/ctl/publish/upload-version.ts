@@ -8,11 +8,11 @@ import { headsOf } from '../../../../src/names/history.ts'
 import type { NameState, PublishOptions, PublishResult } from '../../../../src/names/names.ts'
 import { remoteCluster } from '../backup/remote-cluster.ts'
 import type { CtlContext } from '../command.ts'
+import { findName, sendVersion } from '../name-requests.ts'
 import { isInteractive, progressBar } from '../progress.ts'
 import type { OnModified, Totals } from '../upload-files.ts'
 import { differencesFrom, hashContent, type HashedContent } from './compare.ts'
 import type { LocalContent } from './local-content.ts'
-import { findName, sendVersion } from './requests.ts'
 
 export interface Upload {
   readonly name: string

@@ -69,6 +69,8 @@ it('changes nothing unless every argument means one whole pin', async () => {
   for (const command of [['pin', 'rm'], ['pin', 'set', '--set-name', 'x'], ['share'], ['unshare'], ['status']]) {
     expect(await run(...command, 'a', 'twin')).toMatchObject(failure('2 files are named "twin"'))
     expect(await run(...command, 'a', 'A')).toMatchObject(failure('no file is named "A"'))
+    // Private links can point to a path inside a pin.
+    if (command[0]?.endsWith('share') === true) continue
     expect(await run(...command, 'a/inside')).toMatchObject(failure('is a path inside "a"'))
   }
   for (const text of ['', '/', '@', testCid(9).toString()]) expect((await run('pin', 'rm', text)).code).not.toBe(0)

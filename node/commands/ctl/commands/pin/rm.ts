@@ -43,7 +43,7 @@ async function removeArguments (context: CommandContext<typeof waitFlags>, isCon
   const pins = await resolvePins(context, args.length === 0 ? [''] : args, parseTarget)
   const names = pins.flatMap(({ published }) => published ?? [])
   const versions = names.flatMap((name) => name.versions.map(({ cid }) => cid))
-  if (names.length > 0) await (await import('../../publish/name-change.ts')).removeNames(context, names, isConfirmed)
+  if (names.length > 0) await (await import('../../remove-names.ts')).removeNames(context, names, isConfirmed)
   const removed = new Set(versions.map((cid) => parseTarget(cid)))
   const targets = pins.map(({ cid }) => cid).filter((target) => !removed.has(target))
   if (targets.length > 0) {
