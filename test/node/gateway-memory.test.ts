@@ -19,7 +19,10 @@ it.runIf(process.platform === 'linux')(
     const socketPath = join(folder, 'gateway.sock')
     const env = { CLUSTER_GATEWAY_LISTENMULTIADDRESS: `/unix${socketPath}`, CLUSTER_GATEWAY_SERVE: 'all' }
     const peer = await createPeerProcess({ name: 'gateway', secret: 'ab'.repeat(32), ipfs: 'helia', folder, env })
-    onTestFinished(async () => await peer.stop().finally(peer.remove))
+    onTestFinished(async () => {
+      await peer.stop()
+      await peer.remove()
+    })
     await peer.start()
     const [content, body] = [randomBytes(10 << 20), new FormData()]
     body.set('file', new Blob([content]))
