@@ -18,8 +18,20 @@ export default defineConfig({
     assetsInlineLimit: 0,
     // Views that load on demand share their styles with the others.
     cssCodeSplit: false,
-    // The first page loads one script. Many small ones compress worse, and need more round trips.
-    rolldownOptions: { output: { codeSplitting: { groups: [{ name: 'start', tags: ['$initial'] }] } } },
+    // The first page loads one script, and the other views share one. Many small ones compress worse, and need more
+    // round trips.
+    rolldownOptions: {
+      output: {
+        codeSplitting: {
+          groups: [
+            { name: 'start', tags: ['$initial'] },
+            // The peer uses these modules too, and must not wait for the views.
+            { name: 'shared', test: /src[\\/](?:api[\\/]http[\\/](?:media-types|range)|async[\\/]semaphore)\.ts$/ },
+            { name: 'views', test: /views[\\/](?:pin|name|add[\\/]add|settings|invite)\.tsx$/ }
+          ]
+        }
+      }
+    },
     chunkSizeWarningLimit: 1500
   },
   worker: { format: 'es' }
