@@ -36,7 +36,7 @@ async function simulate (
     const publish: NameCalls['publish'] = async (_, source, { request = '', attempt = 0, replaces } = {}) => {
       mostAttempts = Math.max(mostAttempts, attempt)
       await pause()
-      return await turns.run({ name, request, attempt: isFair ? attempt : undefined }, async (view) => {
+      const response = turns.run({ name, request, attempt: isFair ? attempt : undefined }, async (view) => {
         const [state, at, content] = [view(known()), clock.now(), source.kind === 'path' ? source.path : '']
         const record = {
           ...settingsFor(state, { replaces }),
@@ -49,7 +49,9 @@ async function simulate (
         const version = { ...record, cid: `${written.length}`, size: 0, shared: false, at }
         written.push(version)
         return { version, changed: true }
-      }).finally(pause)
+      })
+      await response.then(pause, pause)
+      return await response
     }
     for (let count = 1; unfinished > 0 && starved === 0; count++) {
       const item = `${writer}.${count}`

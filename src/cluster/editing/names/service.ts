@@ -42,9 +42,9 @@ export function nameService (components: PublicationComponents): Names {
     const release = await locks.acquire(name, abort.signal)
     try {
       await catchUp(components, abort)
-      return await change(await reader.get(name, abort)).finally(async () => await log.settled())
+      return await change(await reader.get(name, abort))
     } finally {
-      release()
+      await log.settled().finally(release)
     }
   }
 
