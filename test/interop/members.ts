@@ -94,7 +94,9 @@ const common: NodeJS.ProcessEnv = {
  */
 export async function startMixed (
   settings: readonly MemberSettings[],
-  { transport = 'tcp', trust = true }: { readonly transport?: 'tcp' | 'ws', readonly trust?: boolean } = {}
+  { transport = 'tcp', trust = true, consensus = 'crdt' }: Partial<Pick<CreateOptions, 'transport' | 'consensus'>> & {
+    readonly trust?: boolean
+  } = {}
 ): Promise<MixedCluster> {
   const secret = newSecret()
   const identities = await Promise.all(settings.map(() => createIdentity()))
@@ -115,7 +117,7 @@ export async function startMixed (
         CLUSTER_PRIVATEKEY: base64pad.baseEncode(privateKeyToProtobuf(identity.privateKey)),
         ...each.env?.(ids)
       }
-      const { member, address } = await createMember(each, { secret, env, transport, cleanups })
+      const { member, address } = await createMember(each, { secret, env, transport, consensus, cleanups })
       members.push(member)
       await member.start(known.length === 0 ? [] : ['--bootstrap', known.join(','), ...trust ? [] : ['--no-trust']])
       known.push(await address())
@@ -177,8 +179,9 @@ export function closestOf (cid: string, members: readonly Member[]): Member {
   return closest
 }
 
-const getAt = (base: string) => async (path: string): Promise<string> => {
-  const response = await fetch(`${base}${path}`)
+const getAt = (base: string, credentials?: string) => async (path: string): Promise<string> => {
+  const headers = credentials === undefined ? {} : { Authorization: `Basic ${btoa(credentials)}` }
+  const response = await fetch(`${base}${path}`, { headers })
   const text = await response.text()
   if (!response.ok) throw new Error(`GET ${path}: ${response.status} ${text}`)
   return text
@@ -206,18 +209,19 @@ interface CreateOptions {
   readonly secret: string
   readonly env: NodeJS.ProcessEnv
   readonly transport: 'tcp' | 'ws'
+  readonly consensus: 'crdt' | 'raft'
   readonly cleanups: Array<() => Promise<void>>
 }
 
 async function createMember (
   settings: MemberSettings,
-  { secret, env, transport, cleanups }: CreateOptions
+  { secret, env, transport, consensus, cleanups }: CreateOptions
 ): Promise<{ readonly member: Member, readonly address: () => Promise<string> }> {
   const { name, side, ipfs, storageMax } = settings
   const { kubo, port } = await ipfsOf(settings, cleanups)
   const shared = { name, side, kubo, id: env['CLUSTER_ID'] ?? '' }
   if (side === 'go') {
-    const go = await createGoPeer({ name, secret, kuboApiPort: port, datastore: settings.datastore, env })
+    const go = await createGoPeer({ name, secret, consensus, kuboApiPort: port, datastore: settings.datastore, env })
     cleanups.push(go.remove, async () => {
       await go.stop()
     })
@@ -235,21 +239,23 @@ async function createMember (
   const peer = await createPeerProcess({
     name,
     secret,
+    consensus,
     ipfs: ipfs === 'helia' ? 'helia' : port,
     env: { ...ipfs === 'helia' && storageMax !== undefined ? { CLUSTER_HELIA_STORAGEMAX: storageMax } : {}, ...env }
   })
   cleanups.push(peer.remove, async () => {
     await peer.stop()
   })
+  const get = getAt(peer.base, env['CLUSTER_RESTAPI_BASICAUTHCREDENTIALS'])
   const address = async (): Promise<string> => {
-    const { addresses } = await (await fetch(`${peer.base}/id`)).json() as { addresses: string[] }
+    const { addresses } = JSON.parse(await get('/id')) as { addresses: string[] }
     return addresses.find((one) => one.includes('/ws/') === (transport === 'ws') && one.includes('/127.0.0.1/')) ?? ''
   }
   return {
     member: {
       ...peer,
       ...shared,
-      get: getAt(peer.base),
+      get,
       ctl: async (...args) => await ctlOf.ours(peer.host, ...args),
       service: async (...args) => await output('ipfs-cluster-service', args, peer.env)
     },

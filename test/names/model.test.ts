@@ -178,6 +178,6 @@ it.for<{ mistake: string, violation: string } & Partial<typeof rules>>([{
     expendableVersions(state, times).filter(({ version }) =>
       state.versions.some((newer) => replaces(newer, version) && newer.number <= times.now)
     )
-}])('finds the mistake "$mistake"', ({ mistake: _, violation, ...planted }) => {
+}])('finds the mistake "$mistake"', ({ violation, ...planted }) => {
   expect(violations(planted, 60)).toHaveProperty([violation])
 })

@@ -1,5 +1,4 @@
 /** Restricts the changes to names to what a scoped token allows. */
-import { CID } from 'multiformats/cid'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { HeadsChangedError, type Names } from '../../names/names.ts'
 import { parseName, sitePrefix } from '../../names/syntax.ts'
