@@ -222,7 +222,8 @@ export const clusterSchema = schema({
     rebalance: flag(false, { extension: true, hide: 'when zero' }),
     /**
      * How long a holder may be offline before its replicas are replaced, and how long a pin may stay
-     * [under-replicated](../copies.md#states) before an alert.
+     * [under-replicated](../copies.md#states) before an alert. It is also the least time for which a replaced
+     * [version](../versions.md#retention) is kept.
      */
     gracePeriod: duration(hour, { extension: true, hide: 'at default' }),
     /** The interval in which the peer reads and hashes all of its pinned content once. `0s` disables scrubbing. */
