@@ -103,7 +103,7 @@ test('adds dropped files as one folder, and adds a folder from the file picker',
   await drop(page, [textFile('one.txt', 'one'), textFile('two.txt', 'two')])
   await expect(page.getByRole('list', { name: 'Files to upload' }).getByRole('listitem')).toHaveCount(2)
   await page.getByLabel('One folder').check()
-  await page.getByLabel('Name').first().fill('both')
+  await page.getByLabel('Name', { exact: true }).first().fill('both')
   await page.getByLabel('All machines').first().check()
   await expectAccessible(page)
   await page.getByRole('button', { name: 'Add 2 items' }).click()
