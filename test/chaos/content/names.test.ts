@@ -199,6 +199,19 @@ it('never shares by inheritance, and never shares a dotfile that was not allowed
   })
 })
 
+it('does not let a running upload undo an unshare', async () => {
+  await scripted({ peers: 2 }, async (script, a) => {
+    const version = await publisher(script, a)(page(1), { share: true })
+    async function* entries () {
+      yield* entriesOf({ page: '2' })
+      await namesOf(a.peer).unshare(name)
+    }
+    const publishing = namesOf(a.peer).publish(name, { kind: 'folder', entries: entries() }, { share: true })
+    await expect(script.run(publishing)).rejects.toThrow('unshared')
+    expect(await versionsOn(a)).toEqual([{ ...version, shared: false }])
+  })
+})
+
 it('refuses a site whose redirects the gateway could not use', async () => {
   await scripted({ peers: 2 }, async (script, a) => {
     const [publish, files] = [publisher(script, a, undefined, 'site:example.com'), { _redirects: '/a /b 301!' }]

@@ -132,6 +132,9 @@ export class Publication {
     // An edit of a version that has been replaced in the meantime would silently undo that change.
     const replaces = this.#reliesOnBase ? headsOf(this.#base?.state).map(({ cid }) => cid) : request.replaces
     const settings = settingsFor(state, { ...request, replaces, hidden: this.#check?.allowed ?? request.hidden })
+    if (this.#base?.state.current.shared === true && state?.current.shared !== true) {
+      throw new PinRefusedError('the name was unshared or removed during the upload, so nothing was published')
+    }
     const wanted = { ...settings, content: stored.cid.toString(), size: stored.size, shared: request.share === true }
     if (state !== undefined) {
       if (isUnchanged(state, wanted) && await this.#reuse(state.current)) {
