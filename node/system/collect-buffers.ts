@@ -6,7 +6,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
 /** A collection runs once the buffers have grown by this many bytes. */
-const maxGrowth = 24 << 20
+const maxGrowth = 12 << 20
 /** The pause after a collection, as a multiple of its duration. It limits the share of time that collections take. */
 const pauseFactor = 3
 
