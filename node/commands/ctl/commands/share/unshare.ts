@@ -14,11 +14,11 @@ import { failOn } from '../../lists/lists.ts'
 import { namesNote } from '../../names.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks, targetsOf } from './targets.ts'
 
-/** Revokes a private link. Returns the notes about it. */
+/** Revokes a private link. Returns the names of the servers that have not confirmed it. */
 async function revoke ({ client, signal, out }: CtlContext, id: string): Promise<readonly string[]> {
   const { unconfirmed } = await clientOf(linksApi, client, { signal }).linkRevoke({ id })
   await out.value({ id, unconfirmed }, () => `Revoked the private link ${id}\n`)
-  return revocationNotes(unconfirmed)
+  return unconfirmed
 }
 
 /** Returns the ID of a link that is given by its ID or URL. The token is never sent to the peer. */
@@ -55,7 +55,8 @@ export const unshare = command({
 everything below it. With a private link, revokes only that link.
 
 Connected peers stop serving the content within seconds, and end running downloads. Copies that others have already
-made remain. If another shared pin keeps the content public, the command names it, and exits with 1.`,
+made remain. If another shared pin keeps the content public, or a server has not confirmed a revocation, the command
+names it, and exits with 1.`,
   examples: [
     ['unshare photos', 'end all links to a pin'],
     ['unshare --link 3f9c2a7b01de', 'revoke one private link']
@@ -85,8 +86,9 @@ made remain. If another shared pin keeps the content public, the command names i
       })
     }
     const revoked = new Set<string>()
+    const unconfirmed: string[] = []
     for (const id of ids) {
-      if (await attempt(context, id, async () => void notes.push(...await revoke(context, id)))) revoked.add(id)
+      if (await attempt(context, id, async () => void unconfirmed.push(...await revoke(context, id)))) revoked.add(id)
     }
 
     // This comes last, because a later argument may be the parent of an earlier one.
@@ -119,7 +121,13 @@ made remain. If another shared pin keeps the content public, the command names i
         )
       }
     }
-    if (done + revoked.size > 0) printNotes(context, [...notes, ...exposureNotes(info)])
-    failOn([...failures(targets.length - done, 'pin'), ...failures(ids.size - revoked.size, 'link')], 'was unshared')
+    if (done + revoked.size > 0) {
+      printNotes(context, [...notes, ...revocationNotes([...new Set(unconfirmed)]), ...exposureNotes(info)])
+    }
+    failOn([
+      ...failures(targets.length - done, 'pin'),
+      ...failures(ids.size - revoked.size, 'link'),
+      ...unconfirmed.length === 0 ? [] : ['a server has yet to receive the revocation']
+    ], 'was unshared')
   }
 })
