@@ -211,6 +211,8 @@ async function exchangeWithCaFallback (
 const messageOf = (error: Error): string =>
   error instanceof AggregateError
     ? error.errors.map(errorText).join('; ')
+    : 'code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER'
+    ? 'the server does not use HTTPS, which credentials imply. On a trusted network, add --force-http before the command'
     : error.message
 
 async function* withEnd (body: AsyncIterable<Uint8Array>, onEnd: () => void): AsyncGenerator<Uint8Array> {

@@ -66,16 +66,6 @@ const formatPeerErrors = ({ status }: WaitFailedError): string =>
     return text === '' ? [] : `    > ${printable(name).padEnd(20)} : ${printable(text)}\n`
   }).slice(0, 5).join('')
 
-/** Returns true if the server responded to the TLS handshake with something else, such as plain HTTP. */
-const isNotTls = (error: unknown): boolean =>
-  error instanceof Error
-  && (('code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER') || isNotTls(error.cause))
-
-const remedyFor = (cause: unknown): string =>
-  isNotTls(cause)
-    ? 'The machine does not use HTTPS, which credentials imply. On a trusted network, add --force-http.'
-    : 'Check that pinswarm is running, or select a machine with --config or --host.'
-
 async function reportApiError (
   { code, message, candidates, cause }: ApiError,
   { program, words, encoding }: FailedCommand,
@@ -85,7 +75,7 @@ async function reportApiError (
   const isUnreachable = code === 0 && cause !== undefined
   const text = isPinswarm(program)
     ? `${printable(errorLine(program, message))}\n${formatCandidates('Machines', candidates)}${
-      isUnreachable ? `${remedyFor(cause)}\n` : ''
+      isUnreachable ? 'Check that pinswarm is running, or select a machine with --config or --host.\n' : ''
     }`
     : `An error occurred:\n  Code: ${code}\n  Message: ${printable(message)}\n${formatCandidates('Peers', candidates)}`
   const usesStdout = encoding === 'json' || (!isPinswarm(program) && goCommands.test(words.join(' ')))

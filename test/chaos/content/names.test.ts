@@ -168,7 +168,6 @@ it.for(['damaged', 'dead'])('refuses an edit if the only holder is %s, and an up
       holder.ipfs.blocks.corrupt((await versionFile(version, { page: '1' })).blocks[0] ?? '')
       await script.wait(2 * scrubInterval)
     }
-    await script.wait(minute)
     await expect(publisher(script, other)(edit({}))).rejects.toMatchObject({ errorCode: 'edit_refused' })
     const healed = await publisher(script, other)(page(1))
     await script.collectGarbage()

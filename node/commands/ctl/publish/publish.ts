@@ -87,6 +87,9 @@ async function publishLocal (context: Context, name: string, path: string): Prom
       `${path} has no files to publish. Check that it is complete and mounted, or use --allow-shrink`
     )
   }
+  if (name.startsWith(sitePrefix) && (await content.totals(new Set(['index.html']))).files === 0) {
+    err(`warning: ${printable(path)} has no index.html, so the site's home page lists all of its files\n`)
+  }
   const modified = new Set<string>()
   const onModified: OnModified = (file, what) => void modified.add(`${file} was ${what}`)
   const options = { ...publishOptionsOf(flags, state), refuseShrink: !flags.allowShrink }

@@ -19,6 +19,7 @@ export type NameContent =
   | ReadonlyArray<File | UploadEntry>
   | CID
   | NameSource<UploadEntries>
+  | { readonly kind: 'edit', readonly remove: readonly string[] }
 
 const entryOf = (item: File | UploadEntry): UploadEntry =>
   'kind' in item ? item : { kind: 'file', path: item.name, content: item }
@@ -33,6 +34,7 @@ export function sourceOf (content: NameContent): NameSource<UploadEntries> {
   if (cid !== null) return { kind: 'path', path: cid.toString() }
   // JavaScript callers can pass anything, such as the result of a function that forgot to return.
   const source = content as NameSource<UploadEntries> | undefined
+  if (source?.kind === 'edit') return { ...source, entries: source.entries ?? [] }
   if (source?.kind === 'path' || (source?.kind !== undefined && 'entries' in source)) return source
   throw new TypeError('the content must be a string, bytes, a Blob, an array of files, a CID or a source')
 }

@@ -47,6 +47,7 @@ export function nameClient (
     ...calls,
     publish: async (name, content, options) => await calls.publish(name, sourceOf(content), options),
     read: async ({ cid }, { path = '', ...options } = {}) => {
+      if (typeof cid !== 'string') throw new TypeError('pass a version, such as `current` from the result of `get`')
       // The path starts at the version's root, so that the peer can find its pin and its holders.
       const target = [cid, 'content', ...path.split('/').filter((segment) => segment !== '')]
       if (target.includes('..')) throw new TypeError('the path must not contain ".."')

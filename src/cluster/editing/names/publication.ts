@@ -6,7 +6,7 @@ import type { AdderComponents } from '../../../adder/components.ts'
 import type { Linked, PutBlock } from '../../../adder/directory.ts'
 import { editRefused, FolderEdit } from '../../../adder/folder-edit.ts'
 import { SingleSink } from '../../../adder/sinks/single-sink.ts'
-import { fit } from '../../../allocator/allocator.ts'
+import { fit, type FitOf } from '../../../allocator/allocator.ts'
 import { PinRefusedError } from '../../../errors.ts'
 import { headsOf, successorOf } from '../../../names/history.ts'
 import type {
@@ -26,7 +26,7 @@ import { shareKey } from '../../../pin/sharing.ts'
 import { timedCall } from '../../../rpc/timed-call.ts'
 import type { PeerAdderComponents, PinEditorComponents } from '../../components.ts'
 import { wrongClocks } from '../../members/clock-skew.ts'
-import { isHeld } from './held.ts'
+import { isHeld, unreachableHolders } from './current-holders.ts'
 import { checkLimits, isUnchanged, settingsFor } from './publish-rules.ts'
 import { SharedContentCheck } from './shared-content.ts'
 import { abortableEntries, blockReader, copyDag, importFolder, importSingleFile, openPath } from './sources.ts'
@@ -59,6 +59,8 @@ export class Publication {
   readonly #sink: SingleSink
   readonly #put: PutBlock = (block, size) => this.#sink.put(block, size)
   readonly #check: SharedContentCheck | undefined
+  /** The IDs of the current holders that cannot be reached. They are the last choice for the new version. */
+  #unreachable: ReadonlySet<string> = new Set()
   /** True if the content includes blocks of the base version that were not sent again. */
   #reliesOnBase = false
 
@@ -74,9 +76,10 @@ export class Publication {
     this.#check = request.share === true ? new SharedContentCheck(name, hidden) : undefined
     this.#pinOptions = { ...given, ...base && keptOptions(given, base.pin) }
     // Versions share blocks only on the same peer, so the current holders are preferred while they have space.
-    const allocate: AdderComponents['allocate'] = (options, fitOf) => {
+    const allocate: AdderComponents['allocate'] = (options, spaceOf) => {
+      const fitOf: FitOf = (peer) => this.#unreachable.has(peer.toString()) ? fit.tooSmall : spaceOf?.(peer) ?? fit.free
       const userAllocations =
-        base?.pin.allocations.filter((peer) => components.isEligible(peer) && (fitOf?.(peer) ?? fit.free) < fit.short)
+        base?.pin.allocations.filter((peer) => components.isEligible(peer) && fitOf(peer) < fit.short)
           ?? []
       return upload.allocate({ ...options, userAllocations }, fitOf)
     }
@@ -86,6 +89,7 @@ export class Publication {
   /** Sends the content to the holders of the new version. */
   async store (source: NameSource): Promise<Linked> {
     const { signal } = this.#request
+    this.#unreachable = await unreachableHolders(this.#components, this.#base?.pin.allocations ?? [], { signal })
     if (source.kind === 'path') return await this.#storePath(source.path)
     const entries = abortableEntries(source.entries, signal)
     if (source.kind === 'file') return await importSingleFile(entries, this.#put)
@@ -103,7 +107,7 @@ export class Publication {
     if (base === undefined) throw editRefused(`${JSON.stringify(name)} does not exist, so it cannot be edited`)
     this.#reliesOnBase = await isHeld(this.#components, base.pin, { signal })
     if (!this.#reliesOnBase) {
-      throw editRefused('no online peer has all of the current version. Try again later, or publish the whole folder')
+      throw editRefused('no online peer has all of the current version, so it cannot be edited')
     }
     const { content, size } = base.state.current
     const blockGet = blockReader(this.#components, base.pin.cid)

@@ -93,6 +93,8 @@ it('keeps dotfiles in a private version, and never shares them by accident', asy
   const { stdout, stderr } = await run('publish', folder, '--site', 'Example.com')
   expect(stdout).toContain('\nhttps://example.com/\n')
   expect(stderr).toContain('Skipped hidden files: .env, .htaccess, app/.git/\n')
+  expect(stderr).not.toContain('no index.html')
+  expect((await run('publish', `${folder}/.well-known`, '--site', 'a.example')).stderr).toContain('has no index.html')
   expect(await files('site:example.com')).toEqual(['.well-known/a', 'index.html'])
 
   await publish({}, '--share', '--allow-hidden', '.htaccess')

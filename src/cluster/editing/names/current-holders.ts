@@ -1,6 +1,7 @@
-/** Asks the holders of a version whether an edit can build on it. */
+/** Asks the holders of the current version whether a new version can build on their copies. */
+import type { PeerId } from '@libp2p/interface'
 import { backoffTime } from '../../../async/backoff.ts'
-import { abortWith } from '../../../async/signals.ts'
+import { abortWith, within } from '../../../async/signals.ts'
 import type { AbortOptions } from '../../../component.ts'
 import { monotonicTime } from '../../../component.ts'
 import { isAllocatedTo, type Pin } from '../../../pin/pin.ts'
@@ -10,6 +11,8 @@ import { Holders } from '../../holders/holders.ts'
 
 /** How long to wait for a holder that is still pinning, in ms. Proxies close a request that is idle for a minute. */
 const maxWait = 30_000
+/** In ms. */
+const connectTimeout = 10_000
 
 /** Returns true as soon as one online server reports the pin as pinned. */
 export async function isHeld (components: PeerContext, pin: Pin, { signal }: AbortOptions): Promise<boolean> {
@@ -30,4 +33,20 @@ export async function isHeld (components: PeerContext, pin: Pin, { signal }: Abo
   unlink()
   signal?.throwIfAborted()
   return found.signal.aborted
+}
+
+/** Returns the IDs of the holders that cannot be dialed although their last ping is still valid. */
+export async function unreachableHolders (
+  { self, monitor, transport, clock }: PeerContext,
+  holders: readonly PeerId[],
+  abort: AbortOptions
+): Promise<ReadonlySet<string>> {
+  const online = new Set(monitor.latestValid('ping').map(({ peer }) => peer.toString()))
+  const dialed = holders.filter((peer) => !peer.equals(self) && online.has(peer.toString()))
+  const results = await Promise.allSettled(
+    dialed.map(async (peer) =>
+      await within(clock, connectTimeout, abort, async (limited) => await transport.connect(peer, limited))
+    )
+  )
+  return new Set(dialed.filter((_, index) => results[index]?.status === 'rejected').map(String))
 }
