@@ -39,7 +39,7 @@ export const gatewayHosts = ({ cluster }: Config, addresses: readonly string[]):
  * Returns the address with which share links begin, or an empty string. If the gateway listens on all interfaces, the
  * address has the host name under which the client reached the REST API, unless only this machine can use that name.
  */
-function linkBase (config: Config, addresses: readonly string[], apiHost: string | null): string {
+export function linkBase (config: Config, addresses: readonly string[], apiHost: string | null): string {
   const { gateway } = config
   if (gateway !== undefined && gateway.url !== '') return gateway.url.replace(/\/$/, '')
   const address = addresses.find((each) => each.startsWith('/ip')) ?? ''

@@ -5,3 +5,6 @@ export const versionPrefix = 'pinswarm/names/'
 
 /** Tests only the pin's name. A version whose record was erased still shares its blocks with the others. */
 export const belongsToName = ({ name }: { readonly name: string }): boolean => name.startsWith(versionPrefix)
+
+/** Versions of a name that were removed within this many ms of each other count as one removal. */
+export const sameRemoval = 10_000

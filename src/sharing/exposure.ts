@@ -48,8 +48,11 @@ export class Exposure {
     this.#index = new BlockIndex(components.store, components.connector)
   }
 
-  /** Returns the normalized path in a pin, and its CID. Of a version of a name, only the content can be selected. */
-  async resolve (pin: Pin, given: string, options: AbortOptions): Promise<{ path: string, content: CID }> {
+  /**
+   * Returns the normalized path in a pin and, if it exists, its CID. Of a version of a name, only the content can be
+   * selected.
+   */
+  async resolve (pin: Pin, given: string, options: AbortOptions): Promise<{ path: string, content?: CID }> {
     const segments = given.split('/').filter((segment) => segment !== '')
     if (isVersion(pin) && (segments[0] ??= 'content') !== 'content') {
       throw invalid('a path in a version of a name must begin with "content"')
@@ -61,9 +64,8 @@ export class Exposure {
     try {
       return { path, content: await resolvePath(`/ipfs/${pin.cid}/${path}`, this.#readerOf(pin), options) }
     } catch (error) {
-      throw errorCodeOf(error) === 'path_not_found'
-        ? invalid(`${pin.name || pin.cid.toString()} has no file ${path}`)
-        : error
+      if (errorCodeOf(error) === 'path_not_found') return { path }
+      throw error
     }
   }
 

@@ -1,4 +1,5 @@
 /** The names under which shared content is shown and downloaded. */
+import type { NameVersion } from '../names/names.ts'
 import { versionPrefix } from '../names/syntax.ts'
 
 /** A pin, or with `path`, a file or folder in it. */
@@ -12,6 +13,13 @@ export interface Shareable {
 export const publishedName = ({ name }: Shareable): string | undefined =>
   name.startsWith(versionPrefix) ? name.slice(versionPrefix.length) : undefined
 
+/** Returns the pin of a version, or a path in its content. */
+export const shareableOf = ({ cid, name }: NameVersion, path: readonly string[] = []): Shareable => ({
+  cid,
+  name: versionPrefix + name,
+  path: ['content', ...path].join('/')
+})
+
 /** Identifies the file that a pin belongs to. All versions of a name are one file. */
 export const fileKey = (pin: Shareable): string => publishedName(pin) === undefined ? pin.cid : pin.name
 
@@ -21,6 +29,9 @@ export const innerPath = ({ path = '', ...pin }: Shareable): string =>
 
 export const titleOf = (item: Shareable): string =>
   [(publishedName(item) ?? item.name) || item.cid, innerPath(item)].filter((part) => part !== '').join('/')
+
+export const missingFileText = (item: Shareable): string =>
+  `${titleOf({ ...item, path: '' })} has no file ${innerPath(item)}`
 
 /** Returns true if `inner` is `outer`, or is inside it. */
 export const contains = (outer: Shareable, inner: Shareable): boolean =>

@@ -2,6 +2,7 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { runClient } from '../../node/commands/client.ts'
 import { folderAt } from '../../node/folder/folder.ts'
 import { changeTokens } from '../../node/folder/tokens.ts'
 import { redactUrl } from '../../node/http/access-log.ts'
@@ -22,6 +23,8 @@ import { raftSchema } from '../../src/config/sections/raft.ts'
 import { file } from '../adder/fake-cluster.ts'
 import { collect } from '../contract/values.ts'
 import { runCtlAt } from './commands/ctl/peer.ts'
+import { failure } from './commands/ctl/publish/publisher.ts'
+import { runInProcess } from './commands/run-in-process.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 
 const anyPort = '/ip4/127.0.0.1/tcp/0'
@@ -81,6 +84,17 @@ async function addPhotos (peer: NodePeer): Promise<readonly [root: string, trip:
     peer.add([...folders, file('photos/trip/a.txt', 'beach'), file('photos/z.txt', 'secret')], { pin })
   )
   return [String(added.at(-1)?.cid), String(added.find(({ name }) => name === 'photos/trip')?.cid)]
+}
+
+const pinswarm = async (peer: NodePeer, ...args: string[]) =>
+  await runInProcess(runClient, ['--host', peer.restAddresses()[0] ?? '', ...args])
+
+/** Publishes files that contain their own names, and returns `NAME@VERSION`. */
+async function publish (peer: NodePeer, name: string, paths: readonly string[], isShared = false): Promise<string> {
+  const client = new JsonClient({ url: apiOf(peer), credentials: { user: 'user', password: 'password' } })
+  const entries = paths.map((path) => ({ kind: 'file', path, content: new TextEncoder().encode(path) }) as const)
+  const { version } = await nameCalls(client).publish(name, { kind: 'folder', entries }, { share: isShared })
+  return `${name}@${version.cid.slice(-6)}`
 }
 
 it.for(['crdt', 'raft'] as const)(
@@ -217,4 +231,101 @@ it('starts and stops the gateway while it runs, and closes the API to its pages 
   expect((await ctl(peer, 'share', '--private', (await addPhotos(peer))[0])).error).toMatch(
     /become public:\n {2}photos\n.*--gateway on/
   )
+})
+
+it('ends all links to a name, however it is given, also those to a file that it no longer has', async () => {
+  const peer = await start(withGateway)
+  const linkTo = async (...args: string[]): Promise<string> => (await pinswarm(peer, 'share', ...args)).stdout.trim()
+  await publish(peer, 'trip', ['cat.txt', 'dog.txt'])
+  for (const args of [['name', 'unshare', 'trip'], ['unshare', `${await gatewayOf(peer)}/name/trip/`]]) {
+    const links = [await linkTo('--private', 'trip'), await linkTo('trip')]
+    expect(await pinswarm(peer, ...args)).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('\ntrip is no longer')
+    })
+    expect(await Promise.all(links.map(statusOf))).toEqual([404, 404])
+  }
+  const link = await linkTo('trip/cat.txt')
+  await publish(peer, 'trip', ['dog.txt'])
+  expect([await statusOf(link), (await pinswarm(peer, 'unshare', 'trip/cat.txt')).code, await statusOf(link)]).toEqual([
+    200,
+    0,
+    404
+  ])
+  for (const command of ['share', 'unshare']) {
+    expect(await pinswarm(peer, command, 'trip/cat.txt')).toMatchObject(failure('trip has no file cat.txt\n'))
+  }
+
+  await publish(peer, 'site:a.example', ['.env'])
+  expect(await pinswarm(peer, 'share', 'site:a.example')).toMatchObject(failure('pinswarm name set'))
+  await pinswarm(peer, 'name', 'set', 'site:a.example', '--share', '--allow-hidden', '.env')
+  expect(await linkTo('site:a.example')).toBe('https://a.example/')
+  expect((await pinswarm(peer, 'unshare', 'https://a.example/')).stdout).toBe('site:a.example is no longer shared\n')
+})
+
+it('unshares a name with a scoped token, and says what it cannot check without `read`', async () => {
+  const peer = await start({ ...withGateway, CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'user:password' })
+  const client = new JsonClient({ url: apiOf(peer), credentials: { user: 'user', password: 'password' } })
+  const current = async () => (await nameCalls(client).get('trip'))?.current
+  await publish(peer, 'trip', ['a'])
+  await clientOf(linksApi, client).linkCreate({ body: { cid: (await current())?.cid ?? '' } })
+  for (const [scopes, text] of [[['pin'], 'were not checked'], [['read', 'pin', 'share'], 'Revoked']] as const) {
+    await publish(peer, 'trip', ['a'], true)
+    const { token, record } = await newToken({ owner: 'ana', scopes, namePrefix: 'trip' }, Date.now())
+    await changeTokens(folderAt(peer.folder), (tokens) => [...tokens, record])
+    const { code, out, error } = await ctl(peer, '--force-http', '--basic-auth', token, 'name', 'unshare', 'trip')
+    expect([code, out + error, (await current())?.shared]).toEqual([0, expect.stringContaining(text), false])
+  }
+})
+
+it('fails a revocation if the content stays public, or if a server has not confirmed it', async () => {
+  const peer = await start(withGateway)
+  const [root] = await addPhotos(peer)
+  const other = await start({ CLUSTER_PEERNAME: 'attic' }, peer)
+  const [first, second] = [await share(peer, `${root}/z.txt`), await share(peer, `${root}/trip`)]
+  await other.stop()
+  expect(await pinswarm(peer, 'unshare', first)).toMatchObject(failure('has not reached attic'))
+  expect(await statusOf(first)).toBe(404)
+  await share(peer, root)
+  const { stderr } = await pinswarm(peer, 'unshare', second)
+  expect(stderr).toMatch(/photos\/trip is still public, because it is part of photos[^]*another link still opens/)
+})
+
+it('shows browsers the name of a linked folder, and one page for all invalid links', async () => {
+  const peer = await start(withGateway)
+  const link = await share(peer, `${(await addPhotos(peer))[0]}/trip`)
+  const visit = async (url: string) => {
+    const response = await fetch(url, { headers: { accept: 'text/html' } })
+    return { status: response.status, html: await response.text() }
+  }
+  const { html } = await visit(link)
+  expect(html).toContain('<title>trip</title>')
+  expect(html.replaceAll(/href=".*?"/g, '')).not.toMatch(/pwl_|photos/)
+  await ctl(peer, 'unshare', link)
+  expect(await visit(link)).toEqual({ status: 404, html: expect.stringContaining('for a new link') })
+  expect(await visit(`${link}x`)).toEqual(await visit(link))
+})
+
+it('restores and erases by name, and warns on a terminal that a removal revokes links', async () => {
+  const peer = await start(withGateway)
+  const run = async (line: string) => await pinswarm(peer, ...line.split(' '))
+  await share(peer, '--private', (await addPhotos(peer))[0])
+  const { isTTY } = process.stdout
+  process.stdout.isTTY = true
+  const removal = await run('pin rm --no-status photos').finally(() => Object.assign(process.stdout, { isTTY }))
+  expect(removal.stderr).toContain('revokes 1 private link for good')
+  expect(await run('pin erase photos/z.txt')).toMatchObject(failure('no removed file'))
+  expect(await run('pin restore photos')).toMatchObject({ code: 0, stderr: expect.stringContaining('not shared') })
+
+  const secret = await publish(peer, 'trip', ['.env', 'a'])
+  for (const path of ['a', 'b']) await publish(peer, 'trip', [path])
+  await run(`pin rm --no-status ${secret}`)
+  expect(await run('pin erase trip')).toMatchObject(failure(`give "${secret}"`))
+  const [undo = ''] = /pin restore --since .*/.exec((await run('pin rm --yes trip')).stderr) ?? []
+  expect(await run('pin erase trip')).toMatchObject(failure('3 files are named'))
+  const twoVersions = /^(?:\w+ \| trip@\w{6} .*\n){2}2 restored\n$/
+  expect((await run(undo)).stdout).toMatch(twoVersions)
+  expect(await run(`pin erase ${secret}`)).toMatchObject(failure('only this pin used are gone'))
+  await run('name rm --yes trip')
+  expect((await run('pin restore trip')).stdout).toMatch(twoVersions)
 })

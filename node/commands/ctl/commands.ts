@@ -52,7 +52,10 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           async () => (await import('./publish/name-change.ts')).rollback
         ),
         set: lazy('Change the settings of a name', async () => (await import('./publish/name-change.ts')).set),
-        unshare: lazy('Make a name private again', async () => (await import('./publish/name-change.ts')).unshare),
+        unshare: lazy(
+          'Make a name private again',
+          async () => (await import('./commands/share/unshare.ts')).nameUnshare
+        ),
         rm: lazy('Remove a name, or one of its versions', async () => (await import('./publish/name-change.ts')).rm)
       }
     },

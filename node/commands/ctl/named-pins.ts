@@ -7,7 +7,10 @@ import type { NameState, NameVersion } from '../../../src/names/names.ts'
 import { versionPrefix } from '../../../src/names/syntax.ts'
 import type { CtlContext } from './command.ts'
 
-type Context = Pick<CtlContext, 'client' | 'signal'>
+export interface PinSource extends Pick<CtlContext, 'client' | 'signal'> {
+  /** Lists the pins among which names are looked up. @default the pinset */
+  readonly listPins?: (filter: SelectionRequest) => AsyncIterable<JsonObject>
+}
 
 export interface NamedPin {
   readonly cid: string
@@ -52,9 +55,9 @@ async function combined (listed: readonly JsonObject[]): Promise<readonly NamedP
   return published === undefined ? others : [...others, { ...versionPin(published.current), published }]
 }
 
-async function* query ({ client, signal }: Context, filter: SelectionRequest): AsyncGenerator<NamedPin> {
+async function* query ({ client, signal, listPins }: PinSource, filter: SelectionRequest): AsyncGenerator<NamedPin> {
   const groups = new Map<string, JsonObject[]>()
-  for await (const json of client.allocations({ ...filter, filter: 'pin,meta-pin', signal })) {
+  for await (const json of listPins?.(filter) ?? client.allocations({ ...filter, filter: 'pin,meta-pin', signal })) {
     const pin = namedPinOf(json)
     if (!pin.name.startsWith(versionPrefix)) yield pin
     else if (groups.get(pin.name)?.push(json) === undefined) groups.set(pin.name, [json])
@@ -64,7 +67,7 @@ async function* query ({ client, signal }: Context, filter: SelectionRequest): A
 
 /** Lists all files and published names, or those with one name or prefix. */
 export async function* namedPins (
-  context: Context,
+  context: PinSource,
   filter?: { readonly name: string } | { readonly namePrefix: string }
 ): AsyncGenerator<NamedPin> {
   if (filter === undefined) return yield* query(context, {})
@@ -76,5 +79,5 @@ export async function* namedPins (
 }
 
 /** Describes a CID, which need not be pinned. */
-export const pinOf = async ({ client, signal }: Context, cid: string): Promise<NamedPin> =>
+export const pinOf = async ({ client, signal }: PinSource, cid: string): Promise<NamedPin> =>
   namedPinOf(await client.allocation(cid, { signal }).catch(absent) ?? { cid })

@@ -3,17 +3,19 @@
  * tag is the end of the CID, so it keeps its meaning when other files are added or removed. A published name
  * can also be given as `/name/NAME`, and its tags select its versions.
  */
+import { ApiError } from '../../../src/api/errors.ts'
 import { toArray } from '../../../src/async/to-array.ts'
 import { readContentName } from '../../../src/encoding/content-name.ts'
 import { formatCount } from '../../../src/encoding/counts.ts'
 import { printable } from '../../../src/encoding/printable.ts'
 import type { NameState, NameVersion } from '../../../src/names/names.ts'
+import { tagLength } from '../../../src/names/version-ids.ts'
 import { isPinswarm } from '../cli/command.ts'
 import { quoted } from '../invocation.ts'
 import { type CtlContext, UsageError } from './command.ts'
 import { formatDate, table } from './format/table.ts'
 import { parseCid, parseTarget } from './ids.ts'
-import { type NamedPin, namedPins, storedPath, versionPin } from './named-pins.ts'
+import { type NamedPin, namedPins, type PinSource, storedPath, versionPin } from './named-pins.ts'
 
 export type NameContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program'>
 
@@ -36,7 +38,6 @@ export const namesNote = 'Only pinswarm accepts a NAME. `pinswarm ls` lists the 
 
 /** Tells a published name from a file that has the same name. */
 export const publishedPrefix = '/name/'
-export const tagLength = 6
 const tagged = new RegExp(`^(.*)@([a-z\\d]{${tagLength},})$`, 'is')
 /** Each query by name scans the pinset on the peer. For more names than this, one complete listing is cheaper. */
 const maxQueries = 8
@@ -93,7 +94,7 @@ const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
   tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => cid.endsWith(tag))
 
 /** Looks up all names at once. A name may contain slashes, so the longest one that exists is used. */
-export async function matchNames (context: NameContext, texts: readonly string[]): Promise<ReadonlyMap<string, Match>> {
+export async function matchNames (context: PinSource, texts: readonly string[]): Promise<ReadonlyMap<string, Match>> {
   const byName = new Map<string, NamedPin[]>(
     texts.flatMap(readingsOf).flatMap(({ selectors }) => selectors.map(({ name }) => [name, []]))
   )
@@ -120,7 +121,12 @@ export async function matchNames (context: NameContext, texts: readonly string[]
 }
 
 /** Returns the only pin of a match. Otherwise lists the candidates on stderr, and throws UsageError. */
-function onlyPin ({ err, program }: NameContext, text: string, { pins, segments }: Match): NamedPin {
+export function onlyPin (
+  { err, program }: NameContext,
+  text: string,
+  { pins, segments }: Match,
+  listCommand?: string
+): NamedPin {
   const sorted = pins.toSorted((one, other) => other.time - one.time)
   const [newest] = sorted
   if (newest === undefined) {
@@ -133,7 +139,8 @@ function onlyPin ({ err, program }: NameContext, text: string, { pins, segments 
   const argumentOf = (pin: NamedPin): string => quoted([selectorOf(pin), ...segments].join('/'))
   const rows = sorted.slice(0, maxCandidates).map((pin) => [argumentOf(pin), formatDate(pin.time, 'seconds')])
   err([...table(['NAME', 'ADDED'], rows)].join(''))
-  if (pins.length > rows.length) err(`To list the older ones, run: ${program} ls ${quoted(newest.name)}\n`)
+  const listAll = listCommand ?? `ls ${quoted(newest.name)}`
+  if (pins.length > rows.length) err(`To list the older ones, run: ${program} ${listAll}\n`)
   throw new UsageError(
     `${formatCount(pins.length)} files are named ${JSON.stringify(newest.name)}. Choose one, such as ${
       argumentOf(newest)
@@ -145,6 +152,12 @@ function onlyPin ({ err, program }: NameContext, text: string, { pins, segments 
 export function targetOf (context: NameContext, text: string, match: Match): Target {
   const pin = onlyPin(context, text, match)
   return { path: [storedPath(pin), ...match.segments].join('/'), pin }
+}
+
+/** Rethrows an error. A path that a version lacks is shown as the user gave it, not as it is stored. */
+export function explainMissing (cause: unknown, { pin }: Target, argument = ''): never {
+  if (pin?.version === undefined || !(cause instanceof ApiError) || cause.errorCode !== 'path_not_found') throw cause
+  throw new ApiError(cause.code, `${argument} was not found`, { cause })
 }
 
 /** `ipfs-cluster-ctl` takes no names, as in the Go implementation. */

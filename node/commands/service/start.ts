@@ -13,7 +13,7 @@ import { exists, parsePeers, setUpFolder } from '../../folder/setup.ts'
 import { publicNetworkNotice } from '../../ipfs/public/notice.ts'
 import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { NodePeer } from '../../peer.ts'
-import { publicListeners } from '../../sharing/listeners.ts'
+import { linkBase, publicListeners } from '../../sharing/listeners.ts'
 import type { Command, Program } from '../cli/command.ts'
 import { unknownCommandText, usageText } from '../cli/errors.ts'
 import type { Values } from '../cli/flags.ts'
@@ -82,7 +82,9 @@ function readyBlock (
     : []
   const { gateway } = publicListeners(peer.config)
   const gatewayLines = gateway?.listenMultiaddress.map((address) =>
-    `${urlOf(address.toString())}, serving ${pinsText[gateway.serve]}`
+    `${linkBase(peer.config, [address.toString()], null) || urlOf(address.toString())}, serving ${
+      pinsText[gateway.serve]
+    }`
   )
   // Scripts may read the piped output, so only a terminal gets wrapped lines and plain labels.
   const isTerminal = columns !== undefined

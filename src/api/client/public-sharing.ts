@@ -1,10 +1,11 @@
 /** Makes a pin or a name public, and private again. */
 import type { AbortOptions } from '../../component.ts'
-import { asText } from '../../encoding/go/json.ts'
+import { asObject, asText } from '../../encoding/go/json.ts'
 import { shareKey } from '../../pin/sharing.ts'
 import type { Shareable } from '../../sharing/titles.ts'
 import { publishedName } from '../../sharing/titles.ts'
 import type { JsonClient } from './json-client.ts'
+import { absent } from './many.ts'
 import { nameCalls } from './names.ts'
 
 /** The peer did not change this pin. Other pins of the same command may still succeed. */
@@ -44,6 +45,10 @@ export async function makePublic (client: JsonClient, pin: Shareable, options: A
 /** Returns false if the pin or name was not shared. */
 export async function makePrivate (client: JsonClient, pin: Shareable, options: AbortOptions = {}): Promise<boolean> {
   const name = publishedName(pin)
-  const isChanged = await mark(client, pin.cid, null, options)
-  return (name !== undefined && (await nameCalls(client).unshare(name, options)).length > 0) || isChanged
+  if (name === undefined) return await mark(client, pin.cid, null, options)
+  const versions = await nameCalls(client).unshare(name, options).catch(absent) ?? []
+  // The mark remains if the pin has no valid record, or if the peer runs a release without names.
+  const { metadata } = await client.allocation(pin.cid, options)
+  const isMarked = shareKey in asObject(metadata ?? {}, 'metadata')
+  return (isMarked && await mark(client, pin.cid, null, options)) || versions.length > 0
 }

@@ -28,8 +28,8 @@ export function gatewayAudience ({ hosts }: GatewayState): string {
   const audience = reachable === undefined
     ? 'No other device can reach it now, because this machine has no network address.'
     : reachable.is_private
-    ? `Every device in your network can reach it at ${reachable.host}, and the internet only if you forward its port.`
-    : `Anyone on the internet can reach it at ${reachable.host}, unless a firewall blocks its port.`
+    ? `Every device in your network can reach it at ${reachable.host}. People on the internet can reach it only if your router forwards its TCP port, which is 8090 by default.`
+    : `Anyone on the internet can reach it at ${reachable.host}, unless a firewall blocks its TCP port, which is 8090 by default.`
   return `Links need the gateway, a read-only web server on this machine. ${audience} It does not encrypt connections.`
 }
 

@@ -58,6 +58,7 @@ export const linksApi = define({
     maxBody: 1_000_000,
     response: struct({
       parents: listOf(struct({ target: integer.about('its index in the request'), cid, name: text })),
+      missing: listOf(integer).about('the indexes of the targets whose path does not exist'),
       unchecked
     })
   }).about({

@@ -28,6 +28,8 @@ export interface Mount {
   readonly base?: readonly string[]
   /** If the mount is a single file, the name that determines its type. @default the last segment of `base` */
   readonly fileName?: string
+  /** The name that listings show instead of the URL segments that select the mount. */
+  readonly title?: string
   /**
    * The number of URL segments that select the mount. With 0, the mount has a host of its own, and is served as a
    * website. All other mounts share a host, so their pages are sandboxed.

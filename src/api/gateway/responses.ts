@@ -97,7 +97,7 @@ async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiR
     isGenerated: true,
     body: () => {
       exchange.admitWalk()
-      return { body: directoryPage(node, segments, exchange.mount.prefixLength) }
+      return { body: directoryPage(node, segments, exchange.mount) }
     }
   }, exchange)
 }

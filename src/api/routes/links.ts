@@ -8,7 +8,7 @@ import type { Link } from '../../private-links/records.ts'
 import { maxLabel, maxPath } from '../../private-links/records.ts'
 import { linkSegment, shortId } from '../../private-links/token.ts'
 import type { Exposure } from '../../sharing/exposure.ts'
-import { fileNameQuery, titleOf } from '../../sharing/titles.ts'
+import { fileNameQuery, missingFileText, titleOf } from '../../sharing/titles.ts'
 import { checkNamePrefix } from '../auth/scoped-cluster.ts'
 import type { LinkInfo } from '../definitions/links.ts'
 import { linksApi } from '../definitions/links.ts'
@@ -63,8 +63,9 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
       if (pin.type !== 'pin' && pin.type !== 'meta-pin') {
         throw badRequest('this is a shard. Share the whole file instead')
       }
-      const target = await exposure.resolve(pin, path, { signal })
-      const { pins: [parent], unchecked } = await exposure.sharedParents([target.content], { signal })
+      const { content, ...target } = await exposure.resolve(pin, path, { signal })
+      if (content === undefined) throw badRequest(missingFileText({ cid, name: pin.name, path: target.path }))
+      const { pins: [parent], unchecked } = await exposure.sharedParents([content], { signal })
       if (parent !== undefined) {
         const title = titleOf({ name: parent.name, cid: parent.cid.toString() })
         const message =
@@ -72,7 +73,7 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
         throw new ApiError(409, message, { errorCode: 'conflict' })
       }
       const expiresAt = expiresIn === undefined ? undefined : Math.floor(clock.now() + expiresIn * 1000)
-      const { id, token, link, ...notes } = await links.create({ ...target, pin: pin.cid, label, expiresAt })
+      const { id, token, link, ...notes } = await links.create({ ...target, content, pin: pin.cid, label, expiresAt })
       const info = infoOf(id, link, pin)
       return { ...info, ...notes, unchecked, urlPath: `/${linkSegment}/${token}${fileNameQuery(info)}` }
     }),
@@ -90,17 +91,21 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
     handle(linksApi.sharedParents, async (context, { body: { targets } }) => {
       const { signal } = context.request
       await catchUp(context)
-      const cids: CID[] = []
-      for (const { cid, path = '' } of targets) {
+      const found: Array<{ readonly target: number, readonly content: CID }> = []
+      const missing: number[] = []
+      for (const [target, { cid, path = '' }] of targets.entries()) {
         const pin = await log.pinset.get(cidParameter(cid), { signal })
         if (pin === undefined && path !== '') throw new PinNotFoundError()
-        cids.push(pin === undefined ? cidParameter(cid) : (await exposure.resolve(pin, path, { signal })).content)
+        const content = pin === undefined ? cidParameter(cid) : (await exposure.resolve(pin, path, { signal })).content
+        if (content === undefined) missing.push(target)
+        else found.push({ target, content })
       }
-      const { pins, unchecked } = await exposure.sharedParents(cids, { signal })
-      const parents = pins.flatMap((pin, target) =>
-        pin === undefined ? [] : { target, cid: pin.cid.toString(), name: pin.name }
-      )
-      return { parents, unchecked }
+      const { pins, unchecked } = await exposure.sharedParents(found.map(({ content }) => content), { signal })
+      const parents = found.flatMap(({ target }, at) => {
+        const pin = pins[at]
+        return pin === undefined ? [] : { target, cid: pin.cid.toString(), name: pin.name }
+      })
+      return { parents, missing, unchecked }
     })
   ]
 }

@@ -26,7 +26,7 @@ const messages: Readonly<Record<RemainingCopy['reason'], string>> = {
   untrusted: 'it does not trust the contacted peer. Erase the CID through a peer that it trusts',
   pinned: 'its pinset still has the pin. Check "health sync" there, and erase the CID again',
   shared:
-    'another pin, removed pin or upload uses some of the blocks. Remove and erase that too, such as a folder with the same file',
+    'the blocks that only this pin used are gone. Those that it shares with another pin, removed pin or upload remain. Remove and erase that one only if it also has the unwanted content',
   error: 'the request failed. Erase the CID again'
 }
 

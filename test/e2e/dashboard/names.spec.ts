@@ -78,6 +78,7 @@ for (const mode of ['server', 'tab']) {
     await click(page, 'Restore this version')
     await answer(page, 'published as a new version', 'Restore')
     await expect(versionsOf(page)).toHaveCount(6)
+    await expect(versionsOf(page).first()).toContainText(`same content as ${first.cid.slice(-6)}`)
     await expect(page).toHaveURL(/#\/names\/notes$/)
 
     await click(page, 'Retention…')
@@ -133,6 +134,7 @@ test('asks before a change resolves a conflict or becomes public', async ({ page
 
   // A name that is unshared while the dialog is open stays private.
   await click(page, 'Remove b.txt')
+  await expect(page.getByRole('dialog')).toBeVisible()
   await names.unshare('notes')
   await click(page.getByRole('dialog'), 'Remove')
   await expect(entriesOf(page)).toHaveText(['a.txt'])

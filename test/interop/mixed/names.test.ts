@@ -109,5 +109,17 @@ test.runIf(has('go', 'kubo')).for(['crdt', 'raft'] as const)(
       }
     }
     for (const port of ports) expect(await visit(port, '/.env')).toBe(404)
+
+    // Go's `pin update` copies the options of a pin, which must not give its private link the new content.
+    const old = (await embedded.ctl('add', '-Q', join(site, 'index.html'))).trim()
+    const link = (await embedded.ctl('share', '--private', old)).trim()
+    await writeFile(join(site, 'index.html'), 'not linked')
+    const next = (await go.ctl('add', '-Q', join(site, 'index.html'))).trim()
+    await expect.poll(async () => await pinnedAt(go), wait).toHaveLength(12)
+    await go.ctl('pin', 'update', '--no-status', '--name', 'updated', old, next)
+    await expect.poll(async () => await embedded.ctl('pin', 'ls'), wait).toContain('updated')
+    expect(await (await fetch(link)).text()).toBe('page 12')
+    await go.ctl('pin', 'rm', '--no-status', old)
+    await expect.poll(async () => (await fetch(link, { method: 'HEAD' })).status, wait).toBe(404)
   }
 )

@@ -1,7 +1,7 @@
 /** `ipfs-cluster-ctl cat`. */
 import { nodeOf } from '../../../../src/api/client/content.ts'
 import { command, UsageError } from '../command.ts'
-import { namesNote, resolveTargets } from '../names.ts'
+import { explainMissing, namesNote, resolveTargets } from '../names.ts'
 import { duration } from '../pin-options.ts'
 
 export const searchTimeout = duration('how long the peer searches for the content, such as 90s or 5m (default: 20s)')
@@ -22,7 +22,9 @@ export const cat = command({
     const { client, args, flags, out, signal } = context
     const targets = await resolveTargets(context, args.length === 0 ? [''] : args)
     for (const [at, { path, pin }] of targets.entries()) {
-      const node = await nodeOf(await client.content(path, { signal, timeout: timeoutOf(flags) }))
+      const response = await client.content(path, { signal, timeout: timeoutOf(flags) })
+        .catch((error: unknown) => explainMissing(error, { path, pin }, args[at]))
+      const node = await nodeOf(response)
       if (node.kind !== 'file') {
         throw new UsageError(
           `${pin === undefined ? path : args[at]} is a ${node.kind}, not a file. Use the get command`

@@ -7,7 +7,7 @@ import { printable } from '../../../../src/encoding/printable.ts'
 import { command, type CtlContext, isForPerson, text, UsageError } from '../command.ts'
 import { type Destination, download } from '../download.ts'
 import { storedPath } from '../named-pins.ts'
-import { namesNote, resolveTargets, type Target } from '../names.ts'
+import { explainMissing, namesNote, resolveTargets, type Target } from '../names.ts'
 import { createNew, safeFileName } from '../new-file.ts'
 import { searchTimeout, timeoutOf } from './cat.ts'
 
@@ -80,6 +80,7 @@ With a NAME or with --format car, an existing file or directory is never changed
       return entries.map((entry) => ({ ...entry, path: join(path, relative(to, entry.path)) }))
     }
     const skipped = await (isNew ? createNew(path, save, err) : save(path))
+      .catch((error: unknown) => explainMissing(error, target, args[0]))
     if (isNew && isForPerson(context)) err(`Saved as ${printable(path)}\n`)
     for (const entry of skipped) {
       err(`skipped ${entry.source}: the name ${printable(entry.path)} conflicts with another entry\n`)

@@ -14,7 +14,7 @@ import { formatDate, table } from '../format/table.ts'
 import { parseTarget } from '../ids.ts'
 import { PartlyFailedError } from '../many.ts'
 import { type NamedPin, namedPins, pinOf } from '../named-pins.ts'
-import { isName, matchNames, publishedPrefix, selectorsOf, targetOf } from '../names.ts'
+import { explainMissing, isName, matchNames, publishedPrefix, selectorsOf, targetOf } from '../names.ts'
 import { unlessUnsupported } from '../overview.ts'
 import { searchTimeout, timeoutOf } from './cat.ts'
 
@@ -134,7 +134,7 @@ class Listing {
         file = yield* this.#open(item, target.path, context.flags.recursive || this.#search !== '')
       }
     } catch (error) {
-      if (isInside || target.pin === undefined) throw error
+      if (isInside || target.pin === undefined) explainMissing(error, target, argument)
       // The row of the pin itself shows whether it has a reachable copy.
       this.#fail(item, error)
     }

@@ -1,13 +1,15 @@
-/** `pinswarm name rollback`, `name set`, `name unshare` and `name rm`. */
+/** `pinswarm name rollback`, `name set` and `name rm`. */
 import { nameCalls } from '../../../../src/api/client/names.ts'
 import { defaultSettings, headsOf } from '../../../../src/names/history.ts'
 import type { NameState, NameVersion, PublishOptions } from '../../../../src/names/names.ts'
+import { versionId } from '../../../../src/names/version-ids.ts'
 import { command, type CommandContext, repeated, toggle, UsageError } from '../command.ts'
 import { requireName, sendVersion } from '../name-requests.ts'
 import { printVersions, removeNames } from '../remove-names.ts'
+import { warnOfLinks } from '../removed-pins.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
 import { reportVersion } from './outcome.ts'
-import { selectVersion, versionId } from './versions.ts'
+import { selectVersion } from './versions.ts'
 
 /** Publishes the content of a version again, unless the name has changed since `state` was read. */
 async function republish (
@@ -73,20 +75,6 @@ export const set = command({
   }
 })
 
-export const unshare = command({
-  usage: '<NAME>',
-  minArguments: 1,
-  description:
-    'Makes all versions of a name private. Gateways stop serving it, but cannot recall what others have downloaded.',
-  examples: [['name unshare site:example.com', 'take a website offline']],
-  run: async (context) => {
-    const { client, args, signal } = context
-    const { name } = await requireName(context, args[0])
-    const versions = await nameCalls(client).unshare(name, { signal })
-    await printVersions(context, versions, `${name} ${versions.length > 0 ? 'is no longer shared' : 'was not shared'}.`)
-  }
-})
-
 export const rm = command({
   usage: '<NAME> [VERSION]',
   minArguments: 1,
@@ -103,6 +91,7 @@ export const rm = command({
     if (id === undefined) return await removeNames(context, [state], flags.yes)
     const version = selectVersion(context, state, id)
     const next = versions.find((each) => each !== version)
+    await warnOfLinks(context, [version.cid])
     const removed = await nameCalls(client).remove(name, { version: version.cid, signal })
     await printVersions(context, removed, `Removed version ${versionId(version, versions)} of ${name}.`)
     if (next === undefined) err('That was its only version, so the name no longer exists.\n')

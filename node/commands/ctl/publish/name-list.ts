@@ -8,13 +8,13 @@ import { asObject } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import { settingsOf } from '../../../../src/names/history.ts'
 import type { NameState, NameSummary, NameVersion } from '../../../../src/names/names.ts'
+import { sameContentId, versionId } from '../../../../src/names/version-ids.ts'
 import { formatBytes } from '../../../../src/overview/format.ts'
 import { quoted } from '../../invocation.ts'
 import { command } from '../command.ts'
 import { formatDate, table } from '../format/table.ts'
 import { explainUnsupported, requireName } from '../name-requests.ts'
 import { prettyJson } from '../output.ts'
-import { versionId } from './versions.ts'
 
 const day = 86_400_000
 
@@ -48,11 +48,11 @@ const roleOf = ({ current, conflicts }: NameState, { cid }: NameVersion): 'curre
 
 function versionRow (state: NameState, version: NameVersion): readonly string[] {
   const role = roleOf(state, version)
-  const first = state.versions.findLast(({ content }) => content === version.content) ?? version
+  const same = sameContentId(version, state.versions)
   const notes = [
     role,
     ...role === 'current' && version.shared ? ['shared'] : [],
-    ...first === version ? [] : [`same as ${versionId(first, state.versions)}`]
+    ...same === undefined ? [] : [`same as ${same}`]
   ]
   return [
     versionId(version, state.versions),
@@ -66,6 +66,7 @@ function settingsText (state: NameState): string {
   const { keep, keepFor, hidden } = settingsOf(state)
   const period = keepFor % day === 0 ? plural(keepFor / day, 'day') : formatDuration(keepFor)
   return `Keeps ${plural(keep, 'version')}${keepFor === 0 ? '' : `, and each for ${period} after it is replaced`}.\n`
+    + 'Other versions and duplicates are removed after a delay, by default an hour.\n'
     + (state.current.shared ? `Allows these hidden files: ${printable(hidden.join(', '))}\n` : '')
 }
 

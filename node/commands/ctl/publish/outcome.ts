@@ -6,14 +6,14 @@ import { plural } from '../../../../src/encoding/counts.ts'
 import { asInteger } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import type { NameState, PublishResult } from '../../../../src/names/names.ts'
+import { versionId } from '../../../../src/names/version-ids.ts'
 import { formatBytes } from '../../../../src/overview/format.ts'
 import type { CtlContext } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
+import { addressOf } from '../name-address.ts'
 import type { Totals } from '../upload-files.ts'
 import { waitUntil } from '../wait.ts'
-import { addressOf } from './address.ts'
 import type { VersionFlags } from './flags.ts'
-import { versionId } from './versions.ts'
 
 /** Prints the result, and then waits for the copies if the flags ask for it. `before` is the earlier state, if known. */
 export async function reportVersion (

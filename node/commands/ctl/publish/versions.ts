@@ -1,14 +1,8 @@
-/** The short IDs of versions. An ID is the end of the version's CID, and is also the tag in `NAME@TAG`. */
+/** Selects a version by the ID in an argument. */
 import type { NameState, NameVersion } from '../../../../src/names/names.ts'
+import { tagLength } from '../../../../src/names/version-ids.ts'
 import { quoted } from '../../invocation.ts'
 import { type CtlContext, UsageError } from '../command.ts'
-import { tagLength } from '../names.ts'
-
-/** Returns the short ID of a version, or its CID if one of `others` has the same short ID. */
-export function versionId ({ cid }: NameVersion, others: readonly NameVersion[] = []): string {
-  const id = cid.slice(-tagLength)
-  return others.some((other) => other.cid !== cid && other.cid.endsWith(id)) ? cid : id
-}
 
 /** Returns the version with this ID or CID. Throws unless there is exactly one. */
 export function selectVersion ({ program }: CtlContext, { name, versions }: NameState, id = ''): NameVersion {

@@ -1,11 +1,16 @@
 /** The actions on the page of a name. Each asks first where needed, and reports its outcome. */
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { type LinkInfo, linksApi } from '../../../../src/api/definitions/links.ts'
+import { toArray } from '../../../../src/async/to-array.ts'
 import type { NameState, NameVersion } from '../../../../src/names/names.ts'
+import { contains, shareableOf } from '../../../../src/sharing/titles.ts'
 import { removeVersions, repin } from '../../actions.ts'
 import { hrefOfName, type Path } from '../../content/location.ts'
 import type { Folder } from '../../content/read.ts'
 import { listText, plural, timeOfVersion } from '../../format.ts'
 import { confirmChange, publishChange, queueUpload } from '../../name-changes.ts'
 import { redirect } from '../../route.ts'
+import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { confirm, toast } from '../../ui/index.ts'
 import type { UploadItem } from '../../uploads/uploads.ts'
@@ -46,10 +51,23 @@ export async function addItems (
   await queueUpload(session, { name: state.name, seen: state, kind: 'edit', item, note })
 }
 
+/** Lists the private links that work now. A tab has none. */
+async function activeLinks ({ mode, client }: Session): Promise<readonly LinkInfo[]> {
+  const links = mode === 'tab' ? [] : await unlessNotFound(toArray(clientOf(linksApi, client.json).links())) ?? []
+  return links.filter(({ expired }) => !expired)
+}
+
 export async function removePath ({ session, state }: NameProps, path: Path): Promise<void> {
   const { name } = state
   const title = `“${path.at(-1) ?? ''}”`
-  const text = 'You can get it back from the history, as long as a version that has it is kept.'
+  const item = shareableOf(state.current, path)
+  const { length } = (await activeLinks(session)).filter((link) => contains(link, item) || contains(item, link))
+  const warning = length === 0
+    ? ''
+    : `${
+      plural(length, 'private link')
+    } may still open it in an earlier version. To revoke links, open the Share dialog of “${name}”. `
+  const text = `${warning}You can get ${title} back from the history, as long as a version that has it is kept.`
   if (!await confirmChange(state, { title: `Remove ${title} from “${name}”?`, text, action: 'Remove', danger: true })) {
     return
   }
@@ -76,7 +94,9 @@ export async function makeCurrent ({ session, state }: NameProps, version: NameV
 
 export async function removeVersion ({ session, state: { name } }: NameProps, version: NameVersion): Promise<void> {
   const title = `the version of ${dateOf(version)}`
-  const text = 'Files that no other version has are removed from all machines.'
+  const { length } = (await activeLinks(session)).filter(({ cid }) => cid === version.cid)
+  const warning = length === 0 ? '' : ` This revokes ${plural(length, 'private link')} for good.`
+  const text = `Files that no other version has are removed from all machines.${warning}`
   if (!await confirm({ title: `Remove ${title}?`, text, action: 'Remove', danger: true })) return
   await thenShow(
     hrefOfName(name),

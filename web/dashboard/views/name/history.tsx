@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { maxVersions, settingsOf } from '../../../../src/names/history.ts'
 import type { NameVersion } from '../../../../src/names/names.ts'
+import { sameContentId, versionId } from '../../../../src/names/version-ids.ts'
 import { hrefOfName } from '../../content/location.ts'
 import { formatDuration } from '../../format.ts'
 import { publishChange, warningsOf } from '../../name-changes.ts'
@@ -95,6 +96,7 @@ export function History ({ shown, ...props }: NameProps & { readonly shown: Name
   const row = (version: NameVersion): JSX.Element => {
     const { cid, size } = version
     const isCurrent = cid === state.current.cid
+    const same = sameContentId(version, state.versions)
     const health = inventory.healthOfPin(cid)
     const label = health === undefined || health.state === 'safe' ? undefined : labelOf(health)
     return (
@@ -104,7 +106,16 @@ export function History ({ shown, ...props }: NameProps & { readonly shown: Name
           {isCurrent && <Tag>Current</Tag>}
           {state.conflicts.some((conflict) => conflict.cid === cid) && <Badge tone="busy">Conflict</Badge>}
           {label !== undefined && <Badge tone={label[0]}>{label[1]}</Badge>}
-          <span class="num">{formatBytes(size)}</span>
+          <span class="version-details">
+            <span class="mono">{versionId(version, state.versions)}</span>
+            {` · ${formatBytes(size)}`}
+            {same !== undefined && (
+              <>
+                {' · same content as '}
+                <span class="mono">{same}</span>
+              </>
+            )}
+          </span>
         </a>
       </li>
     )
@@ -117,7 +128,7 @@ export function History ({ shown, ...props }: NameProps & { readonly shown: Name
         {keepFor > 0
           && `, and every version for ${
             keepFor % day === 0 ? plural(keepFor / day, 'day') : formatDuration(keepFor)
-          } after it is replaced`}.
+          } after it is replaced`}. Other versions and duplicates are removed after a delay, by default an hour.
       </p>
     </Panel>
   )

@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { RemovedPin } from '../../../../src/api/client.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
+import { sameRemoval } from '../../../../src/pin/versions.ts'
 import { publishedName } from '../../../../src/sharing/titles.ts'
 import { restore } from '../../actions.ts'
 import { pinListOf } from '../../pin-list/pin-list.ts'
@@ -14,8 +15,6 @@ import { Button, Empty, ErrorState, formatCount, formatTime, LinkButton, Loading
 import { Notice, Panel, plural, shorten, Table, useLoaded, ViewHead } from '../../ui/index.ts'
 
 const limit = 500
-/** Versions of a name that were removed within this many ms of each other are listed and restored together. */
-const sameRemoval = 60_000
 
 interface RemovedFile extends RemovedPin {
   /** The pin itself, or the versions of a name. */

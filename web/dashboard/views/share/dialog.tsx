@@ -16,7 +16,7 @@ import { asAdmin } from '../../ui/admin.tsx'
 import { Button, Dialog, Failure, Loading, Notice, useLoaded, valueOf } from '../../ui/index.ts'
 import { PrivateLinks } from './private-links.tsx'
 import { PublicLink } from './public-link.tsx'
-import { loadShareState, type ShareSectionProps } from './state.ts'
+import { loadShareState, parentWarnings, type ShareSectionProps } from './state.ts'
 import '../../styles/share.css'
 
 /** Time between updates of the announcement status, in ms. */
@@ -78,6 +78,12 @@ export function ShareDialog ({ session, item, onChange, onClose }: ShareDialogPr
   const [warnings, setWarnings] = useState<readonly string[]>([])
   const state = valueOf(loaded)
   const isPublic = state?.publicCid !== undefined
+  const seemsPrivate = state?.info.private_links === true && !isPublic
+  const [parents] = useLoaded(
+    session,
+    `${seemsPrivate} ${titleOf(item)}`,
+    async (signal) => seemsPrivate ? await parentWarnings(session, item, signal) : []
+  )
   const isAnnouncing = isPublic && state.info.announce !== undefined
   useEffect(() => {
     const timer = isAnnouncing ? setInterval(reload, refreshInterval) : undefined
@@ -103,7 +109,9 @@ export function ShareDialog ({ session, item, onChange, onClose }: ShareDialogPr
         <p>To manage share links, open the dashboard of a machine that has a current pinswarm installed.</p>
       )}
       {failure !== undefined && <Failure {...failure} />}
-      {[...new Set([...warnings, ...notes])].map((note) => <Notice key={note} tone="warning">{note}</Notice>)}
+      {[...new Set([...warnings, ...valueOf(parents) ?? [], ...notes])].map((note) => (
+        <Notice key={note} tone="warning">{note}</Notice>
+      ))}
       {props !== undefined && (
         <>
           <GatewayOffer {...props} />

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { privateLinkNotes, revocationNotes } from '../../../../src/api/client/share-links.ts'
 import { type LinkInfo, linksApi, type NewLink } from '../../../../src/api/definitions/links.ts'
+import { versionId } from '../../../../src/names/version-ids.ts'
 import { innerPath, publishedName, type Shareable, titleOf } from '../../../../src/sharing/titles.ts'
 import { Select } from '../../ui/field.tsx'
 import { Button, Field, formatTime } from '../../ui/index.ts'
@@ -22,7 +23,7 @@ const lifetimes = [
 const detailsOf = (link: LinkInfo, item: Shareable): string =>
   [
     ...innerPath(link) === innerPath(item) ? [] : [`Opens ${titleOf(link)}`],
-    ...link.cid === item.cid ? [] : ['Another version'],
+    ...link.cid === item.cid ? [] : [`Version ${versionId(link)}`],
     link.expiresAt === undefined
       ? 'Never expires'
       : `${link.expired ? 'Expired' : 'Expires'} ${formatTime(link.expiresAt)}`
@@ -68,8 +69,9 @@ export function PrivateLinks (
         <>
           <p class="muted">
             Only people who have the link can open it, until it expires or you revoke it.
-            {innerPath(item) !== '' && ' The rest of the folder stays private.'}
-            {publishedName(item) !== undefined && ' It shows this version, for as long as that is kept.'}
+            {innerPath(item) !== '' && ' It opens nothing else in the folder.'}
+            {publishedName(item) !== undefined
+              && ' It does not show later changes, and stops working when this version is removed from the history.'}
           </p>
           <form class="share-form" onSubmit={create}>
             <Field label="Who is it for?" placeholder="Optional" value={label} onInput={setLabel} />

@@ -1,13 +1,11 @@
 /** The part of the Share dialog that makes a whole pin public, and private again. */
 import type { JSX } from 'preact'
-import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { makePrivate, makePublic } from '../../../../src/api/client/public-sharing.ts'
-import { announceSummary, canShare, shareLink, uncheckedNotes } from '../../../../src/api/client/share-links.ts'
-import { linksApi } from '../../../../src/api/definitions/links.ts'
+import { announceSummary, canShare, shareLink } from '../../../../src/api/client/share-links.ts'
 import { innerPath, publishedName, titleOf } from '../../../../src/sharing/titles.ts'
 import { Button, toast } from '../../ui/index.ts'
 import { LinkCard } from './link-card.tsx'
-import type { ShareSectionProps } from './state.ts'
+import { parentWarnings, type ShareSectionProps } from './state.ts'
 
 export function PublicLink (
   { session, item, pin, info, publicCid, isBusy, act }: ShareSectionProps
@@ -24,14 +22,9 @@ export function PublicLink (
   const unshare = (): void =>
     act('Could not stop sharing', async () => {
       await makePrivate(client, pin)
-      const { parents: [parent], unchecked } = info.private_links === true
-        ? await clientOf(linksApi, client).sharedParents({ body: { targets: [pin] } })
-        : { parents: [], unchecked: 0 }
-      if (parent !== undefined) {
-        return [`It is still public, because it is part of “${titleOf(parent)}”. Stop sharing that too.`]
-      }
-      toast({ text: 'No longer public. Copies that were already downloaded remain.' })
-      return uncheckedNotes(unchecked)
+      const warnings = info.private_links === true ? await parentWarnings(session, pin) : []
+      if (warnings.length === 0) toast({ text: 'No longer public. Copies that were already downloaded remain.' })
+      return warnings
     })
   const subject = `${publishedName(pin) === undefined ? 'all' : 'the current version'} of “${titleOf(pin)}”`
   const stop = (

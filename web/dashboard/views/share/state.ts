@@ -1,12 +1,13 @@
 /** Loads what the Share dialog shows. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
+import { uncheckedNotes } from '../../../../src/api/client/share-links.ts'
 import { gatewayApi, type GatewayState } from '../../../../src/api/definitions/gateway.ts'
 import { type LinkInfo, linksApi } from '../../../../src/api/definitions/links.ts'
 import { sharingApi, type SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import { toArray } from '../../../../src/async/to-array.ts'
 import { isShared } from '../../../../src/pin/sharing.ts'
-import { contains, publishedName, type Shareable } from '../../../../src/sharing/titles.ts'
+import { contains, publishedName, type Shareable, titleOf } from '../../../../src/sharing/titles.ts'
 import { pinListOf } from '../../pin-list/pin-list.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
@@ -57,4 +58,17 @@ export async function loadShareState (
     publicCid: shared ? content : undefined,
     links: links.filter((link) => contains(link, item) || contains(item, link))
   }
+}
+
+/** Looks for a shared file that makes the item public. This can take many seconds. */
+export async function parentWarnings (
+  session: Session,
+  item: Shareable,
+  signal?: AbortSignal
+): Promise<readonly string[]> {
+  const calls = clientOf(linksApi, session.client.json, { signal })
+  const { parents: [parent], unchecked } = await calls.sharedParents({ body: { targets: [item] } })
+  return parent === undefined
+    ? uncheckedNotes(unchecked)
+    : [`This content is public, because it is part of “${titleOf(parent)}”. To make it private, stop sharing that.`]
 }

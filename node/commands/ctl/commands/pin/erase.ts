@@ -5,8 +5,8 @@ import { asList, asObject, asText } from '../../../../../src/encoding/go/json.ts
 import { printable } from '../../../../../src/encoding/printable.ts'
 import { command, UsageError } from '../../command.ts'
 import { printResults, supported } from '../../editing.ts'
-import { parseCid } from '../../ids.ts'
 import { failOn } from '../../lists/lists.ts'
+import { cidsToErase } from '../../removed-pins.ts'
 
 const labels: Readonly<Record<string, string>> = {
   erased: 'erased',
@@ -15,10 +15,11 @@ const labels: Readonly<Record<string, string>> = {
 }
 
 export const pinErase = command({
-  usage: '<CID>…',
+  usage: '<NAME|CID>…',
   description:
     `Deletes the content of removed pins on every peer now, for example a secret that was added by mistake. This cannot be
-undone. Remove the pins with "pin rm" first. Other removed pins stay restorable.
+undone. Remove the pins with "pin rm" first. Other removed pins stay restorable. Only pinswarm accepts a NAME or
+NAME@VERSION, which must match exactly one pin.
 
 Each peer on which the content may remain is listed with the remedy, and the exit code is then 1. That applies to
 offline peers, kubo, Go peers, earlier releases and browser tabs, and to blocks that another pin uses.`,
@@ -39,8 +40,8 @@ offline peers, kubo, Go peers, earlier releases and browser tabs, and to blocks 
       }
       return `${cid} | ${labels[outcome] ?? outcome}`
     }
-    const results = supported(client.pinErase(args.map((each) => parseCid(each)), { signal }), 'erase pins')
+    const results = supported(client.pinErase(await cidsToErase(context, args), { signal }), 'erase pins')
     const left = await printResults(results, { total: 0, labels, format }, context) + incomplete
-    if (left > 0) failOn([`the content of ${plural(left, 'pin')} may still be stored`], 'was erased')
+    if (left > 0) failOn([`some of the content of ${plural(left, 'pin')} may still be stored`], 'was erased')
   }
 })

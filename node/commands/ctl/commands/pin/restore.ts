@@ -2,15 +2,25 @@
 import { plural } from '../../../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
 import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
+import { publishedName } from '../../../../../src/sharing/titles.ts'
+import { isPinswarm } from '../../../cli/command.ts'
 import { command, text, toggle, UsageError } from '../../command.ts'
 import { printResults, supported } from '../../editing.ts'
-import { parseCid } from '../../ids.ts'
 import { failOn } from '../../lists/lists.ts'
+import { withTag } from '../../names.ts'
 import { duration } from '../../pin-options.ts'
+import { cidsToRestore, isRemovedName } from '../../removed-pins.ts'
 import { filterFlags, filterOf } from '../../selection.ts'
 
-const formatRemoved = ({ cid, name, removed_at: time }: JsonObject): string =>
-  `${asText(cid, 'cid')} | ${asText(name, 'name')} | Removed: ${asText(time, 'removed_at').slice(0, 19)}Z\n`
+/** Formats the CID and the name of a pin. A version is shown as `NAME@VERSION`. */
+function formatPin (json: JsonObject): string {
+  const pin = { cid: asText(json['cid'], 'cid'), name: asText(json['name'], 'name') }
+  const name = publishedName(pin)
+  return `${pin.cid} | ${name === undefined ? pin.name : withTag({ ...pin, name })}`
+}
+
+const formatRemoved = (pin: JsonObject): string =>
+  `${formatPin(pin)} | Removed: ${asText(pin['removed_at'], 'removed_at').slice(0, 19)}Z\n`
 
 const missingNote = (dryRun: boolean): string =>
   `A pin marked "content missing" ${
@@ -26,10 +36,13 @@ function sinceOf (given: string): string | undefined {
 }
 
 export const pinRestore = command({
-  usage: '[CID]…',
+  usage: '[NAME|CID]…',
   description:
     `Adds removed pins again, with their options and their former holders. Each server remembers removed pins for 30 days.
-Select them by CID, or with --since and the filters. Existing pins are never changed.
+Select them by CID, or with --since and the filters. Existing pins are never changed, and restored pins are private.
+
+pinswarm also accepts the NAME of a removed file, or NAME@VERSION. A published name selects the versions of its last
+removal or, with --since, of all removals since then.
 
 The content survives until a garbage collection deletes it. Each pin is reported with "content present" if a former
 holder has all of it, "missing" if none has, and "unknown" if a holder is offline, runs Go or takes too long to check.
@@ -51,24 +64,27 @@ A pin with missing content is restored too, in case another IPFS node provides i
     const { client, args, flags, out, err, signal } = context
     const { dryRun, includeExpired } = flags
     const selection = { ...filterOf(flags), since: sinceOf(flags.since) }
-    if (args.length > 0 && (flags.list || Object.values(selection).some((value) => value !== undefined))) {
+    const hasCid = args.some((each) => !isRemovedName(context, each))
+    const hasFilter = flags.list || filterOf(flags) !== undefined
+    if (hasCid && (hasFilter || selection.since !== undefined)) {
       throw new UsageError('--list, --since and the filters cannot be used with a CID')
     }
+    if (args.length > 0 && hasFilter) throw new UsageError('--list and the filters cannot be used with a name')
     if (flags.list) return await out.values(supported(client.removedPins({ ...selection, signal })), formatRemoved)
     if (args.length === 0 && selection.since === undefined) {
       throw new UsageError('give a CID or --since. To see the removed pins, use --list')
     }
     const counts = new Map<string, number>()
-    const format = ({ cid, outcome, pin, content, expiry_cleared: isCleared }: JsonObject): string => {
+    const format = ({ outcome, pin, content, expiry_cleared: isCleared }: JsonObject): string => {
       const state = asText(content ?? outcome, 'content')
       counts.set(state, (counts.get(state) ?? 0) + 1)
       if (outcome !== 'restored') return ''
-      const name = asText(asObject(pin, 'pin')['name'], 'name')
-      return `${asText(cid, 'cid')} | ${name} | content ${state}${isCleared === true ? ' | expiry removed' : ''}`
+      return `${formatPin(asObject(pin, 'pin'))} | content ${state}${isCleared === true ? ' | expiry removed' : ''}`
     }
-    const pins = args.length > 0 ? args.map((each) => parseCid(each)) : selection
+    const cids = await cidsToRestore(context, args, selection.since)
+    const pins = args.length > 0 ? cids : selection
     const failed = await printResults(client.pinRestore(pins, { dryRun, includeExpired, signal }), {
-      total: args.length,
+      total: cids.length,
       labels: {
         restored: dryRun ? 'would be restored' : 'restored',
         exists: 'already pinned',
@@ -77,6 +93,9 @@ A pin with missing content is restored too, in case another IPFS node provides i
       format
     }, context)
     const [missing = 0, unknown = 0] = [counts.get('missing'), counts.get('unknown')]
+    if (!dryRun && isPinswarm(context.program) && (counts.has('present') || unknown > 0)) {
+      err('Restored content is not shared. If it had links, share it again.\n')
+    }
     if (unknown > 0) err(`The content of ${plural(unknown, 'pin')} could not be checked. Follow it with "status".\n`)
     if (missing > 0) err(missingNote(dryRun))
     failOn([

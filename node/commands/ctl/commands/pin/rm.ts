@@ -15,6 +15,7 @@ import {
   readList
 } from '../../lists/lists.ts'
 import { namesNote, resolvePins } from '../../names.ts'
+import { warnOfLinks } from '../../removed-pins.ts'
 import { printChanges, waitFlags, waitUntil } from '../../wait.ts'
 
 async function removeReappeared (context: CtlContext, isConfirmed: boolean): Promise<void> {
@@ -47,6 +48,7 @@ async function removeArguments (context: CommandContext<typeof waitFlags>, isCon
   const removed = new Set(versions.map((cid) => parseTarget(cid)))
   const targets = pins.map(({ cid }) => cid).filter((target) => !removed.has(target))
   if (targets.length > 0) {
+    await warnOfLinks(context, targets)
     await printChanges(targets, 'unpinned', async (target) => await client.unpin(target, { signal }), context, flags)
   }
   for (const cid of flags.wait ? versions : []) {
@@ -103,6 +105,7 @@ removed while a reconciler was changing their allocations. To keep one of them, 
       )
     }
     if (flags.dryRun) return failOn(problemsOf(list), 'would be unpinned')
+    await warnOfLinks(context, pins.map(({ cid }) => cid))
     if (!flags.yes && !await askToConfirm(`Unpin ${plural(pins.length, 'CID')}?`, context)) return
     await processItems({
       items: pins,

@@ -2,7 +2,7 @@
 import encodeQR from 'qr'
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { nameCalls } from '../../../../../src/api/client/names.ts'
-import { makePublic } from '../../../../../src/api/client/public-sharing.ts'
+import { makePublic, SharingRefusedError } from '../../../../../src/api/client/public-sharing.ts'
 import {
   canShare,
   exposureNotes,
@@ -14,17 +14,21 @@ import {
 } from '../../../../../src/api/client/share-links.ts'
 import { linksApi } from '../../../../../src/api/definitions/links.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
+import { errorText } from '../../../../../src/component.ts'
 import { plural } from '../../../../../src/encoding/counts.ts'
 import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
 import type { Infer } from '../../../../../src/encoding/json-codec.ts'
 import { printable } from '../../../../../src/encoding/printable.ts'
+import { errorCodeOf } from '../../../../../src/error-codes.ts'
 import { versionPrefix } from '../../../../../src/names/syntax.ts'
 import { shareKey } from '../../../../../src/pin/sharing.ts'
 import { contains, innerPath, publishedName, type Shareable, titleOf } from '../../../../../src/sharing/titles.ts'
+import { quoted } from '../../../invocation.ts'
 import type { CtlContext, Flag } from '../../command.ts'
 import { command, isForPerson, optional, toggle, UsageError } from '../../command.ts'
 import { formatDate, table } from '../../format/table.ts'
 import { failOn } from '../../lists/lists.ts'
+import { siteAddress } from '../../name-address.ts'
 import { namesNote } from '../../names.ts'
 import { duration } from '../../pin-options.ts'
 import { disableGateway, enableGateway } from './gateway.ts'
@@ -55,7 +59,7 @@ const announceNote =
 async function listPublic (context: CtlContext, info: SharingInfo): Promise<void> {
   const { client, out, program, signal } = context
   const print = async (cid: string, name: string): Promise<void> => {
-    const url = shareLink(info, { cid, name })
+    const url = siteAddress(publishedName({ cid, name }), info)?.url ?? shareLink(info, { cid, name })
     await out.value({ cid, name, url }, () => `${printable(`${url} | ${publishedName({ cid, name }) ?? name}`)}\n`)
   }
   let hasNames = false
@@ -92,13 +96,19 @@ async function listPrivate (context: CtlContext, info: SharingInfo, targets: rea
 
 /** Makes a pin public, and prints its link. Returns the notes about it. */
 async function sharePublicly (
-  { client, out, signal }: CtlContext,
+  { client, out, program, signal }: CtlContext,
   info: SharingInfo,
   pin: Shareable
 ): Promise<readonly string[]> {
-  const shared = { cid: await makePublic(client, pin, { signal }), name: pin.name }
-  await out.value({ ...shared, url: shareLink(info, shared) }, ({ url }) => `${url}\n`)
-  return [...info.announce === undefined ? [] : [announceNote], ...linkNotes(info)]
+  const name = publishedName(pin)
+  const cid = await makePublic(client, pin, { signal }).catch((cause: unknown) => {
+    if (name === undefined || errorCodeOf(cause) !== 'hidden_file') throw cause
+    // The peer's remedy is an option that this command does not have.
+    throw new SharingRefusedError(`${errorText(cause)} with: ${program} name set ${quoted(name)} --share`, { cause })
+  })
+  const [shared, site] = [{ cid, name: pin.name }, siteAddress(name, info)]
+  await out.value({ ...shared, url: site?.url ?? shareLink(info, shared) }, ({ url }) => `${url}\n`)
+  return [...info.announce === undefined ? [] : [announceNote], ...site?.notes ?? linkNotes(info)]
 }
 
 /** Creates a private link, and prints it. Returns the notes about it. */
@@ -194,6 +204,6 @@ stores, independently of this command.`,
       if (!isDone) failed++
     }
     printNotes(context, notes)
-    failOn(failures(failed, 'pin'), 'was shared')
+    failOn(failures(failed, 'file'), 'was shared')
   }
 })

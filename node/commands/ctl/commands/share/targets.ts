@@ -1,5 +1,7 @@
 /** The steps that `share` and `unshare` have in common. */
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
+import { absent } from '../../../../../src/api/client/many.ts'
+import { nameCalls } from '../../../../../src/api/client/names.ts'
 import { SharingRefusedError } from '../../../../../src/api/client/public-sharing.ts'
 import type { LinkInfo } from '../../../../../src/api/definitions/links.ts'
 import { linksApi } from '../../../../../src/api/definitions/links.ts'
@@ -10,13 +12,15 @@ import { toArray } from '../../../../../src/async/to-array.ts'
 import { errorText } from '../../../../../src/component.ts'
 import { plural } from '../../../../../src/encoding/counts.ts'
 import { printable } from '../../../../../src/encoding/printable.ts'
-import type { Shareable } from '../../../../../src/sharing/titles.ts'
+import { sitePrefix } from '../../../../../src/names/syntax.ts'
+import { segmentsOf } from '../../../../../src/sharing/redirects.ts'
+import { type Shareable, shareableOf } from '../../../../../src/sharing/titles.ts'
 import { wrap } from '../../../cli/wrap.ts'
 import type { CtlContext } from '../../command.ts'
 import { UsageError } from '../../command.ts'
 import { parseCid } from '../../ids.ts'
 import { pinOf } from '../../named-pins.ts'
-import { resolveTargets } from '../../names.ts'
+import { isName, resolveTargets } from '../../names.ts'
 
 export async function infoOf ({ client, signal }: CtlContext): Promise<SharingInfo> {
   try {
@@ -38,15 +42,28 @@ export function requireLinks ({ private_links }: SharingInfo): void {
 export const linksOf = async ({ client, signal }: CtlContext, info: SharingInfo): Promise<readonly LinkInfo[]> =>
   info.private_links === true ? await toArray(clientOf(linksApi, client, { signal }).links()) : []
 
-/** Resolves `NAME[/path]` and `CID[/path]` to pins and the paths in them. */
+/** Resolves the public link of a name or a site. Returns undefined for any other argument. */
+async function linkedName ({ client, signal }: CtlContext, text: string): Promise<Shareable | undefined> {
+  const url = /^https?:\/\//.test(text) && isName(text) ? URL.parse(text) : null
+  if (url === null) return undefined
+  const [first, name, ...path] = url.pathname === '/'
+    ? ['name', sitePrefix + url.hostname]
+    : segmentsOf(url.pathname) ?? []
+  if (first !== 'name' || name === undefined) return undefined
+  const state = await nameCalls(client).get(name, { signal }).catch(absent)
+  return state && shareableOf(state.current, path)
+}
+
+/** Resolves `NAME[/path]`, `CID[/path]` and public links to pins and the paths in them. */
 export async function targetsOf (context: CtlContext, args: readonly string[]): Promise<readonly Shareable[]> {
-  const targets: Shareable[] = []
-  for (const { path } of await resolveTargets(context, args)) {
+  const linked = await Promise.all(args.map(async (text) => await linkedName(context, text)))
+  const others: Shareable[] = []
+  for (const { path } of await resolveTargets(context, args.filter((_, at) => linked[at] === undefined))) {
     const [, , root = '', ...segments] = path.split('/')
     const { cid, name } = await pinOf(context, parseCid(root))
-    targets.push({ cid, name, path: segments.join('/') })
+    others.push({ cid, name, path: segments.join('/') })
   }
-  return targets
+  return linked.flatMap((target) => target ?? others.shift() ?? [])
 }
 
 /** Runs the work for one argument. If the peer refuses it, prints the reason and returns false. */

@@ -8,7 +8,7 @@ import { temporaryFolder } from '../../../temporary-folder.ts'
 import { failure, publisher } from './publisher.ts'
 
 it('lists, rolls back, changes and removes versions', async () => {
-  const { run, succeed, publish, state } = await publisher()
+  const { run, succeed, publish, state, names } = await publisher()
   const [one, two] = [await publish({ a: 'one' }, '--keep-for', '90d'), await publish({ a: 'two' })]
   await succeed('name', 'rollback', '/name/docs', one.id, '--wait')
   expect(await succeed('cat', 'docs/a')).toBe('one')
@@ -16,7 +16,7 @@ it('lists, rolls back, changes and removes versions', async () => {
   const { stdout, stderr } = await run('name', 'log', 'docs')
   expect(stdout).toContain(`current, shared, same as ${one.id}\n`)
   expect(stderr).toContain('Keeps 3 versions, and each for 90 days')
-  await succeed('name', 'unshare', 'docs')
+  await names.unshare('docs')
   expect(await succeed('name', 'ls')).toMatch(/\ndocs +\d+ B +4 .* private\n$/)
   for (const id of ['', two.id.slice(1), 'zzzzzz']) {
     expect(await run('name', 'rm', '--yes', 'docs', id)).toMatchObject(failure('has no version'))
@@ -37,7 +37,7 @@ it('shows conflicts, and reports when a publish replaces them', async () => {
 })
 
 it('reads the current and earlier versions, also through a peer without names', async () => {
-  const { succeed, publish, peer } = await publisher()
+  const { run, succeed, publish, peer } = await publisher()
   const [one, two, out] = [await publish({ 'in/a': 'one' }), await publish({ 'in/a': 'two' }), await temporaryFolder()]
   const paths = ['docs/in/a', '/name/docs/in/a', `docs@${one.id}/in/a`, `/name/docs@${one.version.cid}/in/a`]
   expect(await succeed('cat', ...paths, '--host', (await serveApi(createApi(peer))).host)).toBe('twotwooneone')
@@ -49,6 +49,9 @@ it('reads the current and earlier versions, also through a peer without names', 
   expect(await succeed('ls', '-r')).toContain('\ndocs/in/a ')
   expect(await succeed('ls', `docs@${one.id}`)).toContain(`\ndocs@${one.id}/in/ `)
   expect((await succeed('status', 'docs')).match(/baf\w+/g)).toEqual([two.version.cid])
+  for (const command of [['cat'], ['ls'], ['get', '-o', out]]) {
+    expect(await run(...command, 'docs/b')).toMatchObject(failure(': docs/b was not found', 2))
+  }
   await succeed('get', '/name/docs', '-o', out)
   expect(await readFile(join(out, 'docs/in/a'), 'utf8')).toBe('two')
   await succeed('get', '--format', 'car', 'docs', '-o', out)

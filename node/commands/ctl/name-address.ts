@@ -1,9 +1,9 @@
 /** Finds the URL of a shared name, and the reasons why it may not work. */
-import { isLoopbackUrl, linkNotes, shareLink } from '../../../../src/api/client/share-links.ts'
-import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
-import { isSiteHost, mayBeSite } from '../../../../src/config/sections/gateway.ts'
-import type { NameVersion } from '../../../../src/names/names.ts'
-import { sitePrefix, versionPrefix } from '../../../../src/names/syntax.ts'
+import { isLoopbackUrl, linkNotes, shareLink } from '../../../src/api/client/share-links.ts'
+import type { SharingInfo } from '../../../src/api/definitions/sharing.ts'
+import { isSiteHost, mayBeSite } from '../../../src/config/sections/gateway.ts'
+import type { NameVersion } from '../../../src/names/names.ts'
+import { sitePrefix, versionPrefix } from '../../../src/names/syntax.ts'
 
 export interface Address {
   readonly url?: string | undefined
@@ -32,12 +32,17 @@ function siteNotes (host: string, { url, site_hosts: siteHosts = [] }: SharingIn
   ]
 }
 
+/** Returns undefined if the name is not a site. */
+export function siteAddress (name: string | undefined, info: SharingInfo | undefined): Address | undefined {
+  if (name?.startsWith(sitePrefix) !== true) return undefined
+  const host = name.slice(sitePrefix.length)
+  return { url: siteUrl(host, info?.url), notes: info === undefined ? [] : siteNotes(host, info) }
+}
+
 /** `info` describes the contacted peer. It is undefined if the token may not read it. */
 export function addressOf ({ name, content }: NameVersion, info: SharingInfo | undefined): Address {
-  if (name.startsWith(sitePrefix)) {
-    const host = name.slice(sitePrefix.length)
-    return { url: siteUrl(host, info?.url), notes: info === undefined ? [] : siteNotes(host, info) }
-  }
+  const site = siteAddress(name, info)
+  if (site !== undefined) return site
   if (info === undefined) return { notes: [`Every gateway serves it at /name/${encodeURIComponent(name)}`] }
   if (info.url === '') return { notes: [noGateway] }
   return { url: shareLink(info, { cid: content, name: versionPrefix + name }), notes: linkNotes(info) }

@@ -1,0 +1,16 @@
+/** The short IDs of versions. An ID is the end of the version's CID, and is also the tag in `NAME@TAG`. */
+import type { NameVersion } from './names.ts'
+
+export const tagLength = 6
+
+/** Returns the short ID of a version, or its CID if one of `others` has the same short ID. */
+export function versionId ({ cid }: Pick<NameVersion, 'cid'>, others: readonly NameVersion[] = []): string {
+  const id = cid.slice(-tagLength)
+  return others.some((other) => other.cid !== cid && other.cid.endsWith(id)) ? cid : id
+}
+
+/** Returns the ID of the oldest version with the same content, unless that is this one. `versions` are newest first. */
+export function sameContentId ({ cid, content }: NameVersion, versions: readonly NameVersion[]): string | undefined {
+  const first = versions.findLast((each) => each.content === content)
+  return first === undefined || first.cid === cid ? undefined : versionId(first, versions)
+}
