@@ -215,7 +215,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         informers: [...configuredInformers(config), ...options.informers ?? []],
         allocator: options.allocator ?? balancedAllocator({ allocateBy: config.allocator.balanced.allocateBy }),
         adder: createAdder,
-        pinEditor: pinEditor(),
+        pinEditor: pinEditor({ keepsVersion: (cid) => sharing?.links.isLinked(cid) ?? true }),
         admission: () => rewards?.standings,
         isExternal: publicNode && (async (...args): Promise<boolean> => {
           const { pinset } = peer.consensus.log

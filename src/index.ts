@@ -23,6 +23,7 @@ export type { Api, ApiOptions } from './api/api.ts'
 export { createAdder } from './adder/unixfs.ts'
 export type { Added, AddEntry, Adder, AddOptions } from './adder/adder.ts'
 export { pinEditor } from './cluster/editing/pin-editor.ts'
+export type { PinEditorOptions } from './cluster/editing/pin-editor.ts'
 export type { RemovalLogOptions } from './cluster/editing/removal-log.ts'
 export type {
   BackupAccess,

@@ -39,6 +39,7 @@ export interface Sharing extends Startable {
   /** The blocks that the embedded store serves on the public IPFS network. */
   readonly publicBlocks: LocalBlocks | undefined
   readonly gateway: GatewayListener
+  readonly links: PrivateLinks
   readonly routes: readonly RestRoute[]
 }
 
@@ -117,6 +118,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
   return {
     publicBlocks: network && publicBlocks({ content, connector, members, clock }, network),
     gateway,
+    links,
     routes: [
       ...sharingRoutes(async (host) => await sharingInfo(config(), state, host)),
       ...gatewayRoutes({ gateway, links, exposure, file, config }),

@@ -64,6 +64,11 @@ export class LinkSet {
     return this.all().flatMap(({ id, link }) => link === undefined ? [] : { id, link })
   }
 
+  /** Returns the active links to the pin with this CID. */
+  to (pin: string): readonly Link[] {
+    return [...this.#byPin.get(pin) ?? []].flatMap((id) => this.#records.get(id)?.link ?? [])
+  }
+
   /** Applies a record at once, unless it is known or revoked. `save` stores it. */
   merge (record: LinkRecord): void {
     if (this.#put(record)) this.#unsaved.add(record)

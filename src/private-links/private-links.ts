@@ -111,6 +111,11 @@ export class PrivateLinks implements Startable {
     return expiresAt <= this.#peer.context.clock.now()
   }
 
+  /** Returns true if the pin with this CID has a link that has not expired. */
+  isLinked (pin: string): boolean {
+    return this.#links.to(pin).some((link) => !this.isExpired(link))
+  }
+
   /** Returns the link of a token with the permission to serve it, or undefined if the token is not valid now. */
   async open (token: string, options: AbortOptions = {}): Promise<(Access & { readonly link: Link }) | undefined> {
     const { consensus, clock } = this.#peer.context

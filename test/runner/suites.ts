@@ -68,10 +68,10 @@ const withProcesses = [
   'node/project/{api-examples,bundle-size,prerequisites,readme}',
   'node/store/{crdt-durability,level-store}'
 ]
-/** The tests of `node` that spend 10 s or more on real connections and timers. */
+/** The tests of `node` that spend 5 s or more on real connections, disks and timers. */
 const withLongWaits = [
-  'node/{peer,http/slow-clients,rewards/community}',
-  'node/transport/{hostile-member,transport,webrtc}'
+  'node/{peer,http/slow-clients,http/uploads,ipfs/store-damage,rewards/community,settings/settings}',
+  'node/transport/{bitswap,bulk,hostile-member,libp2p,relay,transport,webrtc}'
 ]
 const withModuleMocks = ['node/commands/ctl/get']
 
@@ -86,7 +86,7 @@ const slow = [
 ]
 
 /** The scenarios of the content simulation for which `npm test` has no time. */
-const moreContent = ['chaos/content/{more-seeds,name*}']
+const moreContent = ['chaos/content/{more-seeds,name*,links,removal}']
 
 const mainFlows = ['e2e/dashboard/{remote,tab}', 'e2e/tabs/{tab-and-node,tab-and-tab}', 'e2e/origins/*']
 /** Playwright tests that keep all cores busy. */

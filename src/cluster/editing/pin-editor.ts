@@ -22,8 +22,13 @@ import { UnpinJournal } from './unpin-journal.ts'
 
 const expiryInterval = 3_600_000
 
+export interface PinEditorOptions extends RemovalLogOptions {
+  /** Returns true for the CID of a version of a name that retention must keep. @default keeps no further versions */
+  readonly keepsVersion?: ((cid: string) => boolean) | undefined
+}
+
 /** Returns the `pinEditor` component of a peer. */
-export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (peer) => {
+export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): PinEditorFactory => (peer) => {
   const { clock, connector, log, upload } = peer
   const removals = new RemovalLog(peer, options)
   const initialSync = new InitialSync(peer)
@@ -32,7 +37,7 @@ export const pinEditor = (options?: RemovalLogOptions): PinEditorFactory => (pee
   const journal = pinset instanceof StoredPinset
     ? new UnpinJournal({ ...components, initialSync, records: pinset.records })
     : undefined
-  const pruner = new VersionPruner(peer)
+  const pruner = new VersionPruner(peer, keepsVersion)
   const names = upload && nameService({ ...peer, upload })
   const placement = new ImportPlacement(peer)
   const tasks = new TaskGroup(peer, 'warn')

@@ -1,7 +1,7 @@
 /** Holds the size and the assessment of every pin, and remembers in which version of the table each last changed. */
 import type { AbortOptions } from '../../component.ts'
-import { versionPrefix } from '../../names/syntax.ts'
 import { type PinJson, timeOfPinJson } from '../../pin/pin-json.ts'
+import { belongsToName } from '../../pin/versions.ts'
 import { type Assessment, assessShards } from '../assessment.ts'
 import type { FileSizes, Measurement, Unmeasured } from '../file-sizes.ts'
 import { isLiveRoot, needsReplicas, propagationTime } from '../scanner.ts'
@@ -147,7 +147,7 @@ export class FileTable {
   }
 }
 
-const mayBeVersion = ({ pin }: AssessedPin): boolean => pin.name.startsWith(versionPrefix)
+const mayBeVersion = ({ pin }: AssessedPin): boolean => belongsToName(pin)
 const contentOf = ({ pin, named }: AssessedPin): string => named?.content ?? pin.cid
 
 const storedBytes = ({ type, shard_size: size }: PinJson): number | undefined =>

@@ -96,7 +96,7 @@ export class EmbeddedIpfs implements SimIpfs {
         connector,
         store,
         services: [...components.services ?? [], members],
-        pinEditor: this.unpinsLikeTab ? undefined : pinEditor()
+        pinEditor: this.unpinsLikeTab ? undefined : pinEditor({ keepsVersion: (cid) => this.links.isLinked(cid) })
       },
       {
         ...options,

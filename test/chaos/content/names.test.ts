@@ -113,6 +113,20 @@ it('keeps old versions while too few holders are online, and waits again after a
   })
 })
 
+it('keeps a version until its private link has expired', async () => {
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    const { cid, content } = await publisher(script, a)(page(1), { keep: 1 })
+    const expiresAt = script.cluster.clock.now() + retention + minute
+    const link = { pin: CID.parse(cid), content: CID.parse(content), path: 'content', label: '', expiresAt }
+    const { token } = await script.run(a.ipfs.links.create(link))
+    await publisher(script, a)(page(2))
+    await script.wait(retention)
+    expect(await b.ipfs.links.open(token)).toBeDefined()
+    await script.wait(3 * minute)
+    expect(await versionsOn(b)).toHaveLength(1)
+  })
+})
+
 it.for([-1, 1])('applies keepFor although the clock of the author is %i year ahead', async (years) => {
   await scripted({}, async (script, a, b) => {
     a.clock.skew = years * 365 * 1440 * minute

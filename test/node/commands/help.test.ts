@@ -33,7 +33,15 @@ test.each([
 
 test('the first screen of pinswarm --help lists the everyday commands', async () => {
   const screen = (await runInProcess(runPinswarm, ['--help'])).stdout.split('\n').slice(0, 24).join('\n')
-  expect(screen.match(/(?<=^ {2})\w+/gm)?.slice(0, 6)).toEqual(['add', 'ls', 'get', 'status', 'backup', 'restore'])
+  expect(screen.match(/(?<=^ {2})\w+/gm)?.slice(0, 7)).toEqual([
+    'add',
+    'publish',
+    'ls',
+    'get',
+    'status',
+    'backup',
+    'restore'
+  ])
 })
 
 test('every command with replication factors has --copies', async () => {

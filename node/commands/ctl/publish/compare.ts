@@ -9,7 +9,7 @@ import { UnixFsImport } from '../../../../src/adder/unixfs-import.ts'
 import { directoryLinks } from '../../../../src/ipfs/dag/content-reader.ts'
 import type { BlockGet } from '../../../../src/ipfs/dag/resolve.ts'
 import { unixFsNode } from '../../../../src/ipfs/dag/unixfs-node.ts'
-import { defaultPinOptions } from '../../../../src/pin/pin.ts'
+import { importOptions } from '../../../../src/names/import-options.ts'
 import { chunksOf } from '../upload-fallback.ts'
 import type { LocalContent, Selection } from './local-content.ts'
 
@@ -29,7 +29,6 @@ export interface Differences {
   readonly upload: Selection
 }
 
-const importOptions = { pin: defaultPinOptions, cidVersion: 1 } as const
 const cidOf = cidMaker(importOptions)
 
 async function hashFolder (folder: Folder, put: PutBlock): Promise<HashedNode> {

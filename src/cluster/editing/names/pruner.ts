@@ -15,10 +15,12 @@ import { catchUp, requireSynced } from '../bulk.ts'
 export class VersionPruner {
   readonly #components: PinEditorComponents
   readonly #holders: Holders
+  readonly #keeps: (cid: string) => boolean
   /** The monotonic time since which this server has seen each version as replaced, by CID. */
   readonly #replacedAt = new Map<string, number>()
 
-  constructor (components: PinEditorComponents) {
+  constructor (components: PinEditorComponents, keeps: (cid: string) => boolean = () => false) {
+    this.#keeps = keeps
     this.#components = components
     this.#holders = new Holders(components)
   }
@@ -55,7 +57,7 @@ export class VersionPruner {
       now: isClockReliable?.() === true ? clock.now() - (clockLead(this.#components) ?? Infinity) : -Infinity,
       replacedFor: ({ cid }) => time - (this.#replacedAt.get(cid) ?? time),
       delay: options.replicationGracePeriod
-    })
+    }).filter(({ version }) => !this.#keeps(version.cid))
   }
 
   /** Returns the versions to remove, each with the versions whose copies must be confirmed first. */

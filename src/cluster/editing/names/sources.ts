@@ -1,6 +1,6 @@
 /** Turns the source of a publish into blocks. */
 import type { CID } from 'multiformats/cid'
-import type { AddEntry, AddOptions } from '../../../adder/adder.ts'
+import type { AddEntry } from '../../../adder/adder.ts'
 import { cidMaker } from '../../../adder/cid-maker.ts'
 import type { Linked, PutBlock } from '../../../adder/directory.ts'
 import type { FolderEdit } from '../../../adder/folder-edit.ts'
@@ -15,8 +15,8 @@ import { nodeOf } from '../../../ipfs/dag/dag-walk.ts'
 import { depthFirst } from '../../../ipfs/dag/depth-first.ts'
 import { type BlockGet, parsePath, resolvePath } from '../../../ipfs/dag/resolve.ts'
 import { UnsupportedCodecError } from '../../../ipfs/errors.ts'
+import { importOptions } from '../../../names/import-options.ts'
 import type { PublishOptions } from '../../../names/names.ts'
-import { defaultPinOptions } from '../../../pin/pin.ts'
 import type { PeerContext } from '../../components.ts'
 
 type Components = Pick<PeerContext, 'connector' | 'clock' | 'isExternal'>
@@ -24,7 +24,6 @@ type Entries = AsyncIterable<AddEntry>
 
 /** How long to search for a block without receiving any of it, in ms. */
 const blockTimeout = 30_000
-const importOptions: AddOptions = { pin: defaultPinOptions, cidVersion: 1 }
 
 export const invalidRequest = (field: string, reason: string): Error =>
   new InvalidValueError(field, reason, { errorCode: 'invalid_request' })

@@ -71,7 +71,7 @@ export function PrivateLinks (
             Only people who have the link can open it, until it expires or you revoke it.
             {innerPath(item) !== '' && ' It opens nothing else in the folder.'}
             {publishedName(item) !== undefined
-              && ' It does not show later changes, and stops working when this version is removed from the history.'}
+              && ' It does not show later changes. This version is kept for as long as the link is valid.'}
           </p>
           <form class="share-form" onSubmit={create}>
             <Field label="Who is it for?" placeholder="Optional" value={label} onInput={setLabel} />
