@@ -14,7 +14,7 @@ import type { FileMetadata } from '../../../src/ipfs/dag/unixfs-node.ts'
 import { codeOf } from '../../system/files.ts'
 import { retryWhileInUse } from '../../system/rename.ts'
 import { UsageError } from './command.ts'
-import { onDisk } from './upload-files.ts'
+import { onDisk } from './upload/files.ts'
 
 const concurrentFiles = 8
 

@@ -7,7 +7,7 @@ import { wrapLine } from '../cli/wrap.ts'
 import { quoted } from '../invocation.ts'
 import type { CtlContext } from './command.ts'
 import { table, terminalWidth } from './format/table.ts'
-import { machineSelectors, stateText } from './machine-names.ts'
+import { machineSelectors, stateText } from './names/machines.ts'
 import { loadInventory, loadMachines, loadSummary, type Summary } from './overview.ts'
 
 /** The length of each list in the summary. Problems come first. */

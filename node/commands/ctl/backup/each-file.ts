@@ -10,7 +10,7 @@ import { type Pin } from '../../../../src/pin/pin.ts'
 import { listFolderOf } from '../../../backup/backup-folder.ts'
 import { type FileList, filesOf, listsIn, snapshotAt } from '../../../backup/file-lists.ts'
 import { type CtlContext, integer, UsageError } from '../command.ts'
-import { withTag } from '../names.ts'
+import { withTag } from '../names/resolve.ts'
 import { isInteractive, statusLine } from '../progress.ts'
 
 const concurrency = 16

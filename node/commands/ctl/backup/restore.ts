@@ -16,7 +16,7 @@ import { command, type CommandContext, DamageError, toggle, UsageError } from '.
 import { humanBytes } from '../format/humanize.ts'
 import { formatDate } from '../format/table.ts'
 import { parseCid } from '../ids.ts'
-import { isName, publishedPrefix } from '../names.ts'
+import { isName, publishedPrefix } from '../names/resolve.ts'
 import { filterFlags, filterOf } from '../selection.ts'
 import { chooseSnapshot, forEachFile, labelOf, snapshotFlag } from './each-file.ts'
 import { remoteCluster } from './remote-cluster.ts'

@@ -13,12 +13,12 @@ import { namesTogether } from '../../../../src/pin/names.ts'
 import { isShared } from '../../../../src/pin/sharing.ts'
 import type { CommandContext, Values } from '../command.ts'
 import { command, integer, text, toggle, UsageError } from '../command.ts'
-import { sameNameNote } from '../names.ts'
+import { sameNameNote } from '../names/resolve.ts'
 import { prettyJson } from '../output.ts'
 import { duration, pinFlags, pinRequest } from '../pin-options.ts'
 import { isInteractive, progressBar } from '../progress.ts'
-import { exclusionsOf, filterFlags, Skipped } from '../upload-filter.ts'
-import { entriesOf, isUrl, sizeOf, sourcesOf } from '../upload.ts'
+import { exclusionsOf, filterFlags, Skipped } from '../upload/filter.ts'
+import { entriesOf, isUrl, sizeOf, sourcesOf } from '../upload/upload.ts'
 import { waitUntil } from '../wait.ts'
 
 const { copies, replicationMin, replicationMax, allocations, name, expireIn, metadata } = pinFlags
@@ -124,7 +124,7 @@ async function forPeer (
     context.err(`warning: ${cause}. If the content is already stored, its options are replaced\n`)
     return request
   }
-  const { withExistingOptions } = await import('../upload-fallback.ts')
+  const { withExistingOptions } = await import('../upload/fallback.ts')
   return await withExistingOptions(context, entries, request)
 }
 

@@ -1,7 +1,7 @@
 /** `ipfs-cluster-ctl cat`. */
 import { nodeOf } from '../../../../src/api/client/content.ts'
 import { command, UsageError } from '../command.ts'
-import { explainMissing, namesNote, resolveTargets } from '../names.ts'
+import { explainMissing, namesNote, resolveTargets } from '../names/resolve.ts'
 import { duration } from '../pin-options.ts'
 
 export const searchTimeout = duration('how long the peer searches for the content, such as 90s or 5m (default: 20s)')

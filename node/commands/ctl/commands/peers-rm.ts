@@ -7,7 +7,7 @@ import { asObject, asText } from '../../../../src/encoding/go/json.ts'
 import { decodePingValue } from '../../../../src/monitor/ping-value.ts'
 import { command, type CtlContext, toggle } from '../command.ts'
 import { statusOnlyNote, verificationProgress } from '../format/drain.ts'
-import { resolveMachine } from '../machine-names.ts'
+import { resolveMachine } from '../names/machines.ts'
 import { isInteractive, statusLine } from '../progress.ts'
 
 /** Runs `remove`, and shows the progress of the checks that it waits for. */

@@ -2,7 +2,7 @@
 import { command, toggle } from '../command.ts'
 import { formatStatus } from '../format/pin.ts'
 import { printEach } from '../many.ts'
-import { resolveCids } from '../names.ts'
+import { resolveCids } from '../names/resolve.ts'
 
 export const recover = command({
   usage: '[NAME|CID]…',

@@ -4,7 +4,7 @@ import { parseStatusFilter } from '../../../../src/pin/status.ts'
 import { StepError } from '../../cli/flags.ts'
 import { command, isForPerson, text, toggle, UsageError } from '../command.ts'
 import { formatStatus } from '../format/pin.ts'
-import { namesNote, resolveCids } from '../names.ts'
+import { namesNote, resolveCids } from '../names/resolve.ts'
 import { givenSelection, printSelected, rejectSelection, selectionFlags } from '../selection.ts'
 
 export const status = command({

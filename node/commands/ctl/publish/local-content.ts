@@ -11,7 +11,7 @@ import {
   type Totals,
   totalsAt,
   type WalkOptions
-} from '../upload-files.ts'
+} from '../upload/files.ts'
 
 export interface ContentFilter extends Pick<WalkOptions, 'isExcluded'> {
   /** The names of the only dotfiles and dot folders to include. @default all of them */

@@ -13,7 +13,7 @@ import { formatBytes } from '../../../../src/overview/format.ts'
 import { quoted } from '../../invocation.ts'
 import { command } from '../command.ts'
 import { formatDate, table } from '../format/table.ts'
-import { explainUnsupported, requireName } from '../name-requests.ts'
+import { explainUnsupported, requireName } from '../names/requests.ts'
 import { prettyJson } from '../output.ts'
 
 const day = 86_400_000

@@ -17,7 +17,7 @@ import {
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import type * as uploadFiles from '../../../../node/commands/ctl/upload-files.ts'
+import type * as uploadFiles from '../../../../node/commands/ctl/upload/files.ts'
 import { encodeDirectory } from '../../../../src/adder/pb-node.ts'
 import { bytesOfName } from '../../../../src/encoding/file-names.ts'
 import { runningCluster } from '../../../cluster/test-cluster.ts'
@@ -27,7 +27,7 @@ import { ctlFor } from './peer.ts'
 
 /** Simulates a file system that ignores case and Unicode normalization, as on macOS. */
 const disk = vi.hoisted(() => ({ isInsensitive: false }))
-vi.mock('../../../../node/commands/ctl/upload-files.ts', async (original) => {
+vi.mock('../../../../node/commands/ctl/upload/files.ts', async (original) => {
   const actual = await original<typeof uploadFiles>()
   const fold = (path: string): string => path.replace(/\/out\/.*/s, (below) => below.toLowerCase().normalize('NFC'))
   return { ...actual, onDisk: (path: string) => actual.onDisk(disk.isInsensitive ? fold(path) : path) }

@@ -6,7 +6,7 @@ import { printable } from '../../../../../src/encoding/printable.ts'
 import { command, UsageError } from '../../command.ts'
 import { printResults, supported } from '../../editing.ts'
 import { failOn } from '../../lists/lists.ts'
-import { cidsToErase } from '../../removed-pins.ts'
+import { cidsToErase } from '../../names/removed-pins.ts'
 
 const labels: Readonly<Record<string, string>> = {
   erased: 'erased',

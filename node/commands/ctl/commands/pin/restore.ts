@@ -7,9 +7,9 @@ import { isPinswarm } from '../../../cli/command.ts'
 import { command, text, toggle, UsageError } from '../../command.ts'
 import { printResults, supported } from '../../editing.ts'
 import { failOn } from '../../lists/lists.ts'
-import { withTag } from '../../names.ts'
+import { cidsToRestore, isRemovedName } from '../../names/removed-pins.ts'
+import { withTag } from '../../names/resolve.ts'
 import { duration } from '../../pin-options.ts'
-import { cidsToRestore, isRemovedName } from '../../removed-pins.ts'
 import { filterFlags, filterOf } from '../../selection.ts'
 
 /** Formats the CID and the name of a pin. A version is shown as `NAME@VERSION`. */

@@ -14,8 +14,8 @@ import {
   processItems,
   readList
 } from '../../lists/lists.ts'
-import { namesNote, resolvePins } from '../../names.ts'
-import { warnOfLinks } from '../../removed-pins.ts'
+import { warnOfLinks } from '../../names/removed-pins.ts'
+import { namesNote, resolvePins } from '../../names/resolve.ts'
 import { printChanges, waitFlags, waitUntil } from '../../wait.ts'
 
 async function removeReappeared (context: CtlContext, isConfirmed: boolean): Promise<void> {
@@ -44,7 +44,7 @@ async function removeArguments (context: CommandContext<typeof waitFlags>, isCon
   const pins = await resolvePins(context, args.length === 0 ? [''] : args, parseTarget)
   const names = pins.flatMap(({ published }) => published ?? [])
   const versions = names.flatMap((name) => name.versions.map(({ cid }) => cid))
-  if (names.length > 0) await (await import('../../remove-names.ts')).removeNames(context, names, isConfirmed)
+  if (names.length > 0) await (await import('../../names/remove.ts')).removeNames(context, names, isConfirmed)
   const removed = new Set(versions.map((cid) => parseTarget(cid)))
   const targets = pins.map(({ cid }) => cid).filter((target) => !removed.has(target))
   if (targets.length > 0) {

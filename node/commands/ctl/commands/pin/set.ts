@@ -10,7 +10,7 @@ import { command, integer, optional, repeated, toggle, UsageError } from '../../
 import { printResults, withProgress } from '../../editing.ts'
 import { formatPin } from '../../format/pin.ts'
 import { askToConfirm, failOn, requireTerminal } from '../../lists/lists.ts'
-import { namesNote, resolveCids } from '../../names.ts'
+import { namesNote, resolveCids } from '../../names/resolve.ts'
 import { duration, metadataOf } from '../../pin-options.ts'
 import { filterFlags, filterOf } from '../../selection.ts'
 

@@ -19,8 +19,8 @@ import { wrap } from '../../../cli/wrap.ts'
 import type { CtlContext } from '../../command.ts'
 import { UsageError } from '../../command.ts'
 import { parseCid } from '../../ids.ts'
-import { pinOf } from '../../named-pins.ts'
-import { isName, resolveTargets } from '../../names.ts'
+import { pinOf } from '../../names/named-pins.ts'
+import { isName, resolveTargets } from '../../names/resolve.ts'
 
 export async function infoOf ({ client, signal }: CtlContext): Promise<SharingInfo> {
   try {

@@ -14,13 +14,13 @@ import {
   readSync
 } from 'node:fs'
 import { readdir } from 'node:fs/promises'
-import type { EntryAttributes } from '../../../src/adder/adder.ts'
-import { storesAttributes } from '../../../src/adder/attributes.ts'
-import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
-import { errorText } from '../../../src/component.ts'
-import { bytesOfName, nameOfBytes } from '../../../src/encoding/file-names.ts'
-import { codeOf } from '../../system/files.ts'
-import { UsageError } from './command.ts'
+import type { EntryAttributes } from '../../../../src/adder/adder.ts'
+import { storesAttributes } from '../../../../src/adder/attributes.ts'
+import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
+import { errorText } from '../../../../src/component.ts'
+import { bytesOfName, nameOfBytes } from '../../../../src/encoding/file-names.ts'
+import { codeOf } from '../../../system/files.ts'
+import { UsageError } from '../command.ts'
 
 export interface WalkOptions {
   readonly recursive: boolean

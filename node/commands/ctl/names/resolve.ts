@@ -3,18 +3,18 @@
  * tag is the end of the CID, so it keeps its meaning when other files are added or removed. A published name
  * can also be given as `/name/NAME`, and its tags select its versions.
  */
-import { ApiError } from '../../../src/api/errors.ts'
-import { toArray } from '../../../src/async/to-array.ts'
-import { readContentName } from '../../../src/encoding/content-name.ts'
-import { formatCount } from '../../../src/encoding/counts.ts'
-import { printable } from '../../../src/encoding/printable.ts'
-import type { NameState, NameVersion } from '../../../src/names/names.ts'
-import { tagLength } from '../../../src/names/version-ids.ts'
-import { isPinswarm } from '../cli/command.ts'
-import { quoted } from '../invocation.ts'
-import { type CtlContext, UsageError } from './command.ts'
-import { formatDate, table } from './format/table.ts'
-import { parseCid, parseTarget } from './ids.ts'
+import { ApiError } from '../../../../src/api/errors.ts'
+import { toArray } from '../../../../src/async/to-array.ts'
+import { readContentName } from '../../../../src/encoding/content-name.ts'
+import { formatCount } from '../../../../src/encoding/counts.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import type { NameState, NameVersion } from '../../../../src/names/names.ts'
+import { tagLength } from '../../../../src/names/version-ids.ts'
+import { isPinswarm } from '../../cli/command.ts'
+import { quoted } from '../../invocation.ts'
+import { type CtlContext, UsageError } from '../command.ts'
+import { formatDate, table } from '../format/table.ts'
+import { parseCid, parseTarget } from '../ids.ts'
 import { type NamedPin, namedPins, type PinSource, storedPath, versionPin } from './named-pins.ts'
 
 export type NameContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program'>

@@ -1,12 +1,12 @@
 /** The flags of `add` that leave out entries of a directory, and the report of what was left out. */
 import ignore from 'ignore'
 import { readFile } from 'node:fs/promises'
-import { plural } from '../../../src/encoding/counts.ts'
-import { printable } from '../../../src/encoding/printable.ts'
-import type { Values } from './command.ts'
-import { repeated, toggle } from './command.ts'
-import type { WalkOptions } from './upload-files.ts'
-import { fileError } from './upload-files.ts'
+import { plural } from '../../../../src/encoding/counts.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import type { Values } from '../command.ts'
+import { repeated, toggle } from '../command.ts'
+import type { WalkOptions } from './files.ts'
+import { fileError } from './files.ts'
 
 export const filterFlags = {
   hidden: toggle('include directory entries whose names start with a dot', 'H'),

@@ -1,13 +1,13 @@
 /** Calls the routes of names for a command. Explains why a peer lacks them, and repeats a publish that got no response. */
-import { nameCalls, type PublishCallOptions } from '../../../src/api/client/names.ts'
-import type { UploadEntries } from '../../../src/api/client/upload.ts'
-import { ApiError } from '../../../src/api/errors.ts'
-import { backoffTime } from '../../../src/async/backoff.ts'
-import { systemClock } from '../../../src/component.ts'
-import type { NameSource, NameState, PublishResult } from '../../../src/names/names.ts'
-import { type CtlContext, UsageError } from './command.ts'
-import { withoutPrefix } from './names.ts'
-import { isInteractive, progressBar } from './progress.ts'
+import { nameCalls, type PublishCallOptions } from '../../../../src/api/client/names.ts'
+import type { UploadEntries } from '../../../../src/api/client/upload.ts'
+import { ApiError } from '../../../../src/api/errors.ts'
+import { backoffTime } from '../../../../src/async/backoff.ts'
+import { systemClock } from '../../../../src/component.ts'
+import type { NameSource, NameState, PublishResult } from '../../../../src/names/names.ts'
+import { type CtlContext, UsageError } from '../command.ts'
+import { isInteractive, progressBar } from '../progress.ts'
+import { withoutPrefix } from './resolve.ts'
 
 const maxAttempts = 4
 

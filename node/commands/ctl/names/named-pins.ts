@@ -1,11 +1,11 @@
 /** Lists pins as users know them: without the parts of sharded files, and with one entry for each published name. */
-import { absent } from '../../../src/api/client/many.ts'
-import type { SelectionRequest } from '../../../src/api/client/query.ts'
-import { asText, type JsonObject } from '../../../src/encoding/go/json.ts'
-import { stateOf } from '../../../src/names/history.ts'
-import type { NameState, NameVersion } from '../../../src/names/names.ts'
-import { versionPrefix } from '../../../src/names/syntax.ts'
-import type { CtlContext } from './command.ts'
+import { absent } from '../../../../src/api/client/many.ts'
+import type { SelectionRequest } from '../../../../src/api/client/query.ts'
+import { asText, type JsonObject } from '../../../../src/encoding/go/json.ts'
+import { stateOf } from '../../../../src/names/history.ts'
+import type { NameState, NameVersion } from '../../../../src/names/names.ts'
+import { versionPrefix } from '../../../../src/names/syntax.ts'
+import type { CtlContext } from '../command.ts'
 
 export interface PinSource extends Pick<CtlContext, 'client' | 'signal'> {
   /** Lists the pins among which names are looked up. @default the pinset */
@@ -44,8 +44,8 @@ export const storedPath = ({ cid, version }: NamedPin): string =>
 async function combined (listed: readonly JsonObject[]): Promise<readonly NamedPin[]> {
   // These modules are slow to load, and most commands never see a version.
   const [{ hasUnknownFormat, versionOf }, { pinFromJson }] = await Promise.all([
-    import('../../../src/names/record.ts'),
-    import('../../../src/pin/pin-json.ts')
+    import('../../../../src/names/record.ts'),
+    import('../../../../src/pin/pin-json.ts')
   ])
   const pins = listed.map((pin) => pinFromJson(pin))
   // If a later release has written the name, its current version is unknown.

@@ -1,16 +1,16 @@
 /** Resolves the names of machines in arguments. As with files, `NAME@TAG` selects one of several with the same name. */
-import { toArray } from '../../../src/async/to-array.ts'
-import { asText } from '../../../src/encoding/go/json.ts'
-import { machineName } from '../../../src/history/machines.ts'
-import { readPeerId } from '../../../src/input/peer-id.ts'
-import { type Machine, machinesOf, type Member } from '../../../src/overview/machines.ts'
-import { isPinswarm } from '../cli/command.ts'
-import { quoted } from '../invocation.ts'
-import { UsageError } from './command.ts'
-import { formatDate, table } from './format/table.ts'
-import { parsePeer } from './ids.ts'
-import { meaningsOf, type NameContext, selectorsOf } from './names.ts'
-import { loadMembers } from './overview.ts'
+import { toArray } from '../../../../src/async/to-array.ts'
+import { asText } from '../../../../src/encoding/go/json.ts'
+import { machineName } from '../../../../src/history/machines.ts'
+import { readPeerId } from '../../../../src/input/peer-id.ts'
+import { type Machine, machinesOf, type Member } from '../../../../src/overview/machines.ts'
+import { isPinswarm } from '../../cli/command.ts'
+import { quoted } from '../../invocation.ts'
+import { UsageError } from '../command.ts'
+import { formatDate, table } from '../format/table.ts'
+import { parsePeer } from '../ids.ts'
+import { loadMembers } from '../overview.ts'
+import { meaningsOf, type NameContext, selectorsOf } from './resolve.ts'
 
 function isPeerId (text: string): boolean {
   try {

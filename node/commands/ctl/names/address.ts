@@ -1,9 +1,9 @@
 /** Finds the URL of a shared name, and the reasons why it may not work. */
-import { isLoopbackUrl, linkNotes, shareLink } from '../../../src/api/client/share-links.ts'
-import type { SharingInfo } from '../../../src/api/definitions/sharing.ts'
-import { isSiteHost, mayBeSite } from '../../../src/config/sections/gateway.ts'
-import type { NameVersion } from '../../../src/names/names.ts'
-import { sitePrefix, versionPrefix } from '../../../src/names/syntax.ts'
+import { isLoopbackUrl, linkNotes, shareLink } from '../../../../src/api/client/share-links.ts'
+import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
+import { isSiteHost, mayBeSite } from '../../../../src/config/sections/gateway.ts'
+import type { NameVersion } from '../../../../src/names/names.ts'
+import { sitePrefix, versionPrefix } from '../../../../src/names/syntax.ts'
 
 export interface Address {
   readonly url?: string | undefined
