@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { onAbort, withTimeout } from '../async/signals.ts'
 import type { PeerContext } from '../cluster/components.ts'
-import { currentHeads, reachesHeads } from '../cluster/durability/known-changes.ts'
+import { currentHeads, hasHeads, reachesHeads } from '../cluster/durability/known-changes.ts'
 import type { AbortOptions } from '../component.ts'
 import { frame, framesOf } from '../encoding/frames.ts'
 import type { Codec } from '../encoding/json-codec.ts'
@@ -120,16 +120,22 @@ export async function receiveLinks (
  * missing pin means that it was removed after the link was made. Returns false if links had to be left out.
  */
 async function mergeRecords (components: LinkProtocolComponents, { read, signal }: Channel): Promise<boolean> {
-  const { links } = components
+  const { links, consensus } = components
   const { heads } = expected(await read(position))
   const unknown: LinkRecord[] = []
   for (let record = await read(linkRecord); record !== undefined; record = await read(linkRecord)) {
     if (record.link === undefined) links.merge(record)
     else if (links.get(record.id) === undefined && unknown.length < maxLinks) unknown.push(record)
   }
-  if (unknown.length > 0 && !await reachesHeads(components, heads, { signal })) return false
-  for (const record of unknown) await admit(components, record)
-  return unknown.length < maxLinks
+  const isCaughtUp = unknown.length === 0 || await reachesHeads(components, heads, { signal })
+  if (!isCaughtUp && !await hasHeads(consensus, heads, { signal })) return false
+  let hasAll = unknown.length < maxLinks
+  for (const record of unknown) {
+    // A gap in the history may never close, so it holds back only the links whose pins are missing.
+    if (isCaughtUp || (record.link && await consensus.log.pinset.has(record.link.pin))) await admit(components, record)
+    else hasAll = false
+  }
+  return hasAll
 }
 
 /** Adds a link, and revokes it if its pin is gone. In this order, no removal can pass unnoticed between the two steps. */

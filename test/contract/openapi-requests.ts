@@ -109,9 +109,9 @@ const valueOf = (parameter: DescribedParameter, isValid: boolean, roots = cids):
     : forms[parameter.name] ?? valid(parameter.schema)
 
 /** Generates name-value pairs for a parameter. Each entry of an object becomes a separate parameter. */
-function pairs (parameter: DescribedParameter, isValid: boolean): Arbitrary<readonly Pair[]> {
+function pairs (parameter: DescribedParameter, isValid: boolean, roots = cids): Arbitrary<readonly Pair[]> {
   if (parameter.schema['type'] !== 'object') {
-    return valueOf(parameter, isValid).map((value) => [[parameter.name, value]])
+    return valueOf(parameter, isValid, roots).map((value) => [[parameter.name, value]])
   }
   const text = isValid ? fc.string({ unit: 'grapheme', minLength: 1, maxLength: 20 }) : malformed
   return fc.array(fc.tuple(text.map((key) => `meta-${key}`), text), { maxLength: 3 })
@@ -170,7 +170,7 @@ export function requestsTo (
   const anyPairs = (parameter: DescribedParameter): Arbitrary<readonly Pair[]> =>
     fc.oneof(
       { weight: 8 + 2 * operation.parameters.length, arbitrary: fc.constant<readonly Pair[]>([]) },
-      { weight: 4, arbitrary: pairs(parameter, true) },
+      { weight: 4, arbitrary: pairs(parameter, true, roots) },
       { weight: 1, arbitrary: pairs(parameter, false) }
     )
   // Downloads wait for missing content, so they get only CIDs that exist.

@@ -38,8 +38,9 @@ const plain = {
       reason: text('why these peers can or cannot store the pin'),
       count: integer('the number of peers to which this reason applies'),
       peers: listOf(object({ id: peerId, peername: text('the peer name; empty if unknown') }))
-    }))
-  }, ['error_code', 'candidates']),
+    })),
+    heads: listOf({ type: 'object', description: 'with the code `heads_changed`, a NameVersion that the name has now' })
+  }, ['error_code', 'candidates', 'heads']),
   Cid: text('a content identifier', {
     minLength: 8,
     examples: ['bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky']

@@ -51,9 +51,15 @@ export async function reachesHeads (
 ): Promise<boolean> {
   if (!isCrdt(consensus)) return await consensus.log.confirm?.(options) ?? true
   for (let polls = 0; polls < maxPolls; polls++) {
-    const blocks = await Promise.all(heads.map(async (cid) => await consensus.blocks.get(cid, options)))
-    if (!blocks.includes(undefined) && consensus.progress().wanted === 0) return true
+    if (await hasHeads(consensus, heads, options) && consensus.progress().wanted === 0) return true
     await clock.sleep(pollInterval, options)
   }
   return false
+}
+
+/** Returns true if the CRDT has merged these heads. Some of their ancestors may still be missing. */
+export async function hasHeads (consensus: Consensus, heads: readonly CID[], options: AbortOptions): Promise<boolean> {
+  if (!isCrdt(consensus)) return false
+  const blocks = await Promise.all(heads.map(async (cid) => await consensus.blocks.get(cid, options)))
+  return !blocks.includes(undefined)
 }

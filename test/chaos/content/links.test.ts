@@ -70,3 +70,9 @@ it.for([1, 2])('revoked links stay revoked under faults (seed %i)', async (seed)
   expect(failures, trace.join('\n')).toEqual([])
   expect(trace.join()).toContain('revoke link')
 })
+
+it('links reach every peer although a dead peer has left a gap in the history', async () => {
+  const { failures, trace } = await simulateContent(215)
+  expect(failures, trace.join('\n')).toEqual([])
+  expect(trace.join('\n')).toMatch(/off for some changes[^]*gone for good[^]*link to/)
+})
