@@ -13,7 +13,7 @@ import { inlineBlock, isSupportedCodec, linksOf } from '../../../ipfs/block.ts'
 import { dagSize } from '../../../ipfs/dag/dag-size.ts'
 import { nodeOf } from '../../../ipfs/dag/dag-walk.ts'
 import { depthFirst } from '../../../ipfs/dag/depth-first.ts'
-import { type BlockGet, parsePath, resolvePath } from '../../../ipfs/dag/resolve.ts'
+import { type BlockGet, parsePath, PathNotFoundError, resolvePath } from '../../../ipfs/dag/resolve.ts'
 import { UnsupportedCodecError } from '../../../ipfs/errors.ts'
 import { importOptions } from '../../../names/import-options.ts'
 import type { PublishOptions } from '../../../names/names.ts'
@@ -55,7 +55,10 @@ export async function openPath (
 ): Promise<{ readonly cid: CID, readonly blockGet: BlockGet }> {
   if (!path.startsWith('/ipns/')) {
     const blockGet = blockReader(components, rootOf(path))
-    return { cid: await resolvePath(path, blockGet, { signal }), blockGet }
+    const found = await resolvePath(path, blockGet, { signal }).catch((error: unknown) => {
+      throw error instanceof PathNotFoundError ? invalidRequest('path', error.message) : error
+    })
+    return { cid: found, blockGet }
   }
   if (maxSize === undefined) throw invalidRequest('max-size', 'is required for an /ipns/ path, whose size is unknown')
   const external = await components.isExternal?.(path, 'pin', { signal })
