@@ -37,6 +37,7 @@ import type { InformerFactory } from '../src/informer/index.ts'
 import type { HeliaBackend } from '../src/ipfs/embedded/backend.ts'
 import { HeliaConnector } from '../src/ipfs/embedded/helia.ts'
 import type { IpfsConnector } from '../src/ipfs/ipfs.ts'
+import type { ListSigner } from '../src/membership/list-signer.ts'
 import { pubsubMonitor } from '../src/monitor/pubsub-monitor.ts'
 import { newMeasures } from '../src/observations/measures.ts'
 import type { Rewards } from '../src/rewards/rewards.ts'
@@ -67,6 +68,7 @@ import { openConnector } from './ipfs/open-connector.ts'
 import { isExternal, reachesAllServers } from './ipfs/public/external-content.ts'
 import { JoinPage } from './join-page/join-page.ts'
 import { joinPageRoutes } from './join-page/routes.ts'
+import { openListSigner } from './membership/open-signer.ts'
 import { serverAlerting } from './observations/alerting.ts'
 import { prepareRaft } from './raft/prepare-raft.ts'
 import type { ConfigFile } from './settings/config-file.ts'
@@ -105,6 +107,7 @@ export interface RunningPeer {
   /** The embedded store. Undefined if the peer uses kubo. */
   readonly embedded: HeliaBackend | undefined
   readonly live: LiveConfig
+  readonly signer: ListSigner
   readonly rest?: HttpServer | undefined
   readonly pinsvc?: HttpServer | undefined
   readonly proxy?: HttpServer | undefined
@@ -130,6 +133,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     if (raft === undefined) await checkForeign(options)
     const store = await openLevelStore(folder.at(config.datastore.leveldb.folder))
     stack.defer(async () => await store.close())
+    const signer = await openListSigner(options)
 
     // 2. Set up metrics and tracing. Tracing starts early, so that it stops after the components that it records.
     const measures = newMeasures()
@@ -294,7 +298,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
 
     abort.signal?.throwIfAborted()
     const embedded = connector instanceof HeliaConnector ? connector.backend : undefined
-    return { peer, transport, embedded, live, ...apis, stop: async () => await stack.stop() }
+    return { peer, transport, embedded, live, signer, ...apis, stop: async () => await stack.stop() }
   } catch (error) {
     await stack.stop().catch((failure: unknown) => log.error('failed to clean up after a failed start', failure))
     throw error

@@ -18,9 +18,11 @@ export type ErrorCode =
   | 'ipfs_unreachable'
   | 'name_not_found'
   | 'name_shared'
+  | 'needs_force'
   | 'no_leader'
   | 'no_provider'
   | 'not_enough_peers'
+  | 'not_manager'
   | 'out_of_space'
   | 'outcome_unknown'
   | 'path_not_found'
@@ -31,6 +33,7 @@ export type ErrorCode =
   | 'stopping'
   | 'timeout'
   | 'too_many_versions'
+  | 'undecided_peers'
   | 'unknown_method'
   | 'unpin_disabled'
   | 'untrusted_peer'
@@ -74,6 +77,9 @@ const statuses = new Map<ErrorCode | undefined, number>([
   ['heads_changed', 409],
   ['hidden_file', 409],
   ['name_shared', 409],
+  ['needs_force', 409],
+  ['not_manager', 409],
+  ['undecided_peers', 409],
   ['too_many_versions', 429]
 ])
 

@@ -73,6 +73,15 @@ export const peerIdFromText = sharedByText(peerIdOfText)
 /** Parses a multiaddr, with caching. Throws if it is invalid. */
 export const multiaddrFromText = sharedByText(encodableAddress)
 
+/** Returns true for the key of a member list, which is an Ed25519 public key in the form of a peer ID. */
+export function isListKey (text: string): boolean {
+  try {
+    return text.length === 52 && peerIdFromText(text).type === 'Ed25519'
+  } catch {
+    return false
+  }
+}
+
 /** Returns the binary multihash of a peer ID. */
 export const peerIdToBytes = (peer: PeerId): Uint8Array => peer.toMultihash().bytes
 

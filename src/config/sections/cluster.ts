@@ -1,6 +1,7 @@
 /** The `cluster` section: general settings of the peer. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
+import { isListKey } from '../../encoding/peer-ids.ts'
 import {
   amount,
   count,
@@ -243,6 +244,13 @@ export const clusterSchema = schema({
       value === '' || (/^https?:\/\/\S{1,2000}$/i.test(value) && URL.canParse(value))
         ? undefined
         : 'must be a URL that begins with http:// or https://'
+  }),
+  /** The public key of the cluster's member list. `join` and `peers manage` set it. Requires CRDT consensus. */
+  memberListKey: text('', {
+    extension: true,
+    hide: 'when zero',
+    zeroIsDefault: true,
+    check: (value) => value === '' || isListKey(value) ? undefined : 'must be a public key, which begins with 12D3KooW'
   }),
   /** Whether pins can be allocated to light peers (browser tabs), whose copies then count as replicas. */
   allowLightPeers: flag(false, { extension: true, hide: 'when zero' }),
