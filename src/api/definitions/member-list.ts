@@ -57,7 +57,7 @@ export const memberListApi = define({
     summary: 'Get the member list',
     returns: 'the mode and the roles, also in a cluster without a list'
   }),
-  memberMode: route('PUT', '/members/mode', ['admin'], {
+  memberMode: route('POST', '/members/mode', ['admin'], {
     body: struct({ mode: choice(['restricted', 'closed']), ...decisions }),
     maxBody: 1_000_000,
     response: result
@@ -66,12 +66,12 @@ export const memberListApi = define({
     returns: 'the result',
     failures: { 409: 'this peer is not a manager, a peer needs a decision, or the change needs `force`' }
   }),
-  memberKey: route('PUT', '/members/key', ['admin'], { response: status }).about({
+  memberKey: route('POST', '/members/key', ['admin'], { response: status }).about({
     summary: 'Create or replace the key of the member list',
     returns: 'the list with its new key. All other peers must join again',
     failures: { 409: 'the cluster uses Raft, this peer is a follower, or its configuration cannot be edited' }
   }),
-  memberSet: route('PUT', '/members/:peer', ['admin'], {
+  memberSet: route('POST', '/members/:peer', ['admin'], {
     body: struct({ role: choice(['member', 'reader', 'revoked']), ...decisions }),
     maxBody: 1_000_000,
     response: result
