@@ -1,18 +1,24 @@
 /** Builds the body of the next statement. */
+import * as dagCbor from '@ipld/dag-cbor'
 import { RewardsError } from '../errors.ts'
-import type { Body } from '../ledger/records.ts'
-import { beginOf } from '../policy.ts'
+import { type Body, maxRecordBytes } from '../ledger/records.ts'
+import { beginOf, type Policy } from '../policy.ts'
 import { lastEpochOf } from './arithmetic.ts'
 import { type Chain, nextEpochOf, type Unstated } from './book.ts'
 import { resultOf } from './judge.ts'
+import { withheldForLastPayments, withoutMinimum } from './last-payments.ts'
 import { dateText, type OpenEpochsJson, type Period, type WithholdingJson } from './views.ts'
+
+/** Leaves space in a record for its signature and the Merkle root. */
+const maxBodyBytes = maxRecordBytes - 4096
 
 export const throughOf = ({ policy }: Chain, period: Period): number =>
   'month' in period ? lastEpochOf(policy.body, period.month) : period.through
 
 /**
  * Returns the statement for a period, without its Merkle root unless `hasRoot` is set. It includes earlier epochs that
- * became payable only after their own period. Throws RewardsError.
+ * became payable only after their own period. If it pays below the minimum, the issuer must link it to the policy
+ * without a minimum. Throws RewardsError.
  */
 export function draftOf (
   chain: Chain,
@@ -39,7 +45,7 @@ export function draftOf (
     )
   }
   const epochs = payable.filter(({ epoch }) => epoch <= through)
-  return {
+  const bodyWith = (terms: Policy, unpaid: WithholdingJson[]): Body<'statement'> => ({
     number: (previous?.body.number ?? 0) + 1,
     previous: previous?.cid ?? null,
     month: 'month' in period ? period.month : '',
@@ -47,9 +53,15 @@ export function draftOf (
     issuedAt: Math.floor(now),
     policy: policy.cid,
     epochs: epochs.map(({ epoch, source }) => [epoch, source]),
-    withheld,
-    ...resultOf(hasRoot ? policy.body : { ...policy.body, adapter: 'csv' }, { through, withheld }, previous, epochs)
-  }
+    withheld: unpaid,
+    ...resultOf(hasRoot ? terms : { ...terms, adapter: 'csv' }, { through, withheld: unpaid }, previous, epochs)
+  })
+  const ordinary = bodyWith(policy.body, withheld)
+  const waiting = withheldForLastPayments(chain, ordinary)
+  if (waiting === undefined) return ordinary
+  const withLastPayments = bodyWith(withoutMinimum(chain), waiting)
+  // Thousands of small balances may not fit in a record, which must not block the other payments.
+  return dagCbor.encode(withLastPayments).length > maxBodyBytes ? ordinary : withLastPayments
 }
 
 /** Returns the part of the open epochs that lies between `from` and `through`. */

@@ -8,6 +8,7 @@ import { nextNumber } from '../payer.ts'
 import { beginOf, epochAt } from '../policy.ts'
 import { type Book, type Chain, findStatement, nextEpochOf } from './book.ts'
 import { draftOf, openWithin, throughOf } from './draft.ts'
+import { paysBelowMinimum, withoutMinimum } from './last-payments.ts'
 import { dateText, type GrantJson, openText, type Period, spanText, type WithholdingJson } from './views.ts'
 
 export class Issuer {
@@ -52,9 +53,11 @@ export class Issuer {
           }. ${remedy}, or add --skip-open to leave them for a later statement`
         )
       }
-      const statement = await ledger.sign('statement', body)
+      const policy = paysBelowMinimum(chain, body) ? await ledger.sign('policy', withoutMinimum(chain)) : chain.policy
+      if (!chain.roster.policies.some(({ cid }) => cid.equals(policy.cid))) await ledger.put(policy)
+      const statement = await ledger.sign('statement', { ...body, policy: policy.cid })
       // A signed statement cannot be taken back, so check it as the members will.
-      const flaw = await this.#book.objectionTo(chain, statement)
+      const flaw = await this.#book.objectionTo({ ...chain, roster: await ledger.roster() }, statement)
       if (flaw !== undefined) throw new RewardsError(flaw)
       await ledger.put(statement)
       log.info(`issued statement ${body.number}, with ${body.epochs.length} epochs up to epoch ${through}`)

@@ -11,6 +11,7 @@ import { type Book, type Chain, findStatement, nextEpochOf, type Unstated } from
 import { draftOf, openWithin, throughOf } from './draft.ts'
 import { statementFiles } from './files.ts'
 import { linesIn, type Statement } from './judge.ts'
+import { belowMinimum } from './last-payments.ts'
 import type {
   AccountJson,
   BalanceJson,
@@ -50,14 +51,16 @@ function headOf (chain: Chain, { body, cid }: Statement | Draft): StatementHeadJ
 function describer (chain: Chain, body: Body<'statement'>): (line: Line) => StatementLineJson {
   const { unit, statements: { decimals, minimumMicro } = chain.terms } = policyOf(chain, body)
   const least = money(Math.max(minimumMicro, 10 ** (6 - decimals)), unit)
-  const withheld = new Map(body.withheld.map(({ operator, reason }) => [operator, `withheld: ${reason}`]))
+  const withheld = new Map(
+    body.withheld.map(({ operator, reason }) => [operator, reason === belowMinimum ? reason : `withheld: ${reason}`])
+  )
   return ({ operator, earned, amount, carried }) => ({
     operator,
     broughtMicro: String(amount + carried - earned),
     earnedMicro: String(earned),
     amountMicro: String(amount),
     carriedMicro: String(carried),
-    why: amount > 0n ? '' : withheld.get(operator) ?? `below the minimum payout of ${least}`
+    why: amount > 0n ? '' : withheld.get(operator) ?? `${belowMinimum} of ${least}`
   })
 }
 
@@ -83,7 +86,7 @@ export class StatementReader {
       balanceMicro: String(sum(balances.values())),
       statements: statements.map((statement) => headOf(chain, statement)).reverse(),
       open: unstated.open.filter(({ state }) => state !== 'closing'),
-      withheld: draft.withheld,
+      withheld: await this.#book.withheld(),
       problems
     }
   }

@@ -92,6 +92,34 @@ it('pays a month, carries the rest forward, and shows each owner the payment', {
     .toBe(sum(epochs.map(({ amountMicro }) => BigInt(amountMicro))))
 })
 
+it('pays a balance below the minimum once its owner has left, unless it is withheld', { timeout: 60_000 }, async () => {
+  const terms = { minimumMicro: 5e6, decimals: 6 }
+  const { community, owner, other, closed, delivered, issuer } = await open({ rules: 2, statements: terms })
+  const { statements } = owner.rewards
+  const issue = async (through: number) => {
+    const draft = await community.payer.statements.preview({ through })
+    await issuer.issue({ through }, false)
+    await delivered()
+    expect(await statements.statement('last')).toMatchObject({ state: 'verified', lines: draft.lines })
+    return draft.lines.map(({ amountMicro, why }) => why || Number(amountMicro))
+  }
+  await closed(0)
+  await community.payer.membership.remove(other.id, 'moved away', {})
+  // The owner still earns in epoch 1.
+  const below = 'below the minimum payout of 5.00 EUR'
+  expect(await issue(0)).toEqual([below, below])
+  await closed(2)
+  await issuer.withhold(second, 'disputed')
+  expect(await issue(1)).toEqual([below, 'withheld: disputed'])
+  await issuer.withhold(second, '')
+  expect((await community.payer.statements.list()).withheld).toEqual([])
+  expect(await issue(2)).toEqual(['below the minimum payout', 2 * small.size])
+  await verifyFile(JSON.parse((await statements.file('last', 'json-signed')).text))
+  expect((await statements.list()).terms).toMatchObject(terms)
+  const roster = await owner.rewards.context.ledger.roster()
+  expect([0, 3].map((epoch) => roster.policyOf(epoch)?.body.statements)).toEqual([terms, terms])
+})
+
 it('ends the daily payout files where the statements start, and for good', { timeout: 60_000 }, async () => {
   const { community, owner, closed, issuer } = await open({})
   await community.runTo(0, 1)
