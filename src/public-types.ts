@@ -168,6 +168,7 @@ export type { NameResolver } from './transport/dial/dns-addresses.ts'
 export type {
   Bytes as NoiseBytes,
   Factory as Libp2pFactory,
+  InvitationListener,
   KeyPair as NoiseKeyPair,
   Libp2pComponents,
   Libp2pTransportOptions,

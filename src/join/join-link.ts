@@ -19,10 +19,24 @@ export type JoinRole = 'member' | 'reader'
  */
 export const defaultRole = (payer: string | undefined): JoinRole => payer === undefined ? 'member' : 'reader'
 
+/** The key of an invitation, which the peer that issued it exchanges for the cluster secret. */
+export interface InvitationKey {
+  /** 64 hex characters. */
+  readonly key: string
+  /** Identifies the cluster without revealing its secret. */
+  readonly clusterKey: string
+  /** When the invitation expires, as Unix time in ms. Only a public invitation has no expiry. */
+  readonly expiresAt?: number | undefined
+}
+
 export interface JoinLink {
   readonly clusterName: string
-  /** The cluster secret as 64 hex characters. If absent, the joining user is prompted for it. */
+  /** The cluster secret as 64 hex characters. Without it or `invitation`, the joining user is prompted for it. */
   readonly secret?: string | undefined
+  /** Replaces the secret. The link then has only the settings that a user needs to see before joining. */
+  readonly invitation?: InvitationKey | undefined
+  /** The `cluster.member_list_key` setting. Absent if the cluster has no member list. */
+  readonly memberListKey?: string | undefined
   /** Addresses of peers to join through, best first. Each ends in /p2p/<peer ID>. */
   readonly addresses: readonly Multiaddr[]
   readonly role: JoinRole
@@ -58,30 +72,37 @@ const maxTrusted = 12_000
 /**
  * Encodes the URL fragment of a link, without the `#`. Throws InvalidJoinLinkError if there are too many trusted peers.
  */
-export function encodeJoinFragment (
-  { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft, payer, replication, copies }: JoinLink
-): string {
+export function encodeJoinFragment (link: JoinLink): string {
+  const { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft, payer, replication, copies } =
+    link
+  const shared = { a: addresses.map(String), r: role, p: payer }
+  const light = allowLightPeers ? { l: true } : {}
+  if (link.invitation !== undefined) {
+    const { key, clusterKey, expiresAt } = link.invitation
+    return fragmentOf({ v: 3, n: clusterName, k: key, h: clusterKey, x: expiresAt, ...shared, ...light })
+  }
   if (trustedPeers.length > maxTrusted) {
     throw new InvalidJoinLinkError(
       `a join link is limited to ${maxTrusted} trusted peers, but this cluster has ${trustedPeers.length}`
     )
   }
-  const fields = {
+  return fragmentOf({
     // Links to Raft clusters use version 2, so that releases without Raft support reject them.
     v: isRaft === true ? 2 : 1,
     n: clusterName,
     ...secret === undefined ? {} : { s: secret },
-    a: addresses.map(String),
-    r: role,
-    p: payer,
-    // Earlier releases ignore these two fields, so they need no new version.
+    ...shared,
+    // Earlier releases ignore these three fields, so they need no new version.
     e: replication && (replication === 'repair' ? 1 : 2),
     c: copies,
+    m: link.memberListKey,
     ...trustedPeers === '*' ? {} : { t: trustedPeers.map(String) },
-    ...allowLightPeers ? { l: true } : {}
-  }
-  return prefix + base64url.baseEncode(new TextEncoder().encode(JSON.stringify(fields)))
+    ...light
+  })
 }
+
+const fragmentOf = (fields: object): string =>
+  prefix + base64url.baseEncode(new TextEncoder().encode(JSON.stringify(fields)))
 
 /**
  * Finds and decodes a join link in `text`. Accepts the whole link, or its fragment with or without `#`, and ignores
@@ -99,13 +120,13 @@ export function decodeJoinLink (text: string, assumeLink = false): JoinLink | un
   if (at < 0) throw new InvalidJoinLinkError(damaged)
   const fields = parse(letters.slice(at, at + maxLength))
   const { v: version, n: clusterName, s: secret, a: addresses, r: role, t: trusted, l: light, p: payer, e, c } = fields
-  if (version !== 1 && version !== 2) {
+  if (version !== 1 && version !== 2 && version !== 3) {
     throw new InvalidJoinLinkError('unsupported join link version')
   }
   if (typeof clusterName !== 'string' || clusterName === '' || clusterName.length > 256) {
     throw new InvalidJoinLinkError('the join link has no valid cluster name')
   }
-  if (secret !== undefined && (typeof secret !== 'string' || !/^[0-9a-f]{64}$/i.test(secret))) {
+  if (secret !== undefined && !isKey(secret)) {
     throw new InvalidJoinLinkError('the secret in the join link is not 64 hexadecimal characters')
   }
   if (role !== 'member' && role !== 'reader') throw new InvalidJoinLinkError('the join link has an invalid role')
@@ -115,12 +136,26 @@ export function decodeJoinLink (text: string, assumeLink = false): JoinLink | un
     role,
     allowLightPeers: light === true,
     ...version === 2 ? { isRaft: true } : {},
+    ...version === 3 ? { invitation: invitationKeyOf(fields) } : {},
+    ...fields['m'] === undefined ? {} : { memberListKey: list([fields['m']], 'keys', 1, peerIdOfText).join() },
     ...payer === undefined ? {} : { payer: list([payer], 'payers', 1, peerIdOfText).join() },
     ...e === 1 || e === 2 ? { replication: e === 1 ? 'repair' : 'rebalance' } : {},
     ...isPair(c) ? { copies: c } : {},
     addresses: list(addresses, 'addresses', maxAddresses, addressOf),
     trustedPeers: trusted === undefined ? '*' : list(trusted, 'trusted peers', maxTrusted, peerIdOfText)
   }
+}
+
+const isKey = (value: unknown): value is string => typeof value === 'string' && /^[0-9a-f]{64}$/i.test(value)
+
+function invitationKeyOf (
+  { k: key, h: clusterKey, x: expiresAt, s: secret }: Readonly<Record<string, unknown>>
+): InvitationKey {
+  if (
+    !isKey(key) || secret !== undefined || typeof clusterKey !== 'string' || !/^[a-z2-7]{16}$/.test(clusterKey)
+    || (expiresAt !== undefined && (typeof expiresAt !== 'number' || Number.isNaN(new Date(expiresAt).getTime())))
+  ) throw new InvalidJoinLinkError(damaged)
+  return { key, clusterKey, expiresAt }
 }
 
 const isPair = (value: unknown): value is [number, number] =>

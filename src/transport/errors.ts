@@ -59,3 +59,8 @@ export class DifferentSecretError extends Error {
 export class MemberProofError extends Error {
   override name = 'MemberProofError'
 }
+
+/** Ends the upgrade of a connection that used an invitation key, so that the peer's libp2p node never receives it. */
+export class InvitedConnectionError extends Error {
+  override name = 'InvitedConnectionError'
+}

@@ -2,7 +2,14 @@
  * Types for the components and options of a peer's libp2p node. This file must not import types from bundled libraries,
  * because it is part of the package's published type declarations.
  */
-import type { MultiaddrResolveOptions, PeerDiscovery, PrivateKey, Transport } from '@libp2p/interface'
+import type {
+  MultiaddrConnection,
+  MultiaddrResolveOptions,
+  PeerDiscovery,
+  PeerId,
+  PrivateKey,
+  Transport
+} from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Datastore } from 'interface-datastore'
 import type { Uint8ArrayList } from 'uint8arraylist'
@@ -57,6 +64,17 @@ export interface PubSubOptions {
   readonly peerExchange?: boolean | undefined
 }
 
+/** Takes the inbound connections that use an invitation key instead of the cluster secret. */
+export interface InvitationListener {
+  /** Returns the 32-byte keys that are currently accepted. */
+  readonly keys: () => readonly Uint8Array[]
+  /**
+   * Serves a connection until it ends. The peer's libp2p node never receives it. `remotePeer` is set if the transport
+   * has already encrypted the connection.
+   */
+  readonly serve: (connection: MultiaddrConnection, key: Uint8Array, remotePeer?: PeerId) => Promise<void>
+}
+
 /** Platform-specific libp2p components. */
 export interface Libp2pComponents {
   readonly privateKey: PrivateKey
@@ -72,6 +90,8 @@ export interface Libp2pComponents {
   readonly noiseCrypto?: NoiseCrypto | undefined
   /** Stores known peers and DHT records. They are kept in memory if this is omitted. */
   readonly datastore?: Datastore | undefined
+  /** @default no invitation key is accepted */
+  readonly invitations?: InvitationListener | undefined
 }
 
 /** Private network options, named after the corresponding keys in the `cluster` configuration section. */

@@ -48,7 +48,7 @@ describe('join links', () => {
 
   it('names the invalid field without revealing the secret', () => {
     const cases: ReadonlyArray<readonly [object, string]> = [
-      [{ ...valid, v: 3 }, 'version'],
+      [{ ...valid, v: 4 }, 'version'],
       [{ ...valid, n: '' }, 'cluster'],
       [{ ...valid, s: `${secret}zz` }, 'secret'],
       [{ ...valid, r: 'boss' }, 'role'],

@@ -43,7 +43,7 @@ export async function createNode (
   const { announce = [], noAnnounce = [], highWater = 400, dialTimeout = 3000, agentVersion = 'pinswarm' } = options
   const hidden = hiddenBy(noAnnounce)
   const self = peerIdFromPrivateKey(components.privateKey)
-  const members = new Membership({ secret, previous, watch, self })
+  const members = new Membership({ secret, previous, watch, self, invitations: components.invitations })
   const order = new DialOrder()
   const { connectionGater: { denyInboundEncryptedConnection, denyOutboundEncryptedConnection }, ...guards } =
     members.guards

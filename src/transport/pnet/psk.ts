@@ -4,9 +4,10 @@ import type { SendResult } from '@libp2p/utils'
 import { AbstractMultiaddrConnection, byteStream } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import { withTimeout } from '../../async/signals.ts'
+import { raceSignal, withTimeout } from '../../async/signals.ts'
 import { systemClock } from '../../component.ts'
-import { DifferentSecretError } from '../errors.ts'
+import { DifferentSecretError, InvitedConnectionError } from '../errors.ts'
+import type { InvitationListener } from '../libp2p-options.ts'
 import { KeyStream } from './key-stream.ts'
 import type { AttemptOptions, SecretAttempt } from './secret-choice.ts'
 import { opening, SecretChoice } from './secret-choice.ts'
@@ -16,6 +17,8 @@ export interface ProtectorOptions {
   readonly secret: Uint8Array
   /** Older secrets that are still accepted while the cluster rotates to `secret`. @default [] */
   readonly previous?: readonly Uint8Array[] | undefined
+  /** @default no invitation key is accepted */
+  readonly invitations?: InvitationListener | undefined
   /** Timeout for the nonce exchange, in ms. @default 5000 */
   readonly timeout?: number | undefined
   /** Called when a remote peer uses a different secret. */
@@ -43,7 +46,7 @@ const isPlainTcp = (address: Multiaddr): boolean => /\/tcp\/\d+(?:\/p2p\/\w+)?$/
  * only one secret, whereas secret rotation needs several.
  */
 export const pskProtector: ProtectorFactory = (options) => {
-  const { timeout = 5000 } = options
+  const { timeout = 5000, invitations } = options
   return (): ConnectionProtector => ({
     protect: async (connection: MultiaddrConnection, given: ProtectOptions = {}) => {
       const nonce = crypto.getRandomValues(new Uint8Array(nonceLength))
@@ -55,13 +58,21 @@ export const pskProtector: ProtectorFactory = (options) => {
         async (options) =>
           await Promise.all([bytes.read({ bytes: nonceLength, ...options }), bytes.write(nonce, options)])
       )
-      return new ProtectedConnection(bytes.unwrap(), {
+      const keys = connection.direction === 'inbound' ? invitations?.keys() ?? [] : []
+      const outer = new ProtectedConnection(bytes.unwrap(), {
         ...options,
+        keys,
         nonce,
         remoteNonce: remoteNonce.subarray(),
         attempt: given.secretAttempt,
         isAnswering: connection.direction === 'inbound' || given.initiator === false
       })
+      const key = keys.length === 0 ? undefined : await raceSignal(outer.invitationKey, given.signal)
+      if (key === undefined) return outer
+      await invitations?.serve(outer, key)
+      const error = new InvitedConnectionError()
+      outer.abort(error)
+      throw error
     }
   })
 }
@@ -72,6 +83,8 @@ interface ProtectOptions extends AbortOptions, AttemptOptions {
 }
 
 interface ProtectedComponents extends Omit<ProtectorOptions, 'timeout'> {
+  /** The invitation keys that this connection may use. */
+  readonly keys: readonly Uint8Array[]
   readonly nonce: Uint8Array
   readonly remoteNonce: Uint8Array
   readonly attempt: SecretAttempt | undefined
@@ -90,6 +103,9 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
   #choice: SecretChoice | undefined
   #held: readonly Uint8Array[] = []
   #usesPrevious: boolean
+  readonly #key = Promise.withResolvers<Uint8Array | undefined>()
+  /** If there are `keys`, resolves with the one that the remote peer uses, or with undefined if it uses none. */
+  readonly invitationKey = this.#key.promise
   /** Number of bytes of the multistream header received so far. */
   #opened = 0
 
@@ -100,15 +116,15 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
       direction: raw.direction,
       maxMessageSize: isPlainTcp(raw.remoteAddr) ? 8 * frameSize : frameSize
     })
-    const { nonce, remoteNonce, attempt, isAnswering, previous = [] } = components
+    const { nonce, remoteNonce, attempt, isAnswering, keys, previous = [] } = components
     const secret = attempt?.secret ?? components.secret
     this.#raw = raw
     this.#components = components
     this.#usesPrevious = secret !== components.secret
     this.#outgoing = new KeyStream(secret, nonce)
     this.#incoming = new KeyStream(secret, remoteNonce)
-    if (isAnswering && previous.length > 0) {
-      this.#choice = new SecretChoice([components.secret, ...previous], remoteNonce)
+    if (isAnswering && previous.length + keys.length > 0) {
+      this.#choice = new SecretChoice([components.secret, ...previous, ...keys], remoteNonce)
     }
     raw.addEventListener('message', ({ data }) => {
       for (const part of data instanceof Uint8Array ? [data] : data) this.#choose(part)
@@ -120,6 +136,7 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
       // If the connection closes before the multistream header has arrived, assume that the remote peer has a different
       // secret. A peer that cannot decrypt the data may close the connection without sending anything.
       if (attempt !== undefined && this.#opened < opening.byteLength) attempt.refused = true
+      this.#key.resolve(undefined)
       if (event.error === undefined) this.onTransportClosed()
       else if (event.local === true) this.abort(event.error)
       else this.onRemoteReset()
@@ -173,9 +190,11 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
       this.#refuse()
       return
     }
-    const { nonce, remoteNonce, secret } = this.#components
+    const { nonce, remoteNonce, secret, keys } = this.#components
+    const key = keys.find((each) => each === choice.secret)
+    this.#key.resolve(key)
     if (choice.secret !== secret) {
-      this.#usesPrevious = true
+      this.#usesPrevious = key === undefined
       this.#outgoing = new KeyStream(choice.secret, nonce)
       this.#incoming = new KeyStream(choice.secret, remoteNonce)
     }

@@ -57,7 +57,7 @@ export interface ProofComponents {
 export class MemberProof {
   readonly #components: ProofComponents
   #remoteNonce: Uint8Array | undefined
-  #done = false
+  #matched: Uint8Array | undefined
   #frames = 0
 
   constructor (components: ProofComponents) {
@@ -68,7 +68,12 @@ export class MemberProof {
    * True once the remote peer's proof has been verified and this peer's proof has been handed to the caller to send.
    */
   get done (): boolean {
-    return this.#done
+    return this.#matched !== undefined
+  }
+
+  /** The secret that the remote peer has proved, once the exchange is done. */
+  get matched (): Uint8Array | undefined {
+    return this.#matched
   }
 
   /** The first frame of the exchange, which the dialer sends. */
@@ -100,12 +105,12 @@ export class MemberProof {
       if (role === 'listener') return [this.opening]
       return isRepeated ? [] : [this.#proof('dialler', body)]
     }
-    if (this.#remoteNonce === undefined || this.#done) {
+    if (this.#remoteNonce === undefined || this.done) {
       throw new MemberProofError('the remote peer sent a membership proof out of order')
     }
     const secret = this.#secretOf(body, this.#remoteNonce)
     if (secret === undefined) throw new DifferentSecretError()
-    this.#done = true
+    this.#matched = secret
     return role === 'listener' ? [this.#proof('listener', this.#remoteNonce, secret)] : []
   }
 

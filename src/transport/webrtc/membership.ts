@@ -12,8 +12,8 @@ import type {
 } from '@libp2p/interface'
 import { withTimeout } from '../../async/signals.ts'
 import { asError, systemClock } from '../../component.ts'
-import { DifferentSecretError, MemberProofError } from '../errors.ts'
-import type { Libp2pComponents } from '../libp2p-options.ts'
+import { DifferentSecretError, InvitedConnectionError, MemberProofError } from '../errors.ts'
+import type { InvitationListener, Libp2pComponents } from '../libp2p-options.ts'
 import { pskProtector } from '../pnet/psk.ts'
 import type { AttemptOptions, SecretAttempt } from '../pnet/secret-choice.ts'
 import { dialWithSecrets } from '../pnet/secret-choice.ts'
@@ -29,6 +29,8 @@ export interface MembershipOptions {
   readonly secret: Uint8Array | undefined
   /** Older secrets that are still accepted while the cluster rotates to `secret`. @default [] */
   readonly previous?: readonly Uint8Array[] | undefined
+  /** @default no invitation key is accepted */
+  readonly invitations?: InvitationListener | undefined
   readonly self: PeerId
   readonly watch: Pick<SecretWatch, 'report' | 'reportPrevious'>
   /** Timeout for the whole membership proof, in ms. @default 4000 */
@@ -58,11 +60,12 @@ export class Membership {
       'denyInboundEncryptedConnection' | 'denyOutboundEncryptedConnection'
     >
   } {
-    const { secret, previous, watch } = this.#options
+    const { secret, previous, invitations, watch } = this.#options
     if (secret === undefined) return { connectionGater: {} }
     const protector = pskProtector({
       secret,
       previous,
+      invitations,
       onDifferentSecret: (remote, direction) => {
         watch.report(remote, direction)
       },
@@ -144,27 +147,32 @@ export class Membership {
     { remotePeer, signal }: UpgradeOptions,
     attempt?: SecretAttempt
   ): Promise<MultiaddrConnection> {
-    const { previous = [], self, watch, proofTimeout = 4000 } = this.#options
+    const { previous = [], invitations, self, watch, proofTimeout = 4000 } = this.#options
     const secret = attempt?.secret ?? this.#options.secret
     try {
       const channels = peerConnectionOf(connection)
       if (remotePeer === undefined || channels === undefined) {
         throw new MemberProofError('this transport does not support the membership proof')
       }
-      const proven = await withTimeout(
+      const keys = invitations?.keys() ?? []
+      const [proven, matched] = await withTimeout(
         systemClock,
         proofTimeout,
         { signal },
         async (limited) =>
           await openProven(channels, {
             secret,
-            others: role === 'listener' ? previous : [],
+            others: role === 'listener' ? [...previous, ...keys] : [],
             role,
             self,
             remote: remotePeer,
             ...limited
-          }, (channel) => new ChannelConnection(connection, channel, messageSize(channels)))
+          }, (channel, used) => [new ChannelConnection(connection, channel, messageSize(channels)), used] as const)
       )
+      if (keys.includes(matched)) {
+        await invitations?.serve(proven, matched, remotePeer)
+        throw new InvitedConnectionError()
+      }
       this.#guarded.add(proven)
       return proven
     } catch (error) {

@@ -18,6 +18,9 @@ export interface ProveOptions {
   readonly signal: AbortSignal
 }
 
+/** Takes over a channel on which the remote peer has proved that it has `secret`. */
+type Adopt<T> = (channel: DataChannel, secret: Uint8Array) => T
+
 /**
  * Pre-negotiated channel ID, so that neither side has to announce the channel. It is higher than the channel IDs used
  * for streams.
@@ -30,13 +33,13 @@ const openSwarm = new Uint8Array(32)
 const refusalDelay = 200
 
 /**
- * Opens a data channel, runs the membership proof on it, and resolves with the result of `adopt(channel)`. `adopt` is
+ * Opens a data channel, runs the membership proof on it, and resolves with the result of `adopt`. That function is
  * called synchronously when the proof completes, so that no later data is missed.
  */
 export async function openProven<T> (
   connection: PeerConnection,
   { signal, secret = openSwarm, ...given }: ProveOptions,
-  adopt: (channel: DataChannel) => T
+  adopt: Adopt<T>
 ): Promise<T> {
   const [local, remote] = fingerprints(connection)
   const channel = given.role === 'dialler' ? { dialler: local, listener: remote } : { dialler: remote, listener: local }
@@ -63,10 +66,10 @@ class Exchange<T> {
   readonly #channel: DataChannel
   readonly #proof: MemberProof
   readonly #role: ProofRole
-  readonly #adopt: (channel: DataChannel) => T
+  readonly #adopt: Adopt<T>
   readonly #end = Promise.withResolvers<T | typeof closed>()
 
-  constructor (channel: DataChannel, components: ProofComponents, adopt: (channel: DataChannel) => T) {
+  constructor (channel: DataChannel, components: ProofComponents, adopt: Adopt<T>) {
     this.#channel = channel
     this.#proof = new MemberProof(components)
     this.#role = components.role
@@ -122,9 +125,10 @@ class Exchange<T> {
         throw new MemberProofError('the remote peer sent an invalid membership proof frame')
       }
       for (const frame of this.#proof.receive(decodeProofFrame(new Uint8Array(data)))) this.#send(frame)
-      if (!this.#proof.done) return
+      const { matched } = this.#proof
+      if (matched === undefined) return
       this.#channel.onopen = this.#channel.onclose = this.#channel.onmessage = null
-      this.#end.resolve(this.#adopt(this.#channel))
+      this.#end.resolve(this.#adopt(this.#channel, matched))
     } catch (error) {
       this.#end.reject(error)
     }

@@ -1,0 +1,169 @@
+/** Keeps the invitations that this peer has issued, and decides who may join with them. */
+import type { MultiaddrConnection, PeerId, PrivateKey } from '@libp2p/interface'
+import { randomBytes } from 'node:crypto'
+import { ApiError } from '../../src/api/errors.ts'
+import { Mutex } from '../../src/async/mutex.ts'
+import { TaskGroup } from '../../src/async/task-group.ts'
+import type { Clock, Logger, Startable } from '../../src/component.ts'
+import { errorText } from '../../src/component.ts'
+import type { JoinRole } from '../../src/join/join-link.ts'
+import type { Refusal, Welcome } from '../../src/join/welcome.ts'
+import type { InvitationListener } from '../../src/transport/libp2p-options.ts'
+import { readIfExists, writeAtomic } from '../system/files.ts'
+import type { StoredInvitation } from './invitations-file.ts'
+import { decodeInvitations, encodeInvitations, maxInvitations } from './invitations-file.ts'
+import { serveWelcome } from './welcome-server.ts'
+
+/** The role and limits of an invitation. A public one has no limits. */
+export type Terms = Pick<StoredInvitation, 'role' | 'uses' | 'expiresAt'>
+
+/** The cluster into which an issuer invites. */
+export interface InvitingCluster {
+  /** Identifies the cluster's name and secret. */
+  readonly key: string
+  /** Returns the reason why this peer cannot admit newcomers on these terms at present, if there is one. */
+  readonly whyNot: (terms: Terms) => string | undefined
+  readonly isRevoked: (peer: string) => boolean
+  /** Durably adds a peer to the member list, if this peer is a manager. Repeating the call has no effect. */
+  readonly list: (peer: PeerId, name: string, role: JoinRole) => Promise<void>
+  readonly welcome: (role: JoinRole) => Welcome
+}
+
+export interface IssuerComponents {
+  /** The path of `invitations.json`. */
+  readonly path: string
+  readonly privateKey: PrivateKey
+  readonly cluster: InvitingCluster
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+/** Maximum number of simultaneous connections with one invitation key. */
+const maxConnections = 32
+
+const isUsedUp = ({ uses = Infinity, joined }: StoredInvitation): boolean => joined.length >= uses
+
+export class Issuer implements InvitationListener, Startable {
+  readonly #components: IssuerComponents
+  readonly #lock = new Mutex()
+  readonly #tasks = new TaskGroup()
+  /** The invitation key of each open connection. */
+  readonly #connections = new Map<MultiaddrConnection, string>()
+  #stored: readonly StoredInvitation[] = []
+
+  constructor (components: IssuerComponents) {
+    this.#components = components
+  }
+
+  async start (): Promise<void> {
+    const { path, log } = this.#components
+    try {
+      const text = await readIfExists(path)
+      if (text !== undefined) this.#stored = decodeInvitations(text)
+    } catch {
+      // The error is not logged, because it may quote a key.
+      log.error(`${path} is damaged or unreadable, so its invitations are refused. Create new ones`)
+    }
+  }
+
+  async stop (): Promise<void> {
+    await this.#tasks.stop()
+  }
+
+  /** Returns the valid invitations. Changing the secret or joining another cluster ends all earlier ones. */
+  list (): readonly StoredInvitation[] {
+    const { cluster, clock } = this.#components
+    return this.#stored.filter(({ clusterKey, expiresAt = Infinity }) =>
+      clusterKey === cluster.key && expiresAt > clock.now()
+    )
+  }
+
+  get hasPublic (): boolean {
+    return this.list().some(({ uses }) => uses === undefined)
+  }
+
+  async create (terms: Terms): Promise<StoredInvitation> {
+    const { cluster } = this.#components
+    const reason = cluster.whyNot(terms)
+    if (reason !== undefined) throw new ApiError(409, reason)
+    return await this.#lock.run(async () => {
+      const valid = this.list()
+      const evicted = valid.length < maxInvitations ? undefined : valid.find(isUsedUp)
+      const kept = valid.filter((each) => each !== evicted)
+      if (kept.length >= maxInvitations) {
+        throw new ApiError(
+          409,
+          `this peer has ${maxInvitations} open invitations. Cancel one with \`pinswarm invite --cancel ID\``
+        )
+      }
+      const [id, key] = [randomBytes(4).toString('hex'), randomBytes(32).toString('hex')]
+      const created = { ...terms, id, key, clusterKey: cluster.key, joined: [] }
+      await this.#save([...kept, created])
+      return created
+    })
+  }
+
+  /** Returns false if there is no such invitation. */
+  async cancel (id: string): Promise<boolean> {
+    return await this.#lock.run(async () => {
+      if (!this.list().some((each) => each.id === id)) return false
+      await this.#save(this.list().filter((each) => each.id !== id))
+      return true
+    })
+  }
+
+  keys (): readonly Uint8Array[] {
+    return this.list().map(({ key }) => Buffer.from(key, 'hex'))
+  }
+
+  async serve (connection: MultiaddrConnection, bytes: Uint8Array, remotePeer?: PeerId): Promise<void> {
+    const { privateKey, log } = this.#components
+    const key = Buffer.from(bytes).toString('hex')
+    if ([...this.#connections.values()].filter((each) => each === key).length >= maxConnections) return
+    this.#connections.set(connection, key)
+    const admit = async (peer: PeerId, name: string): Promise<Welcome | Refusal> =>
+      await this.#tasks.track(this.#lock.run(async () => await this.#admit(key, peer, name))).catch(
+        (error: unknown) => {
+          log.error('failed to admit the invited peer %s: %s', peer, errorText(error))
+          return 'failed' as const
+        }
+      )
+    try {
+      await this.#tasks.track(serveWelcome(connection, { privateKey, remotePeer, admit, signal: this.#tasks.signal }))
+    } catch (error) {
+      log.debug('a connection with an invitation key failed: %s', errorText(error))
+    } finally {
+      this.#connections.delete(connection)
+    }
+  }
+
+  /**
+   * Records the use before it lists the peer or reveals the secret. After a crash between these steps, only the same
+   * peer can complete them.
+   */
+  async #admit (key: string, peer: PeerId, name: string): Promise<Welcome | Refusal> {
+    const { cluster, log } = this.#components
+    const invitation = this.list().find((each) => each.key === key)
+    if (invitation === undefined) return 'invalid'
+    const { role, uses, joined } = invitation
+    const id = peer.toString()
+    const isRetry = joined.includes(id)
+    // A revoked peer still has its invitation, and could use it again under a new identity.
+    if (cluster.isRevoked(id) || (!isRetry && joined.some(cluster.isRevoked))) return 'revoked'
+    if (!isRetry && isUsedUp(invitation)) return 'used'
+    if (cluster.whyNot(invitation) !== undefined) return 'denied'
+    if (uses !== undefined) {
+      if (!isRetry) {
+        await this.#save(this.#stored.map((each) => each === invitation ? { ...each, joined: [...joined, id] } : each))
+        log.info('peer %s used invitation %s', id, invitation.id)
+      }
+      await cluster.list(peer, name, role)
+    }
+    return cluster.welcome(role)
+  }
+
+  async #save (invitations: readonly StoredInvitation[]): Promise<void> {
+    await writeAtomic(this.#components.path, encodeInvitations(invitations), 0o600)
+    this.#stored = invitations
+  }
+}

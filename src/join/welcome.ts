@@ -1,0 +1,52 @@
+/** The messages of the welcome protocol. The request is the newcomer's name, and the response is defined here. */
+import type { JoinLink } from './join-link.ts'
+import { decodeJoinLink, encodeJoinFragment, InvalidJoinLinkError } from './join-link.ts'
+
+/** Maximum sizes of the request and the response, in bytes. */
+export const maxRequest = 256
+export const maxResponse = 8_388_608
+
+/** Everything that a newcomer receives in exchange for an invitation. */
+export interface Welcome {
+  readonly link: JoinLink & { readonly secret: string }
+  /** The signed records of the member list, as one line of JSON. */
+  readonly members: string
+}
+
+/** An invitation could not be exchanged for the cluster's settings. */
+export class InvitationError extends Error {
+  override name = 'InvitationError'
+  /** After `unreachable`, the same invitation may work later. */
+  readonly reason: 'unreachable' | 'refused'
+  constructor (reason: InvitationError['reason'], message: string, options?: ErrorOptions) {
+    super(message, options)
+    this.reason = reason
+  }
+}
+
+const refusals = {
+  invalid: 'it has expired or was cancelled',
+  used: 'it has already been used',
+  revoked: 'this machine, or another one that used it, was revoked',
+  denied: 'the machine that created it can no longer admit new machines with it',
+  failed: 'the machine that created it could not save the new member, and has logged the cause'
+}
+export type Refusal = keyof typeof refusals
+
+export const refusalError = (refusal: Refusal): InvitationError =>
+  new InvitationError('refused', `the invitation was refused: ${refusals[refusal]}. Ask for a new one`)
+
+/** Encodes a response: either a refusal, or a line with a join link and a line with the member list. */
+export const encodeWelcome = (response: Welcome | Refusal): Uint8Array =>
+  new TextEncoder().encode(
+    typeof response === 'string' ? response : `${encodeJoinFragment(response.link)}\n${response.members}`
+  )
+
+/** Decodes a response. Throws InvitationError for a refusal, and InvalidJoinLinkError if it is malformed. */
+export function decodeWelcome (bytes: Uint8Array): Welcome {
+  const [line = '', members = '[]'] = new TextDecoder().decode(bytes).split('\n', 2)
+  if (Object.hasOwn(refusals, line)) throw refusalError(line as Refusal)
+  const link = decodeJoinLink(line)
+  if (link?.secret === undefined) throw new InvalidJoinLinkError('the response to the invitation is invalid')
+  return { link: { ...link, secret: link.secret }, members }
+}
