@@ -1,15 +1,13 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vite'
 import { policyInPage } from './node/apis/csp.ts'
-import { dedupe } from './node/build/dedupe.ts'
-import { lightGossipsub } from './node/build/light-gossipsub.ts'
-import { stripDocs } from './node/build/strip-docs.ts'
+import { browserPlugins } from './node/build/browser-plugins.ts'
 
 // Builds the dashboard as static files that work from any path: /webui of a peer, a web server, or IPFS.
 export default defineConfig({
   root: fileURLToPath(new URL('web/dashboard', import.meta.url)),
   base: './',
-  plugins: [dedupe(), lightGossipsub, stripDocs, policyInPage()],
+  plugins: [...browserPlugins(), policyInPage()],
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   build: {
     outDir: fileURLToPath(new URL('dist/webui', import.meta.url)),

@@ -11,14 +11,12 @@ import { chmod, cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/prom
 import { dirname, join } from 'node:path'
 import type { Plugin as VitePlugin } from 'vite'
 import { build as buildForBrowsers } from 'vite'
-import { dedupe } from './dedupe.ts'
+import { browserPlugins } from './browser-plugins.ts'
 import { leanSourceMap } from './lean-source-map.ts'
 import { notice } from './licenses.ts'
-import { lightGossipsub } from './light-gossipsub.ts'
 import { lightHelia, lightHeliaForBrowsers } from './light-helia.ts'
 import { packagesOf, readPackage } from './packages.ts'
 import { sbom } from './sbom.ts'
-import { stripDocs } from './strip-docs.ts'
 import { isCurrent, recordBuild, wholePackage } from './up-to-date.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -146,7 +144,7 @@ async function buildBrowserEntries (): Promise<void> {
     root,
     configFile: false,
     logLevel: 'warn',
-    plugins: [lightHeliaForBrowsers, dedupe(), lightGossipsub, stripDocs, bundledForBrowsers],
+    plugins: [lightHeliaForBrowsers, ...browserPlugins(), bundledForBrowsers],
     define: { 'process.env.NODE_ENV': '"production"' },
     build: {
       lib: { entry: { ...entries, web: 'web/index.ts' }, formats: ['es'] },

@@ -1,21 +1,19 @@
 /** Removes the OpenAPI descriptions of routes and schemas from browser builds, which never serve `/openapi.json`. */
 import type { Plugin } from 'vite'
 import { parseSync, Visitor } from 'vite'
+import { blank } from './blank.ts'
 
-/** Blanks `doc` and `about` properties and `.about(…)` calls. All positions are kept, so source maps stay valid. */
+/** Blanks `doc` and `about` properties and `.about(…)` calls. */
 function withoutDocs (path: string, source: string): string {
   let code = source
-  const blank = (start: number, end: number): void => {
-    code = code.slice(0, start) + code.slice(start, end).replaceAll(/./g, ' ') + code.slice(end)
-  }
   new Visitor({
     Property: ({ key, start, end }) => {
       if (key.type !== 'Identifier' || !['doc', 'about'].includes(key.name)) return
-      blank(start, source[end] === ',' ? end + 1 : end)
+      code = blank(code, start, source[end] === ',' ? end + 1 : end)
     },
     CallExpression: ({ callee, end }) => {
       if (callee.type !== 'MemberExpression' || callee.property.type !== 'Identifier') return
-      if (callee.property.name === 'about') blank(callee.object.end, end)
+      if (callee.property.name === 'about') code = blank(code, callee.object.end, end)
     }
   }).visit(parseSync(path, source).program)
   return code

@@ -4,9 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build } from 'vite'
-import { dedupe } from '../../../node/build/dedupe.ts'
-import { lightGossipsub } from '../../../node/build/light-gossipsub.ts'
-import { stripDocs } from '../../../node/build/strip-docs.ts'
+import { browserPlugins } from '../../../node/build/browser-plugins.ts'
 
 const root = join(import.meta.dirname, '../../..')
 
@@ -37,7 +35,7 @@ export async function bundleSizes (): Promise<Sizes> {
       root,
       configFile: false,
       logLevel: 'error',
-      plugins: [dedupe(), lightGossipsub, stripDocs],
+      plugins: browserPlugins(),
       build: {
         outDir: join(folder, 'peer'),
         emptyOutDir: true,

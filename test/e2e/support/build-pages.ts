@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { build } from 'vite'
+import { browserPlugins } from '../../../node/build/browser-plugins.ts'
 import { ensureBuilt } from '../../built.ts'
 
 const root = join(import.meta.dirname, '../../..')
@@ -21,6 +22,7 @@ export async function buildInto (folder: string, minify = false): Promise<void> 
       base: './',
       configFile: false,
       logLevel: 'warn',
+      plugins: browserPlugins(),
       resolve: { alias: { 'pinswarm/web': join(root, 'web/index.ts') } },
       build: { outDir: join(folder, name), target: 'es2024', minify, emptyOutDir: true, chunkSizeWarningLimit: 5000 }
     })
