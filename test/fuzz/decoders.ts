@@ -96,6 +96,7 @@ import values from '../vectors/wire/msgpack.json' with { type: 'json' }
 import pins from '../vectors/wire/pin-proto.json' with { type: 'json' }
 import pubsub from '../vectors/wire/pubsub.json' with { type: 'json' }
 import streams from '../vectors/wire/rpc-streams.json' with { type: 'json' }
+import { ageDecoder } from './age.ts'
 import type { Decoder } from './decoder.ts'
 import { pieces, readAll } from './decoder.ts'
 import { dhtDecoders } from './dht.ts'
@@ -797,6 +798,7 @@ export const decoders: readonly Decoder[] = [
     seeds: () => [encoder.encode(encodeVersion(sampleRecord))],
     decode: (bytes) => isVersion(versionPin({}, () => new TextDecoder().decode(bytes)))
   },
+  ageDecoder,
   ...linkDecoders,
   ...nameDecoders,
   ...raftDecoders,

@@ -58,7 +58,7 @@ const withProcesses = [
   'node/{drain,readiness,sharing,stop}',
   'node/apis/{nftstorage-client,openapi-requests}',
   'node/commands/{completion,follow,golden,pinswarm,streams,usage}',
-  'node/commands/ctl/{add,add-options,editing,health-replication,hosts,lists,progress,publish/*}',
+  'node/commands/ctl/{add,add-options,editing,encryption,health-replication,hosts,lists,progress,publish/*}',
   'node/commands/service/{daemon,join,reload,tokens}',
   'node/folder/{foreign-store,lock,no-hard-links,owner}',
   'node/http/listen',

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { createWriteStream, lstatSync, renameSync } from 'node:fs'
 import { chmod, lstat, lutimes, mkdir, readdir, rm, symlink } from 'node:fs/promises'
-import { dirname, join, sep } from 'node:path'
+import { dirname, join, relative, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import type { ContentOptions, RemoteNode } from '../../../src/api/client/content.ts'
 import { nodeOf } from '../../../src/api/client/content.ts'
@@ -14,6 +14,7 @@ import type { FileMetadata } from '../../../src/ipfs/dag/unixfs-node.ts'
 import { codeOf } from '../../system/files.ts'
 import { retryWhileInUse } from '../../system/rename.ts'
 import { UsageError } from './command.ts'
+import type { Decrypt } from './encryption.ts'
 import { onDisk } from './upload/files.ts'
 
 const concurrentFiles = 8
@@ -94,7 +95,7 @@ export async function download (
   client: JsonClient,
   target: string,
   path: string,
-  options: ContentOptions & { readonly signal: AbortSignal }
+  options: ContentOptions & { readonly signal: AbortSignal, readonly decrypt?: Decrypt | undefined }
 ): Promise<readonly Destination[]> {
   // The first failure aborts the other downloads.
   const failed = new AbortController()
@@ -116,7 +117,8 @@ export async function download (
     }
     if (node.kind === 'file') {
       const isWritten = await writeAtomically(to, node, async (partial) => {
-        await pipeline(node.content, createWriteStream(partial, { mode: (node.mode ?? 0o666) & 0o777 }), { signal })
+        const content = options.decrypt?.(node.content, relative(path, to.path) || 'the file') ?? node.content
+        await pipeline(content, createWriteStream(partial, { mode: (node.mode ?? 0o666) & 0o777 }), { signal })
       })
       if (!isWritten) skipped.push(to)
       return

@@ -12,7 +12,7 @@ import { listText } from '../../../../src/format-list.ts'
 import { namesTogether } from '../../../../src/pin/names.ts'
 import { isShared } from '../../../../src/pin/sharing.ts'
 import type { CommandContext, Values } from '../command.ts'
-import { command, integer, text, toggle, UsageError } from '../command.ts'
+import { command, integer, repeated, text, toggle, UsageError } from '../command.ts'
 import { sameNameNote } from '../names/resolve.ts'
 import { prettyJson } from '../output.ts'
 import { duration, pinFlags, pinRequest } from '../pin-options.ts'
@@ -42,6 +42,10 @@ const flags = {
   format: text('unixfs|car', 'build a UnixFS DAG, or import a CAR file unchanged (default: unixfs)'),
   layout: text('balanced|trickle', 'DAG layout of files (default: balanced)'),
   ...filterFlags,
+  encryptTo: repeated(
+    'age1…',
+    'encrypt each file to this age public key; can be repeated. Names and sizes stay visible'
+  ),
   preserveMode: toggle('store permissions, which `get` restores; changes the CIDs'),
   preserveMtime: toggle('store modification times, which `get` restores; changes the CIDs'),
   chunker: text('chunker', 'size-<bytes>, rabin-<min>-<avg>-<max> or buzhash (default: size-262144)', 's'),
@@ -58,6 +62,9 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
   const isCar = given.format === 'car'
   if (isCar && (paths.length > 1 || given.wrapWithDirectory)) {
     throw new UsageError('only a single CAR file can be added and wrap-with-directory is not supported')
+  }
+  if (given.encryptTo.length > 0 && (isCar || given.nocopy)) {
+    throw new UsageError('--encrypt-to cannot be combined with --format car or --nocopy, which store content unchanged')
   }
   if (given.nocopy && !paths.every(isUrl)) throw new UsageError('nocopy option is only valid for URLs')
   const cidVersion = given.cidVersion === 0 && given.hash !== '' && given.hash !== 'sha2-256' ? 1 : given.cidVersion
@@ -163,6 +170,7 @@ them. Without --expire-in, it no longer expires. The \`ctl\` program replaces al
     ['add -r -H --exclude .git --ignore-file app/.gitignore app', 'add a project with its hidden files'],
     ['add -r -Q site', 'print only the root CID, for scripts'],
     ['add --copies 2-3 data.bin', 'store two to three copies'],
+    ['add --encrypt-to age1ql3z… taxes.pdf', 'hide the content from the peers that store it'],
     ['add - < backup.tar', 'read from stdin']
   ],
   flags,
@@ -170,13 +178,16 @@ them. Without --expire-in, it no longer expires. The \`ctl\` program replaces al
     const { client, args, flags: given, out, signal, err } = context
     if (args.length === 0) throw new UsageError('need at least one path')
     const request = requestOf(given, args)
+    const encryption = given.encryptTo.length === 0
+      ? undefined
+      : await (await import('../encryption.ts')).encryptionTo(given.encryptTo)
     const isPinswarm = context.program === 'pinswarm'
     const sources = await sourcesOf(args, given.name === '' ? 'stdin' : given.name, given)
     // `ipfs-cluster-ctl` leaves the pin without a name, as the Go program does.
     const named = isPinswarm ? sources.filter(({ path }) => path !== '-') : []
     const pinName = given.name === '' ? namesTogether(named.map((source) => source.name.toWellFormed())) : given.name
     const walk = { ...given, isExcluded: await exclusionsOf(given) }
-    const size = await sizeOf(sources, walk)
+    const size = await sizeOf(sources, walk, encryption?.sizeOf)
     const existing = new Map<string, ExistingPin>()
     const onExisting = (pin: ExistingPin): void => {
       existing.set(pin.cid, pin)
@@ -190,7 +201,10 @@ them. Without --expire-in, it no longer expires. The \`ctl\` program replaces al
         }\n`
       )
     }
-    const keep = isPinswarm && !given.noPin ? { keepOptions: true, keepName: given.name === '' } : {}
+    // Encrypted content is different each time, so it has no earlier pin whose options could be kept.
+    const keep = isPinswarm && !given.noPin && encryption === undefined
+      ? { keepOptions: true, keepName: given.name === '' }
+      : {}
     const adapted = await forPeer(
       context,
       { ...request, ...keep, name: pinName, size, onExisting },
@@ -207,7 +221,9 @@ them. Without --expire-in, it no longer expires. The \`ctl\` program replaces al
     const entries = entriesOf(sources, { ...walk, ...skipped.listeners }, signal, (path, what) => {
       modified.push(`${path.toWellFormed()} was ${what}`)
     })
-    for await (const one of client.add(entries, { ...adapted, signal, onUpload: bar?.update })) {
+    for await (
+      const one of client.add(encryption?.encrypt(entries) ?? entries, { ...adapted, signal, onUpload: bar?.update })
+    ) {
       last = one
       const [name, cid] = [asText(one['name'] ?? '', 'name'), one['cid']]
       if (given.wait && typeof cid === 'string' && cid !== '' && hasOwnPin(name, CID.parse(cid), request)) {

@@ -9,7 +9,7 @@ import { type Destination, download } from '../download.ts'
 import { storedPath } from '../names/named-pins.ts'
 import { explainMissing, namesNote, resolveTargets, type Target } from '../names/resolve.ts'
 import { createNew, safeFileName } from '../new-file.ts'
-import { searchTimeout, timeoutOf } from './cat.ts'
+import { decryptionOf, identity, searchTimeout, timeoutOf } from './cat.ts'
 
 /** Returns the last segment of a path. Replaces `.` and `..`, so that the name cannot escape the output folder. */
 function nameOf (target: string): string {
@@ -58,16 +58,22 @@ With a NAME or with --format car, an existing file or directory is never changed
     ['get photos/2024/cat.jpg', 'save one of its files as ./cat.jpg'],
     ['get photos@k3x7qa -o old', 'save an earlier version as ./old'],
     ['get QmZ5Ya… -o restored', 'save a CID as ./restored'],
+    ['get --identity key.txt taxes.pdf', 'decrypt what was added with --encrypt-to'],
     ['get --format car photos', 'save all blocks as ./photos.car']
   ],
   flags: {
     output: text('path', 'output path; if it is an existing directory, the content is saved inside it', 'o'),
     format: text('format', 'unixfs for files and directories (default), or car for one CAR file'),
+    identity,
     searchTimeout
   },
   run: async (context) => {
     const { client, args, flags, signal, err } = context
     if (!['', 'unixfs', 'car'].includes(flags.format)) throw new UsageError('--format must be unixfs or car')
+    if (flags.format === 'car' && flags.identity.length > 0) {
+      throw new UsageError('--identity cannot be combined with --format car, which saves the blocks as they are stored')
+    }
+    const decrypt = await decryptionOf(flags)
     const [target] = await resolveTargets(context, args)
     if (target === undefined) throw new UsageError('get needs a name, CID or path, as in: get bafy… -o photos')
     const [isCar, timeout, wanted] = [flags.format === 'car', timeoutOf(flags), flags.output || '.']
@@ -76,7 +82,7 @@ With a NAME or with --format car, an existing file or directory is never changed
     const path = await isFolder(wanted) ? join(wanted, name) : wanted
     const save = async (to: string): Promise<readonly Destination[]> => {
       if (isCar) return await saveCar(context, carPath(target), to, timeout).then(() => [])
-      const entries = await download(client, target.path, to, { signal, timeout })
+      const entries = await download(client, target.path, to, { signal, timeout, decrypt })
       return entries.map((entry) => ({ ...entry, path: join(path, relative(to, entry.path)) }))
     }
     const skipped = await (isNew ? createNew(path, save, err) : save(path))

@@ -10,7 +10,7 @@ import { directoryLinks } from '../../../../src/ipfs/dag/content-reader.ts'
 import type { BlockGet } from '../../../../src/ipfs/dag/resolve.ts'
 import { unixFsNode } from '../../../../src/ipfs/dag/unixfs-node.ts'
 import { importOptions } from '../../../../src/names/import-options.ts'
-import { chunksOf } from '../upload/fallback.ts'
+import { chunksOf } from '../upload/files.ts'
 import type { LocalContent, Selection } from './local-content.ts'
 
 interface HashedNode extends Linked {

@@ -3,17 +3,14 @@ import type { CID } from 'multiformats/cid'
 import { CarImport } from '../../../../src/adder/car-import.ts'
 import { UnixFsImport } from '../../../../src/adder/unixfs-import.ts'
 import type { AddRequest } from '../../../../src/api/client/query.ts'
-import type { Content, UploadEntry } from '../../../../src/api/multipart/writer.ts'
+import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { errorCodeOf } from '../../../../src/error-codes.ts'
 import { keptOptions } from '../../../../src/pin/kept-options.ts'
 import { pinFromJson } from '../../../../src/pin/pin-json.ts'
 import { defaultPinOptions } from '../../../../src/pin/pin.ts'
 import { isShared } from '../../../../src/pin/sharing.ts'
 import type { CtlContext } from '../command.ts'
-
-export async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
-  yield* content instanceof Uint8Array ? [content] : content instanceof Blob ? content.stream() : content
-}
+import { chunksOf } from './files.ts'
 
 /** Computes the CID that the peer will give to the upload. */
 async function rootOf (

@@ -16,7 +16,7 @@ import {
 import { readdir } from 'node:fs/promises'
 import type { EntryAttributes } from '../../../../src/adder/adder.ts'
 import { storesAttributes } from '../../../../src/adder/attributes.ts'
-import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
+import type { Content, UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { errorText } from '../../../../src/component.ts'
 import { bytesOfName, nameOfBytes } from '../../../../src/encoding/file-names.ts'
 import { codeOf } from '../../../system/files.ts'
@@ -212,6 +212,10 @@ export async function* entriesAt (
     }
     if (entry !== undefined) yield entry
   }
+}
+
+export async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
+  yield* content instanceof Uint8Array ? [content] : content instanceof Blob ? content.stream() : content
 }
 
 export interface Totals {

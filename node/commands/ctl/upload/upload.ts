@@ -8,7 +8,7 @@ import { splitCredentials } from '../../../../src/encoding/basic-auth.ts'
 import { nameOfBytes } from '../../../../src/encoding/file-names.ts'
 import { proxiedFetch } from '../../../http/proxied-fetch.ts'
 import { UsageError } from '../command.ts'
-import type { OnModified, WalkOptions } from './files.ts'
+import type { OnModified, Totals, WalkOptions } from './files.ts'
 import { entriesAt, onDisk, statOf, totalsAt } from './files.ts'
 
 export const isUrl = (path: string): boolean => /^https?:\/\//i.test(path)
@@ -130,9 +130,13 @@ export async function* entriesOf (
 }
 
 /** Returns the total size in bytes, or undefined if a source is stdin or a URL. */
-export async function sizeOf (sources: readonly Source[], options: WalkOptions): Promise<number | undefined> {
+export async function sizeOf (
+  sources: readonly Source[],
+  options: WalkOptions,
+  uploadedBytes = ({ bytes }: Totals): number => bytes
+): Promise<number | undefined> {
   if (sources.some(({ path }) => path === '-' || isUrl(path))) return undefined
   let size = 0
-  for (const { path } of sources) size += (await totalsAt(path, options)).bytes
+  for (const { path } of sources) size += uploadedBytes(await totalsAt(path, options))
   return size
 }
