@@ -25,6 +25,8 @@ export interface Definition<C, F extends Flags = Flags> {
   readonly flags?: F
   /** Returns true if the command needs no running peer with these flags. */
   isOffline?(flags: Values<F>): boolean
+  /** Returns true if the command sends the admin token of the local folder with these flags. */
+  needsAdmin?(flags: Values<F>): boolean
   /** Runs the command. If it returns a number, that number is the exit code. */
   run?(context: C & Input<F>): Promise<number> | Promise<void>
 }

@@ -6,7 +6,7 @@
 /** The first rule that matches at a position applies. A rule without a replacement keeps the text. */
 const rules: ReadonlyArray<readonly [pattern: RegExp, replacement?: string]> = [
   // Commands, values and fixed terms.
-  [/peers (?:ls|rm|drain|for details)|pin (?:add|rm|set|ls|restore|erase|import|update)|peer IDs?|(?:Go|IPFS) peers?/],
+  [/peers (?:ls|rm|drain|set|mode|manage|for details)|pin (?:add|rm|set|ls|restore|erase|import|update)|peer IDs?|(?:Go|IPFS) peers?/],
   [/(?:direct|recursive) pins?/],
   // The process, because "restart the machine" would ask for a reboot.
   [

@@ -27,14 +27,26 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
   commands: {
     id: lazy('Show information about the contacted peer', async () => (await import('./commands/id.ts')).id),
     peers: {
-      summary: 'List, drain and remove cluster peers',
+      summary: 'List and remove peers, and set their roles',
       commands: {
-        ls: lazy('List the cluster peers', async () => (await import('./commands/peers-ls.ts')).peersLs),
+        ls: lazy('List the cluster peers', async () => (await import('./commands/peers/ls.ts')).peersLs),
         drain: lazy(
           'Move all pins of a peer to other peers',
-          async () => (await import('./commands/peers-drain.ts')).peersDrain
+          async () => (await import('./commands/peers/drain.ts')).peersDrain
         ),
-        rm: lazy('Remove a peer from the cluster', async () => (await import('./commands/peers-rm.ts')).peersRm)
+        rm: lazy(
+          'Remove a peer from the cluster, or revoke it',
+          async () => (await import('./commands/peers/rm.ts')).peersRm
+        ),
+        set: lazy('Make a peer a member or a reader', async () => (await import('./commands/peers/roles.ts')).peersSet),
+        mode: lazy(
+          'Show or set the rights of unlisted peers',
+          async () => (await import('./commands/peers/roles.ts')).peersMode
+        ),
+        manage: lazy(
+          'Create or replace the key of the member list',
+          async () => (await import('./commands/peers/roles.ts')).peersManage
+        )
       }
     },
     add: lazy('Add files and directories, and pin them', async () => (await import('./commands/add.ts')).add),

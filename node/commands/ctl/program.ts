@@ -113,9 +113,10 @@ async function runCommand (
     const local = givenGlobals.has('host') || command.isOffline?.(own) === true
       ? undefined
       : await caller.findApi?.(globals)
+    // Other commands do not send the admin token, because pins that are created with a token record its owner.
+    const needsAdmin = command.needsAdmin?.(own) ?? (words[0] === 'settings' || words[0] === 'share')
     return await run({
-      // Other commands do not send the admin token, because pins that are created with a token record its owner.
-      client: await clientOf(flags, streams, local, words[0] === 'settings' || words[0] === 'share', (close) => {
+      client: await clientOf(flags, streams, local, needsAdmin, (close) => {
         closing.push(close)
       }),
       out: new Output(

@@ -1,31 +1,36 @@
 /** Formats the dashboard's overview for a terminal, with commands in place of its buttons. */
-import { printable } from '../../../src/encoding/printable.ts'
+import { clientOf } from '../../../src/api/client/client-of.ts'
+import { memberListApi, type MemberListStatus } from '../../../src/api/definitions/member-list.ts'
+import { statusNotes } from '../../../src/overview/access.ts'
 import { formatBytes, formatCount } from '../../../src/overview/format.ts'
 import type { Machine } from '../../../src/overview/machines.ts'
 import type { Remedy, Task } from '../../../src/overview/tasks.ts'
-import { wrapLine } from '../cli/wrap.ts'
 import { quoted } from '../invocation.ts'
 import type { CtlContext } from './command.ts'
-import { table, terminalWidth } from './format/table.ts'
-import { machineSelectors, stateText } from './names/machines.ts'
-import { loadInventory, loadMachines, loadSummary, type Summary } from './overview.ts'
+import { table, wrapped } from './format/table.ts'
+import { machineSelectors, stateText, withListed } from './names/machines.ts'
+import { loadInventory, loadMachines, loadSummary, type Summary, unlessUnsupported } from './overview.ts'
 
 /** The length of each list in the summary. Problems come first. */
 const maxShown = 12
 
-function formatMachines (machines: readonly Machine[], limit = Infinity): string {
+function formatMachines (machines: readonly Machine[], limit = Infinity, list?: MemberListStatus): string {
+  const roles = list && new Map(list.peers.map(({ id, role }) => [id, role]))
   const selectorOf = machineSelectors(machines)
   const rows = machines.slice(0, limit).map((machine) => {
     const { isSelf, isTab, isMember, holdings, space, state } = machine
     const held = holdings?.held ?? holdings
     return [
       selectorOf(machine) + (isSelf ? ' (this one)' : isTab ? ' (browser)' : isMember ? '' : ' (removed)'),
+      ...roles === undefined ? [] : [roles.get(machine.id) ?? 'unlisted'],
       stateText(machine),
       ...held === undefined ? ['-', '-'] : [formatCount(held.files), formatBytes(held.bytes)],
       space === undefined || state === 'offline' ? '-' : formatBytes(space.free)
     ]
   })
-  return [...table(['MACHINE', 'STATE', 'FILES', 'SIZE', 'FREE'], rows)].join('')
+  return [...table(['MACHINE', ...roles === undefined ? [] : ['ROLE'], 'STATE', 'FILES', 'SIZE', 'FREE'], rows)].join(
+    ''
+  )
 }
 
 function commandsFor (remedy: Remedy, selectorOf: (machine: Machine) => string): readonly string[] {
@@ -46,7 +51,6 @@ function commandsFor (remedy: Remedy, selectorOf: (machine: Machine) => string):
   }
 }
 
-const line = (text: string): string => `${wrapLine(printable(text), terminalWidth()).join('\n')}\n`
 const more = ({ length }: readonly unknown[]): string =>
   length > maxShown ? `and ${formatCount(length - maxShown)} more\n` : ''
 
@@ -57,13 +61,12 @@ function formatSummary ({ headline: { sentence, cause, notes }, machines, activi
     ...remedy === undefined ? [] : commandsFor(remedy, selectorOf).map((each) => `    ${each}`)
   ]
   return [
-    [`${sentence}${cause === undefined ? '' : `: ${cause}`}${sentence.endsWith('…') ? '' : '.'}`, ...notes].map(line)
-      .join(''),
+    wrapped(`${sentence}${cause === undefined ? '' : `: ${cause}`}${sentence.endsWith('…') ? '' : '.'}`, ...notes),
     formatMachines(machines, maxShown) + more(machines),
-    activities.slice(0, maxShown).map(line).join('') + more(activities),
+    wrapped(...activities.slice(0, maxShown)) + more(activities),
     tasks.length === 0
       ? ''
-      : ['What to do:', ...tasks.slice(0, maxShown).flatMap(taskLines)].map(line).join('') + more(tasks)
+      : wrapped('What to do:', ...tasks.slice(0, maxShown).flatMap(taskLines)) + more(tasks)
   ].filter((paragraph) => paragraph !== '').join('\n')
 }
 
@@ -77,6 +80,12 @@ export async function printSummary (context: CtlContext): Promise<boolean> {
 /** Prints the table of machines. Returns false, and prints nothing, if the peer cannot provide it. */
 export async function printMachines (context: CtlContext): Promise<boolean> {
   const machines = await loadMachines(context, await loadInventory(context))
-  if (machines !== undefined) await context.out.text(formatMachines(machines))
-  return machines !== undefined
+  if (machines === undefined) return false
+  const list = await unlessUnsupported(clientOf(memberListApi, context.client, context).memberList())
+  await context.out.text(
+    list?.key === undefined
+      ? formatMachines(machines)
+      : `${formatMachines(withListed(machines, list), Infinity, list)}\n${wrapped(...statusNotes(list))}`
+  )
+  return true
 }

@@ -21,6 +21,7 @@ import { Repairs } from './overview/repairs.tsx'
 import { Summary } from './overview/summary.tsx'
 import type { Health } from './overview/use-health.ts'
 
+const AccessDialog = lazy(async () => (await import('./overview/access.tsx')).AccessDialog)
 const Details = lazy(async () => (await import('./overview/details.tsx')).Details)
 
 /** The polling interval in ms for the work of the reconciler and for alerts, which emit no events. */
@@ -50,6 +51,7 @@ export function OverviewView (
   const { report, alerts = [] } = valueOf(loaded) ?? {}
   const raft = useRaft(session)
   const [dialog, setDialog] = useState<{ readonly machine: string | undefined }>()
+  const [showsAccess, setShowsAccess] = useState(false)
   const open = (machine?: string): void => setDialog({ machine })
   const close = (): void => setDialog(undefined)
   const chosen = machines.find(({ id }) => id === dialog?.machine)
@@ -69,6 +71,7 @@ export function OverviewView (
           machines={machines}
           draining={new Set(report?.draining.map(({ id }) => id))}
           onOpen={mayChange(session) ? open : undefined}
+          onAccess={session.mode === 'remote' && raft === undefined ? () => setShowsAccess(true) : undefined}
         />
       )}
       <div class="overview-columns">
@@ -89,6 +92,7 @@ export function OverviewView (
         )}
       </details>
       {dialog !== undefined && dialog.machine === undefined && <AddMachineDialog onClose={close} />}
+      {showsAccess && <AccessDialog session={session} onClose={() => setShowsAccess(false)} />}
       {chosen !== undefined && (
         <MachineDialog
           session={session}

@@ -1,11 +1,16 @@
 /** Lays out tables for a terminal. */
 import { printable } from '../../../../src/encoding/printable.ts'
+import { wrapLine } from '../../cli/wrap.ts'
 
 const gap = '  '
 const wide = /[\p{sc=Han}\p{sc=Hangul}\p{Emoji_Presentation}\u3000-\u30ff\uff01-\uff60]/gu
 
 /** A pipe has no limit, so that each row stays on one line. */
 export const terminalWidth = (): number => process.stdout.isTTY ? process.stdout.columns || 80 : Infinity
+
+/** Escapes each paragraph, and wraps it to the terminal. */
+export const wrapped = (...paragraphs: readonly string[]): string =>
+  paragraphs.map((text) => `${wrapLine(printable(text), terminalWidth()).join('\n')}\n`).join('')
 
 /** Estimates the number of columns that a terminal uses for the text. */
 const widthOf = (text: string): number =>

@@ -1,4 +1,5 @@
 /** Resolves the names of machines in arguments. As with files, `NAME@TAG` selects one of several with the same name. */
+import type { MemberListStatus } from '../../../../src/api/definitions/member-list.ts'
 import { toArray } from '../../../../src/async/to-array.ts'
 import { asText } from '../../../../src/encoding/go/json.ts'
 import { machineName } from '../../../../src/history/machines.ts'
@@ -36,6 +37,9 @@ export const stateText = ({ state, lastSeen }: Machine): string =>
     ? `offline since ${formatDate(lastSeen)}`
     : { online: 'online', offline: 'offline', awaited: 'not seen yet', unresponsive: 'not responding' }[state]
 
+const asMachines = (members: readonly Member[]): readonly Machine[] =>
+  machinesOf({ self: '', members, inventory: undefined, spaces: new Map() })
+
 const goMembers = async ({ client, signal }: NameContext): Promise<readonly Member[]> =>
   (await toArray(client.peers({ signal }))).map(({ id, peername, error }): Member => ({
     id: asText(id, 'id'),
@@ -44,13 +48,30 @@ const goMembers = async ({ client, signal }: NameContext): Promise<readonly Memb
     state: asText(error, 'error') === '' ? 'present' : 'silent'
   }))
 
-/** Returns the peer ID for a name or a peer ID. Throws UsageError unless exactly one machine matches. */
-export async function resolveMachine (context: NameContext, text = ''): Promise<string> {
+/** Appends the peers that only the member list knows, such as closed tabs and revoked machines. */
+export function withListed (machines: readonly Machine[], { peers }: MemberListStatus): readonly Machine[] {
+  const known = new Set(machines.map(({ id }) => id))
+  const members = peers.filter(({ id }) => !known.has(id))
+    .map(({ id, name, kind, online }): Member => ({
+      id,
+      name,
+      isTab: kind === 'tab',
+      state: online ? 'present' : 'silent'
+    }))
+  return [...machines, ...asMachines(members)]
+}
+
+/**
+ * Returns the peer ID for a name or a peer ID. With `list`, the names are those of the member list. Throws UsageError
+ * unless exactly one machine matches.
+ */
+export async function resolveMachine (context: NameContext, text = '', list?: MemberListStatus): Promise<string> {
   if (!isPinswarm(context.program) || isPeerId(text)) return parsePeer(text, 'parsing peer ID')
   const hint = `To list the machines, run: ${context.program} peers ls`
   if (text === '') throw new UsageError(`give the name of a machine. ${hint}`)
-  const members = await loadMembers(context) ?? await goMembers(context)
-  const machines = machinesOf({ self: '', members, inventory: undefined, spaces: new Map() })
+  const machines = list === undefined
+    ? asMachines(await loadMembers(context) ?? await goMembers(context))
+    : withListed([], list)
   const selectors = meaningsOf(text)
   const found = machines.filter((machine) =>
     selectors.some(({ name, tag }) => nameOf(machine).normalize() === name && machine.id.endsWith(tag))

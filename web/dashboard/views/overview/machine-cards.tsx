@@ -13,6 +13,8 @@ interface Props {
   readonly canDrain: boolean
   /** Opens the dialog of a machine, or without an ID the one that adds a machine. Undefined for a reader. */
   readonly onOpen: ((machine?: string) => void) | undefined
+  /** Opens the member list. Undefined in a tab peer, and with Raft. */
+  readonly onAccess: (() => void) | undefined
 }
 
 function State ({ machine, isDraining }: { readonly machine: Machine, readonly isDraining: boolean }): JSX.Element {
@@ -80,11 +82,12 @@ const firstShown = 12
 
 export function MachineCards ({ machines, ...props }: Props & { readonly machines: readonly Machine[] }): JSX.Element {
   const [limit, setLimit] = useState(firstShown)
-  const { onOpen } = props
+  const { onOpen, onAccess } = props
   return (
     <section class="machines">
       <header class="panel-head">
         <h2>Machines</h2>
+        {onAccess !== undefined && <Button tone="quiet" onClick={onAccess}>Access…</Button>}
         {onOpen !== undefined && <Button tone="quiet" icon="add" onClick={() => onOpen()}>Add a machine</Button>}
       </header>
       <ul class="machine-grid" aria-label="Machines">

@@ -161,6 +161,7 @@ export function MachineDialog (props: Props): JSX.Element {
       {!isOffline && loaded.kind === 'loaded' && status === undefined && (
         <p>To drain a machine, open the dashboard of one that runs a current pinswarm.</p>
       )}
+      {canRemove && <p>A removed machine keeps its access until you revoke it, or change the cluster secret.</p>}
       {loaded.kind === 'failed' && <Failure what="Could not check the machine" error={loaded.error} />}
       {failure !== undefined && <Failure {...failure} />}
       <p class="muted">

@@ -1,10 +1,10 @@
 /** `ipfs-cluster-ctl peers ls`. */
-import { command, isForPerson, toggle } from '../command.ts'
-import { formatPeer } from '../format/peer.ts'
+import { command, isForPerson, toggle } from '../../command.ts'
+import { formatPeer } from '../../format/peer.ts'
 
 export const peersLs = command({
   description:
-    'On a terminal, pinswarm shows a table of all machines, including those that are offline.\n\nOtherwise, queries and lists all cluster peers. A peer that does not respond within 15 seconds is listed with an error.',
+    'On a terminal, pinswarm shows a table of all machines and their roles, including those that are offline.\n\nOtherwise, queries and lists all cluster peers. A peer that does not respond within 15 seconds is listed with an error.',
   examples: [
     ['peers ls', 'list the peers'],
     ['peers ls --long', 'list the peers with their IDs and addresses'],
@@ -13,7 +13,7 @@ export const peersLs = command({
   flags: { long: toggle('show IDs and addresses, even on a terminal') },
   run: async (context) => {
     const { client, flags, out, signal } = context
-    if (!flags.long && isForPerson(context) && await (await import('../summary.ts')).printMachines(context)) return
+    if (!flags.long && isForPerson(context) && await (await import('../../summary.ts')).printMachines(context)) return
     await out.values(client.peers({ signal }), formatPeer)
   }
 })

@@ -1,16 +1,16 @@
 /** `ipfs-cluster-ctl peers drain`. */
-import { drainJson } from '../../../../src/api/definitions/peers.ts'
-import { ApiError } from '../../../../src/api/errors.ts'
-import { backoffTime } from '../../../../src/async/backoff.ts'
-import { systemClock } from '../../../../src/component.ts'
-import type { JsonObject } from '../../../../src/encoding/go/json.ts'
-import { command, type CtlContext, toggle, UsageError } from '../command.ts'
-import { drainProgress, formatBlocked, formatDrain, statusOnlyNote, unprotectedWarning } from '../format/drain.ts'
-import { resolveMachine } from '../names/machines.ts'
-import { printableJson } from '../output.ts'
-import { duration } from '../pin-options.ts'
-import { isInteractive, statusLine } from '../progress.ts'
-import { WaitTimeoutError } from '../wait.ts'
+import { drainJson } from '../../../../../src/api/definitions/peers.ts'
+import { ApiError } from '../../../../../src/api/errors.ts'
+import { backoffTime } from '../../../../../src/async/backoff.ts'
+import { systemClock } from '../../../../../src/component.ts'
+import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
+import { command, type CtlContext, toggle, UsageError } from '../../command.ts'
+import { drainProgress, formatBlocked, formatDrain, statusOnlyNote, unprotectedWarning } from '../../format/drain.ts'
+import { resolveMachine } from '../../names/machines.ts'
+import { printableJson } from '../../output.ts'
+import { duration } from '../../pin-options.ts'
+import { isInteractive, statusLine } from '../../progress.ts'
+import { WaitTimeoutError } from '../../wait.ts'
 
 /**
  * The pause after a status request is at least this many times its duration, because it scans the pinset. The shorter

@@ -1,0 +1,113 @@
+/** Changes a role or the mode of the member list. Before the mode changes, it asks about each unlisted peer. */
+import { raceSignal } from 'race-signal'
+import { clientOf } from '../../../../../src/api/client/client-of.ts'
+import {
+  type ListedPeer,
+  memberListApi,
+  type MemberListStatus
+} from '../../../../../src/api/definitions/member-list.ts'
+import { ApiError } from '../../../../../src/api/errors.ts'
+import type { Json } from '../../../../../src/encoding/go/json.ts'
+import { printable } from '../../../../../src/encoding/printable.ts'
+import { machineName } from '../../../../../src/history/machines.ts'
+import {
+  type AccessChange,
+  nameOf,
+  previewNotes,
+  requestChange,
+  resultNotes
+} from '../../../../../src/overview/access.ts'
+import { nextLine } from '../../../prompt.ts'
+import { type CtlContext, repeated, toggle, UsageError, type Values } from '../../command.ts'
+import { table, wrapped } from '../../format/table.ts'
+import { askToConfirm } from '../../lists/lists.ts'
+import { resolveMachine } from '../../names/machines.ts'
+import { prettyJson } from '../../output.ts'
+
+export const adminNote =
+  'Changes need admin rights on a manager. `pinswarm` uses the admin.token in its folder. With --host, set CLUSTER_CREDENTIALS.'
+
+export const decisionFlags = {
+  members: repeated('NAME|ID,…', 'if the mode changes: the unlisted peers that become members'),
+  readers: repeated('NAME|ID,…', 'if the mode changes: the unlisted peers that become readers'),
+  unlisted: repeated('NAME|ID,…', 'if the mode changes: the peers that stay unlisted, and lose their rights'),
+  yes: toggle('ask no questions before the mode changes', 'y')
+} as const
+
+const groups = ['members', 'readers', 'unlisted'] as const
+type Group = typeof groups[number]
+type Options = Partial<Values<typeof decisionFlags>> & { readonly force: boolean }
+
+export async function requireMemberList ({ client, signal }: CtlContext): Promise<MemberListStatus> {
+  return await clientOf(memberListApi, client, { signal }).memberList().catch((cause: unknown) => {
+    if (!(cause instanceof ApiError && cause.code === 404)) throw cause
+    throw new UsageError(
+      'this machine has no member list, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact a manager',
+      { cause }
+    )
+  })
+}
+
+/** Prints `value` with `--enc json`, and `text` otherwise. */
+export const print = async ({ out }: CtlContext, value: Json, text: string): Promise<void> =>
+  await out.text(out.encoding === 'json' ? prettyJson(value) : text)
+
+/** Formats peers with their full IDs, because a peer can give itself any name. */
+export const formatRoles = (peers: readonly ListedPeer[]): string =>
+  [...table(['MACHINE', 'ROLE', 'ID'], peers.map((peer) => [nameOf(peer), peer.role ?? 'unlisted', peer.id]))].join('')
+
+async function askForGroup ({ err, signal }: CtlContext, peer: ListedPeer): Promise<Group> {
+  err(`\n${printable(nameOf(peer))} (${peer.online ? 'online' : 'offline'}) is not listed.\n  ID: ${peer.id}\n`)
+  if (peer.list === 'none') err('  It lacks the member list, so it should be a reader.\n')
+  for (;;) {
+    err('  Make it a member or a reader, or leave it unlisted? [m/r/u] ')
+    const answer = (await raceSignal(nextLine(process), signal))?.trim().toLowerCase()
+    if (answer === undefined) throw new UsageError('nothing was changed')
+    const group = groups.find((each) => answer !== '' && each.startsWith(answer))
+    if (group !== undefined) return group
+  }
+}
+
+export async function changeAccess (
+  context: CtlContext,
+  list: MemberListStatus,
+  change: AccessChange,
+  options: Options
+): Promise<void> {
+  const { client, signal, err } = context
+  const calls = clientOf(memberListApi, client, { signal })
+  const decisions: Record<Group, string[]> = { members: [], readers: [], unlisted: [] }
+  for (const group of groups) {
+    for (const text of options[group]?.flatMap((each) => each.split(',')) ?? []) {
+      if (text !== '') decisions[group].push(await resolveMachine(context, text.trim(), list))
+    }
+  }
+  const preview = await requestChange(calls, change, { ...decisions, force: options.force, dryRun: true })
+  if (preview.mode !== preview.previousMode && options.yes !== true && process.stdin.isTTY && process.stderr.isTTY) {
+    err(wrapped(...previewNotes(preview)))
+    for (const peer of preview.undecided) decisions[await askForGroup(context, peer)].push(peer.id)
+    if (!await askToConfirm('\nContinue?', context)) throw new UsageError('nothing was changed')
+  } else if (preview.undecided.length > 0) {
+    err(formatRoles(preview.undecided))
+    throw new UsageError(
+      `nothing was changed, because these machines would lose rights in a ${preview.mode} cluster. Name each in --members, --readers or --unlisted`
+    )
+  }
+  const result = await requestChange(calls, change, { ...decisions, force: options.force })
+  await print(context, memberListApi.memberSet.response.encode(result), wrapped(...resultNotes(change, result)))
+  if (result.warnings.length > 0) {
+    throw new Error(`the change is incomplete: ${result.warnings.join('; ')}. Run the command again`)
+  }
+}
+
+export async function changeRole (
+  context: CtlContext,
+  machine: string | undefined,
+  role: 'member' | 'reader' | 'revoked',
+  options: Options
+): Promise<void> {
+  const list = await requireMemberList(context)
+  const peer = await resolveMachine(context, machine, list)
+  const name = machineName(peer, list.peers.find(({ id }) => id === peer)?.name)
+  await changeAccess(context, list, { peer, name, role }, options)
+}

@@ -1,0 +1,103 @@
+/** `ipfs-cluster-ctl peers rm`. */
+import { clientOf } from '../../../../../src/api/client/client-of.ts'
+import { decoded } from '../../../../../src/api/client/route-call.ts'
+import { memberListApi } from '../../../../../src/api/definitions/member-list.ts'
+import { drainJson, peersApi } from '../../../../../src/api/definitions/peers.ts'
+import type { DrainStatus } from '../../../../../src/cluster/durability/drain-status.ts'
+import { every, systemClock } from '../../../../../src/component.ts'
+import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
+import { decodePingValue } from '../../../../../src/monitor/ping-value.ts'
+import { isPinswarm } from '../../../cli/command.ts'
+import { command, type CtlContext, toggle, UsageError } from '../../command.ts'
+import { statusOnlyNote, verificationProgress } from '../../format/drain.ts'
+import { resolveMachine } from '../../names/machines.ts'
+import { isInteractive, statusLine } from '../../progress.ts'
+import { changeRole, decisionFlags } from './change-access.ts'
+
+/** Runs `remove`, and shows the progress of the checks that it waits for. */
+async function withProgress (
+  { err }: CtlContext,
+  status: (signal: AbortSignal) => Promise<DrainStatus>,
+  remove: Promise<void>
+): Promise<void> {
+  const line = isInteractive() ? statusLine(err) : undefined
+  const ended = new AbortController()
+  let shown = ''
+  const showing = every(systemClock, 2000, async () => {
+    const { verification } = await status(ended.signal)
+    if (verification === undefined) return
+    const progress = verificationProgress(verification)
+    if (line === undefined && progress !== shown) err(`${progress}\n`)
+    line?.update(progress)
+    shown = progress
+  }, { signal: ended.signal, onError: () => {} })
+  try {
+    await remove
+  } finally {
+    ended.abort()
+    await showing
+    line?.clear()
+  }
+}
+
+/** Returns true if a server is online that cannot check its blocks: a Go peer or an earlier release. */
+const hasStatusOnlyServers = async ({ client, signal }: CtlContext): Promise<boolean> =>
+  (await client.metrics('ping', { signal })).some((metric) => {
+    const { verifies, light } = decodePingValue(asText(asObject(metric, 'metric')['value'], 'value'))
+    return verifies !== true && light !== true
+  })
+
+/** Returns a note on how to lock out a removed peer. `ipfs-cluster-ctl` prints it only if there is a member list. */
+async function accessNote ({ client, signal, program }: CtlContext, peer: string): Promise<string> {
+  const list = await clientOf(memberListApi, client, { signal }).memberList().catch(() => undefined)
+  const note = 'The machine keeps its access to the cluster. To lock it out,'
+  if (list?.key === undefined) return isPinswarm(program) ? `${note} see:\n  ${program} secret rotate --help\n` : ''
+  const access = list.peers.find(({ id }) => id === peer)?.access
+  if (access === 'none' || (access === undefined && list.mode === 'closed')) return ''
+  return `${note} run${list.isManager ? '' : ' on a manager'}:\n${program} peers rm --revoke ${peer}\n`
+}
+
+export const peersRm = command({
+  usage: '<NAME|ID>',
+  notes: 'Only pinswarm accepts a NAME. `pinswarm peers ls` lists the names.',
+  description:
+    `Removes a peer from the cluster. An offline peer can always be removed. With repair, its pins are then replicated to other peers without waiting for the grace period.
+
+A running peer is refused if it holds the last replica of a pin or, with repair, until "peers drain" has moved its pins. Another server first hashes each pin that the peer holds, which takes as long as reading it. With Raft, a removed peer stops by itself. With CRDT, a peer is a member for as long as it runs, so stop it too: without repair, stop it first.
+
+A removed peer keeps its access, unless you pass --revoke on a manager, with admin rights. That disconnects it at once, without a drain. It also closes an open cluster to unlisted peers, or restricts one that has rewards or a public invitation.`,
+  examples: [
+    ['peers rm attic', 'remove an offline or drained peer'],
+    ['peers rm --revoke laptop', 'lock out a stolen or untrusted peer']
+  ],
+  flags: {
+    force: toggle(
+      'remove the peer even if content would be lost, or too few Raft voters would remain reachable to form a majority'
+    ),
+    revoke: toggle('also end its access to the cluster'),
+    ...decisionFlags
+  },
+  needsAdmin: ({ revoke }) => revoke,
+  run: async (context) => {
+    const { client, args, flags, signal, err } = context
+    if (flags.revoke) return await changeRole(context, args[0], 'revoked', flags)
+    if ([flags.members, flags.readers, flags.unlisted].flat().length > 0) {
+      throw new UsageError('--members, --readers and --unlisted need --revoke')
+    }
+    const peer = await resolveMachine(context, args[0])
+    const status = async (abort: AbortSignal | undefined): Promise<DrainStatus> =>
+      drainJson.decode(await client.peerDrainStatus(peer, { signal: abort }), 'drain')
+    await withProgress(context, status, client.peerRemove(peer, { signal, force: flags.force }))
+    // The status costs a request for each pin, so skip it if there can be no note.
+    if (!flags.force && await hasStatusOnlyServers(context).catch(() => true)) {
+      err(await status(signal).then(statusOnlyNote, () => ''))
+    }
+    // Only a CRDT peer, which lacks the Raft route, keeps running. Failures of these requests do not affect the result.
+    const members = await client.raft({ signal }).then(() => [], async () => await client.members({ signal }))
+      .catch(() => [])
+    if (decoded(peersApi.members, members).some(({ id, state }) => id === peer.toString() && state === 'present')) {
+      err('The peer is still running. It gets no new pins, and leaves the cluster when you stop it.\n')
+    }
+    err(await accessNote(context, peer))
+  }
+})

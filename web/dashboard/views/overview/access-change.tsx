@@ -1,0 +1,136 @@
+/** The dialog that previews a change of the member list, asks about unlisted machines, and reports the result. */
+import type { ComponentChildren, JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import type { ClientOf } from '../../../../src/api/client/client-of.ts'
+import type { ListedPeer, memberListApi, MemberListChange } from '../../../../src/api/definitions/member-list.ts'
+import { errorCodeOf } from '../../../../src/error-codes.ts'
+import { type AccessChange, nameOf, previewNotes, requestChange, resultNotes } from '../../../../src/overview/access.ts'
+import type { Session } from '../../session/session.ts'
+import { Select } from '../../ui/field.tsx'
+import { Badge, Button, Checkbox, Dialog, Failure, Loading, Notice, useLoaded, valueOf } from '../../ui/index.ts'
+
+export interface Pending {
+  /** The routes, with admin rights. */
+  readonly calls: ClientOf<typeof memberListApi>
+  readonly change: AccessChange
+}
+
+export const Sentences = ({ texts }: { readonly texts: readonly string[] }): JSX.Element => (
+  <>{texts.map((text) => <p key={text}>{text}</p>)}</>
+)
+
+export function PeerRow (
+  { peer, children }: { readonly peer: ListedPeer, readonly children: ComponentChildren }
+): JSX.Element {
+  const { id, role = 'unlisted', kind, online, list } = peer
+  const facts = [
+    `…${id.slice(-8)}`,
+    kind === 'tab' && 'browser',
+    !online && 'offline',
+    list === 'none' && 'lacks the list'
+  ]
+  return (
+    <li>
+      <div class="role-name">
+        <strong dir="auto">{nameOf(peer)}</strong> <Badge tone={role === 'revoked' ? 'bad' : 'idle'}>{role}</Badge>
+        <p class="muted" title={id}>{facts.filter(Boolean).join(', ')}</p>
+      </div>
+      <div>{children}</div>
+    </li>
+  )
+}
+
+const answers = [['', 'Choose…'], ['members', 'Member'], ['readers', 'Reader'], ['unlisted', 'Leave unlisted']] as const
+type Answer = typeof answers[number][0]
+
+const roleEffects = {
+  member: 'A member can read, change and remove all files.',
+  reader: 'A reader stores and reads files, but cannot change them.',
+  revoked: 'The other machines disconnect it at once, and automatic repair replaces its copies.'
+}
+
+const titleOf = (change: AccessChange): string =>
+  'mode' in change
+    ? `Switch to ${change.mode}`
+    : change.role === 'revoked'
+    ? `Revoke ${change.name}`
+    : `Make ${change.name} a ${change.role}`
+
+export function ChangeDialog (
+  { session, calls, change, onClose }: Pending & { readonly session: Session, readonly onClose: () => void }
+): JSX.Element {
+  // The preview skips the checks, which can take long. The change itself runs them.
+  const [loaded, reload] = useLoaded(
+    session,
+    'preview',
+    async () => await requestChange(calls, change, { dryRun: true, force: true })
+  )
+  const preview = valueOf(loaded)
+  const undecided = preview?.undecided ?? []
+  const [chosen, setChosen] = useState<Readonly<Record<string, Answer>>>({})
+  const [force, setForce] = useState(false)
+  const [isBusy, setBusy] = useState(false)
+  const [failure, setFailure] = useState<unknown>()
+  const [result, setResult] = useState<MemberListChange>()
+  const idsWith = (answer: Answer): string[] =>
+    undecided.map(({ id }) => id).filter((id) => (chosen[id] ?? '') === answer)
+  const apply = (): void => {
+    setBusy(true)
+    setFailure(undefined)
+    const decisions = { members: idsWith('members'), readers: idsWith('readers'), unlisted: idsWith('unlisted'), force }
+    void requestChange(calls, change, decisions).then(setResult, (error: unknown) => {
+      setFailure(error)
+      // Another unlisted machine may have connected since the preview.
+      reload()
+    }).finally(() => setBusy(false))
+  }
+  const isRevocation = 'role' in change && change.role === 'revoked'
+  const actions = (
+    <>
+      <Button onClick={onClose}>{result === undefined ? 'Cancel' : 'Done'}</Button>
+      {result?.warnings.length !== 0 && (
+        <Button
+          tone={isRevocation ? 'danger' : 'primary'}
+          busy={isBusy}
+          disabled={preview === undefined || idsWith('').length > 0}
+          onClick={apply}
+        >
+          {result !== undefined ? 'Try again' : isRevocation ? 'Revoke' : 'Apply'}
+        </Button>
+      )}
+    </>
+  )
+  return (
+    <Dialog title={titleOf(change)} onClose={onClose} actions={actions}>
+      {loaded.kind === 'loading' && <Loading />}
+      {loaded.kind === 'failed' && <Failure what="This change is not possible" error={loaded.error} />}
+      {result === undefined && preview !== undefined && (
+        <Sentences texts={[...'role' in change ? [roleEffects[change.role]] : [], ...previewNotes(preview)]} />
+      )}
+      {result === undefined && undecided.length > 0 && (
+        <>
+          <p>Choose a role for each unlisted machine. One that lacks the list should be a reader.</p>
+          <ul class="roles" aria-label="Unlisted machines">
+            {undecided.map((peer) => (
+              <PeerRow key={peer.id} peer={peer}>
+                <Select
+                  quiet
+                  label={`Role of ${nameOf(peer)}`}
+                  value={chosen[peer.id] ?? ''}
+                  options={answers}
+                  onChange={(answer) => setChosen({ ...chosen, [peer.id]: answer })}
+                />
+              </PeerRow>
+            ))}
+          </ul>
+        </>
+      )}
+      {result !== undefined && <Sentences texts={resultNotes(change, result)} />}
+      {result?.warnings.map((text) => <Notice key={text} tone="warning">{text}</Notice>)}
+      {failure !== undefined && <Failure what="Could not make the change" error={failure} />}
+      {result === undefined && (force || errorCodeOf(failure) === 'needs_force') && (
+        <Checkbox label="Force the change, although files may be lost" checked={force} onChange={setForce} />
+      )}
+    </Dialog>
+  )
+}

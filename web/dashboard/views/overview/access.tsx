@@ -1,0 +1,95 @@
+/** The dialog that shows the member list, and starts changes of a role, the mode or the key. */
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { type ListedPeer, memberListApi, type MemberListStatus } from '../../../../src/api/definitions/member-list.ts'
+import { type AccessChange, keyNotes, nameOf, statusNotes } from '../../../../src/overview/access.ts'
+import { unlessNotFound } from '../../session/optional-route.ts'
+import type { Session } from '../../session/session.ts'
+import { asAdmin } from '../../ui/admin.tsx'
+import { Button, confirm, Dialog, Failure, Loading, Notice, useLoaded, valueOf } from '../../ui/index.ts'
+import { ChangeDialog, PeerRow, type Pending, Sentences } from './access-change.tsx'
+
+type OnChange = (change: AccessChange) => void
+
+function RoleButtons ({ peer, onChange }: { readonly peer: ListedPeer, readonly onChange: OnChange }): JSX.Element {
+  return (
+    <>
+      {(['member', 'reader', 'revoked'] as const).filter((role) => role !== peer.role).map((role) => (
+        <Button key={role} tone="quiet" onClick={() => onChange({ peer: peer.id, name: nameOf(peer), role })}>
+          {role === 'revoked' ? 'Revoke…' : `Make ${role}…`}
+        </Button>
+      ))}
+    </>
+  )
+}
+
+function Roles ({ list, onChange }: { readonly list: MemberListStatus, readonly onChange: OnChange }): JSX.Element {
+  const { key, isManager, peers } = list
+  return (
+    <>
+      <Sentences texts={statusNotes(list)} />
+      {key !== undefined && !isManager && (
+        <Notice>To change roles, open the dashboard of a manager. If all managers are lost, replace the key.</Notice>
+      )}
+      <ul class="roles" aria-label="Roles">
+        {peers.map((peer) => (
+          <PeerRow key={peer.id} peer={peer}>
+            {isManager && peer.role !== 'manager' && <RoleButtons peer={peer} onChange={onChange} />}
+          </PeerRow>
+        ))}
+      </ul>
+    </>
+  )
+}
+
+export function AccessDialog (
+  { session, onClose }: { readonly session: Session, readonly onClose: () => void }
+): JSX.Element {
+  const [loaded, reload] = useLoaded(
+    session,
+    'member list',
+    async (signal) => await unlessNotFound(clientOf(memberListApi, session.client.json, { signal }).memberList()),
+    ['member:changed']
+  )
+  const list = valueOf(loaded)
+  const [pending, setPending] = useState<Pending>()
+  const [failure, setFailure] = useState<unknown>()
+  const withCalls = (work: (calls: Pending['calls']) => Promise<void>): void => {
+    setFailure(undefined)
+    asAdmin(session, async (client) => await work(clientOf(memberListApi, client.json))).catch(setFailure)
+  }
+  const begin: OnChange = (change) => withCalls(async (calls) => setPending({ calls, change }))
+  const end = (): void => {
+    setPending(undefined)
+    reload()
+  }
+  const keyAction = list?.key === undefined ? 'Create a member list' : 'Replace the key'
+  const createKey = (before: MemberListStatus): void =>
+    withCalls(async (calls) => {
+      const text = keyNotes(before).join(' ')
+      if (await confirm({ title: `${keyAction}?`, text, action: keyAction, danger: true })) await calls.memberKey()
+      reload()
+    })
+  if (pending !== undefined) return <ChangeDialog session={session} {...pending} onClose={end} />
+  const actions = list && (
+    <>
+      <Button tone="quiet" onClick={() => createKey(list)}>{keyAction}…</Button>
+      {list.isManager
+        && (['restricted', 'closed'] as const).filter((mode) => mode !== list.mode).map((mode) => (
+          <Button key={mode} onClick={() => begin({ mode })}>Switch to {mode}…</Button>
+        ))}
+    </>
+  )
+  return (
+    <Dialog title="Access" wide onClose={onClose} actions={actions}>
+      {loaded.kind === 'loading' && <Loading />}
+      {loaded.kind === 'failed' && <Failure what="Could not load the member list" error={loaded.error} />}
+      {loaded.kind === 'loaded' && list === undefined && (
+        <p>To manage access, open the dashboard of a machine that runs a current pinswarm.</p>
+      )}
+      {failure !== undefined && <Failure what="Could not change the member list" error={failure} />}
+      {list !== undefined && <Roles list={list} onChange={begin} />}
+    </Dialog>
+  )
+}
