@@ -19,7 +19,7 @@ import type { Folder } from './folder/folder.ts'
 import { refuseForeign } from './folder/foreign-store.ts'
 import { decodeIdentity } from './folder/identity.ts'
 import { FolderLockedError, lockFolder } from './folder/lock.ts'
-import { readTokens } from './folder/tokens.ts'
+import { readTokenFile, tokenFiles } from './folder/tokens.ts'
 import { listen, listenOptions } from './http/listen.ts'
 import { RaftFolder } from './raft/raft-folder.ts'
 import { codeOf, readIfExists } from './system/files.ts'
@@ -63,9 +63,11 @@ export async function inspectStart (components: StartComponents, { resync = fals
   if (ipfsproxy !== undefined && ipfsConnector.kind === 'ipfshttp') {
     await check('api.ipfsproxy', () => upstreamOf(ipfsproxy.nodeMultiaddress, ipfsproxy.nodeHttps))
   }
-  await readTokens(folder).catch((error: unknown) => {
-    findings.warn('tokens.json', ` cannot be read, so all tokens are rejected: ${errorText(error)}`)
-  })
+  for (const file of tokenFiles) {
+    await readTokenFile(folder, file).catch((error: unknown) => {
+      findings.warn(file, ` cannot be read, so all tokens in it are rejected: ${errorText(error)}`)
+    })
+  }
   if (!resync) {
     await check('datastore', async () => {
       await inspectStore(folder, config)

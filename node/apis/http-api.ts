@@ -84,6 +84,7 @@ export async function openHttpApi (
   const api = create({
     login: config.basicAuthCredentials === null ? undefined : loginWith(() => credentials(section)),
     tokens: tokenGate(tokensOf(folder, logger.forComponent(section))),
+    log: logger.forComponent(section),
     headers: config.headers,
     cors: {
       allowedOrigins: config.corsAllowedOrigins,

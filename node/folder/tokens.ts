@@ -1,30 +1,38 @@
-/** Stores a folder's scoped API tokens in `tokens.json`, readable only by its owner. */
+/** Stores a folder's scoped API tokens in files that only its owner can read. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isUploadToken } from '../../src/api/auth/scopes.ts'
 import type { TokenRecord, TokenSource } from '../../src/api/auth/tokens.ts'
-import { decodeTokens, encodeTokens } from '../../src/api/auth/tokens.ts'
+import { decodeTokens, encodeTokens, maxTokens } from '../../src/api/auth/tokens.ts'
+import { KeyedLock } from '../../src/async/keyed-lock.ts'
 import type { Logger } from '../../src/component.ts'
+import { CodedError } from '../../src/error-codes.ts'
 import { decodeText, parseJsonText } from '../../src/input/text.ts'
 import { bytesIfExists, codeOf, fileVersion, writeAtomic } from '../system/files.ts'
 import type { Folder } from './folder.ts'
 import type { FolderLock } from './lock.ts'
 import { FolderLockedError, lockFile } from './lock.ts'
 
-const pathOf = (folder: Folder): string => folder.at('tokens.json')
+/** Upload tokens have a file of their own, because releases up to 0.3.0 reject a file with an unknown scope. */
+export const tokenFiles = ['tokens.json', 'upload-tokens.json'] as const
+type TokenFile = typeof tokenFiles[number]
 
-/** Reads all tokens, including expired ones. Throws if the file is unreadable. */
-export async function readTokens (folder: Folder): Promise<readonly TokenRecord[]> {
-  const bytes = await bytesIfExists(pathOf(folder))
+/** Reads the tokens of one file, except for expired upload tokens. Throws if the file is unreadable. */
+export async function readTokenFile (folder: Folder, file: TokenFile): Promise<readonly TokenRecord[]> {
+  const bytes = await bytesIfExists(folder.at(file))
   if (bytes === undefined) return []
-  const text = decodeText(bytes, 'tokens.json')
+  const text = decodeText(bytes, file)
   try {
-    return decodeTokens(text)
+    return decodeTokens(text).filter((token) => !isUploadToken(token) || (token.expiresAt ?? Infinity) > Date.now())
   } catch (error) {
     // Parse the text again to throw a better error: for invalid JSON, this call reports the position of the syntax
     // error.
-    parseJsonText(text, 'tokens.json')
+    parseJsonText(text, file)
     throw error
   }
 }
+
+export const readTokens = async (folder: Folder): Promise<readonly TokenRecord[]> =>
+  (await Promise.all(tokenFiles.map(async (file) => await readTokenFile(folder, file)))).flat()
 
 /** Number of attempts to take the lock, and the delay between them in ms. An update takes only a few ms. */
 const maxAttempts = 200
@@ -41,43 +49,79 @@ async function waitForLock (path: string): Promise<FolderLock> {
   }
 }
 
-/** Updates the tokens with `change`, holding a lock that blocks concurrent updates. */
+/** Queues the updates of this process, which would otherwise poll for the lock file and time out in a burst. */
+const updates = new KeyedLock()
+
+/** Updates the tokens of one file with `change`, holding a lock that blocks concurrent updates. */
 export async function changeTokens (
   folder: Folder,
-  change: (tokens: readonly TokenRecord[]) => readonly TokenRecord[]
+  change: (tokens: readonly TokenRecord[]) => readonly TokenRecord[],
+  file: TokenFile = 'tokens.json'
 ): Promise<void> {
-  const lock = await waitForLock(folder.at('tokens.lock'))
+  const lockPath = folder.at('tokens.lock')
+  const endTurn = await updates.acquire(lockPath)
+  let lock: FolderLock | undefined
   try {
-    const text = encodeTokens(change(await readTokens(folder)))
+    lock = await waitForLock(lockPath)
+    const tokens = change(await readTokenFile(folder, file))
+    if (tokens.length > maxTokens) {
+      const message = `${file} is limited to ${maxTokens} tokens. Revoke some, and give new ones a short lifetime`
+      throw new CodedError(message, { errorCode: 'conflict' })
+    }
+    const text = encodeTokens(tokens)
     // Validate before writing: a file that exceeds the limits could not be read back, which would disable every token.
     decodeTokens(text)
-    await writeAtomic(pathOf(folder), text, 0o600)
+    await writeAtomic(folder.at(file), text, 0o600)
   } finally {
-    await lock.release()
+    await Promise.resolve(lock?.release()).finally(endTurn)
   }
 }
 
+export async function addToken (folder: Folder, record: TokenRecord): Promise<void> {
+  await changeTokens(
+    folder,
+    (tokens) => [...tokens, record],
+    isUploadToken(record) ? 'upload-tokens.json' : 'tokens.json'
+  )
+}
+
+/** Returns the removed token, or undefined if none has this ID. */
+export async function removeToken (folder: Folder, id: string): Promise<TokenRecord | undefined> {
+  for (const file of tokenFiles) {
+    const record = (await readTokenFile(folder, file)).find((token) => token.id === id)
+    if (record === undefined) continue
+    await changeTokens(folder, (tokens) => tokens.filter((token) => token.id !== id), file)
+    return record
+  }
+  return undefined
+}
+
 /**
- * Returns a token source that reloads the file whenever it changes, so that no restart is needed. If the file is
- * unreadable, all scoped tokens are rejected.
+ * Returns a token source that reloads each file whenever it changes, so that no restart is needed. If a file is
+ * unreadable, its tokens are rejected.
  */
 export function tokensOf (folder: Folder, log: Logger): TokenSource {
+  const [scoped, upload] = [tokensIn(folder, 'tokens.json', log), tokensIn(folder, 'upload-tokens.json', log)]
+  return { find: async (id) => await scoped.find(id) ?? await upload.find(id) }
+}
+
+function tokensIn (folder: Folder, file: TokenFile, log: Logger): TokenSource {
   let version: string | undefined
   let loading: Promise<ReadonlyMap<string, TokenRecord>> = Promise.resolve(new Map())
   const load = async (): Promise<ReadonlyMap<string, TokenRecord>> => {
     try {
-      return new Map((await readTokens(folder)).map((record) => [record.id, record]))
+      return new Map((await readTokenFile(folder, file)).map((record) => [record.id, record]))
     } catch (error) {
       // After a system error, read the file again on the next lookup, because the error may go away without the file
       // changing.
       if (codeOf(error) !== undefined) version = undefined
-      log.error('cannot read tokens.json, so all scoped tokens are rejected:', error)
+      log.error(`cannot read ${file}, so all tokens in it are rejected:`, error)
       return new Map()
     }
   }
   return {
     find: async (id) => {
-      const current = await fileVersion(pathOf(folder))
+      const current = await fileVersion(folder.at(file))
       if (current !== version) {
         version = current
         loading = load()

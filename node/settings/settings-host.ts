@@ -1,18 +1,20 @@
 /** The settings of a running server: its configuration file, its API tokens and its webhook. */
 import { statfs } from 'node:fs/promises'
+import { isUploadToken } from '../../src/api/auth/scopes.ts'
 import { ApiError, orBadRequest } from '../../src/api/errors.ts'
 import type { SettingsHost } from '../../src/api/routes/settings.ts'
 import { within } from '../../src/async/signals.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import { systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
+import { whyNoUploadTokens } from '../../src/config/open-apis.ts'
 import type { History } from '../../src/history/history.ts'
 import type { Webhook } from '../../src/history/webhook.ts'
 import { namesIn, settingKeys, settingNames, valuesOf, withSettings } from '../../src/settings/settings.ts'
 import { storageUseOf } from '../../src/settings/storage-use.ts'
 import type { SettingName, Settings } from '../../src/settings/types.ts'
 import type { Folder } from '../folder/folder.ts'
-import { changeTokens, readTokens } from '../folder/tokens.ts'
+import { addToken, readTokens, removeToken } from '../folder/tokens.ts'
 import { blocksFolder } from '../ipfs/pins-folder.ts'
 import { diskFree } from '../system/disk-free.ts'
 import type { ConfigFile } from './config-file.ts'
@@ -100,15 +102,18 @@ export const settingsHost = (
 
   tokens: async () => await readTokens(folder),
 
+  whyNoUploadTokens: (requiresLogin) => whyNoUploadTokens(config().api, requiresLogin),
+
+  // A web app creates an upload token at every login, so those would displace all other entries of the history.
   addToken: async (record) => {
-    await changeTokens(folder, (tokens) => [...tokens, record])
-    history.add({ kind: 'settings:changed', text: 'Created an API token' })
+    await addToken(folder, record)
+    if (!isUploadToken(record)) history.add({ kind: 'settings:changed', text: 'Created an API token' })
   },
 
   revokeToken: async (id) => {
-    if (!(await readTokens(folder)).some((token) => token.id === id)) return false
-    await changeTokens(folder, (tokens) => tokens.filter((token) => token.id !== id))
-    history.add({ kind: 'settings:changed', text: 'Revoked an API token' })
+    const record = await removeToken(folder, id)
+    if (record === undefined) return false
+    if (!isUploadToken(record)) history.add({ kind: 'settings:changed', text: 'Revoked an API token' })
     return true
   }
 })

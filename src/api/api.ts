@@ -2,7 +2,7 @@
 import type { Cluster } from '../cluster/cluster.ts'
 import type { JsonObject } from '../encoding/go/json.ts'
 import { clusterOf } from './auth/token-gate.ts'
-import { allRoutes } from './definitions/all.ts'
+import { allRoutes, uploadScopes } from './definitions/all.ts'
 import type { Endpoint } from './definitions/operations.ts'
 import { failureWith } from './http/response.ts'
 import { createRouter } from './router.ts'
@@ -65,7 +65,7 @@ export function createApi (cluster: Cluster, { invitation, describe, routes = []
     ...options,
     routes: [...restRoutes, ...routes].map((
       [method, path, handler, operation]
-    ): Route<RouteContext> => [method, path, handler, allRoutes[operation].scopes]),
+    ): Route<RouteContext> => [method, path, handler, allRoutes[operation].scopes, uploadScopes[operation]]),
     context: (parts) => ({
       ...parts,
       cluster: clusterOf(cluster, options.tokens, parts.grant),

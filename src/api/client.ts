@@ -34,15 +34,17 @@ import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import type { ContentOptions, RemoteNode } from './client/content.ts'
-import { nodeOf } from './client/content.ts'
+import { fileOf, nodeOf } from './client/content.ts'
 import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
 import type { Invite } from './client/invite.ts'
 import type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-client.ts'
 import { JsonClient } from './client/json-client.ts'
+import { linkClient, type PrivateLinkClient } from './client/links.ts'
 import { type NameClient, nameClient } from './client/name-client/name-client.ts'
 import { named } from './client/named.ts'
 import type { EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
 import { decoded, decodedLines, requestOf } from './client/route-call.ts'
+import { type TokenClient, tokenClient } from './client/tokens.ts'
 import type { WaitOptions } from './client/wait.ts'
 import { waitForStatus } from './client/wait.ts'
 import { editingApi } from './definitions/editing.ts'
@@ -128,10 +130,16 @@ export class ClusterClient {
   readonly json: JsonClient
   /** Reads, publishes and watches names. Go peers and pinswarm 0.3.0 respond with 404. */
   readonly names: NameClient
+  /** Manages API tokens. Go peers and browser tabs respond with 404. */
+  readonly tokens: TokenClient
+  /** Manages private links. Go peers and browser tabs respond with 404. */
+  readonly links: PrivateLinkClient
 
   constructor (options: ClientOptions = {}) {
     this.json = new JsonClient(options)
-    this.names = nameClient(this)
+    this.names = nameClient(this, { readsByName: options.credentials !== undefined })
+    this.tokens = tokenClient(this.json)
+    this.links = linkClient(this.json)
   }
 
   async id (options?: AbortOptions): Promise<PeerInfo> {
@@ -273,15 +281,7 @@ export class ClusterClient {
     target: Identifier,
     options?: ContentOptions & { readonly offset?: bigint | number | undefined }
   ): AsyncIterable<Uint8Array> {
-    const response = await this.json.content(target, options)
-    const node = await nodeOf(response)
-    if (node.kind !== 'file') {
-      // Cancel the response body by starting to read it and breaking out of the loop. Otherwise the unread data would
-      // keep the connection open.
-      for await (const _ of response.body) break
-      throw new ApiError(0, `${target.toString()} is a ${node.kind}`)
-    }
-    yield* node.content
+    yield* fileOf(await this.json.content(target, options), target.toString())
   }
 
   async repoGc (options?: RepoGcOptions): Promise<ReadonlyMap<string, RepoGc>> {

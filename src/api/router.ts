@@ -41,7 +41,7 @@ export const errorResponse = (problem: Problem, error: unknown): ApiResponse =>
   problem(statusOf(error), errorText(error), [], candidatesIn(error), errorCodeOf(error))
 
 /**
- * Percent-decodes a path parameter. With `allowBytes`, the result need not be valid UTF-8. Only `GET /ipfs/…` allows
+ * Percent-decodes a path parameter. With `allowBytes`, the result need not be valid UTF-8. Only downloads allow
  * this, because the other routes pass their parameters to kubo as text.
  */
 function decodeSegment (text: string, allowBytes: boolean): string {
@@ -98,7 +98,7 @@ export function createRouter<C> (
             isAuthenticated,
             grant,
             query: new URLSearchParams(search),
-            param: (name) => decodeSegment(params[name] ?? '', path.startsWith('/ipfs/'))
+            param: (name) => decodeSegment(params[name] ?? '', name === 'path' && /^\/(?:ipfs|names)\//.test(path))
           })
         )
         return response.with(extra)

@@ -2,10 +2,13 @@
  * The request handling shared by all HTTP APIs of a peer: authentication, CORS, redirects and routing. An API is one
  * function from request to response; HTTP server adapters only handle the transport.
  */
-import type { Clock } from '../component.ts'
+import type { Clock, Logger } from '../component.ts'
 import { systemClock } from '../component.ts'
 import type { Caller, Login } from './auth/auth.ts'
+import { hasScope, isUploadToken } from './auth/scopes.ts'
 import type { TokenGate } from './auth/token-gate.ts'
+import { type Grant, uploadPrefix } from './auth/tokens.ts'
+import { withoutDetails } from './auth/upload-errors.ts'
 import type { CorsOptions } from './http/cors.ts'
 import { createCors } from './http/cors.ts'
 import type { Problem } from './http/problem.ts'
@@ -31,6 +34,8 @@ export interface ServiceOptions {
   readonly login?: Login | undefined
   /** Scoped tokens to accept in addition to the credentials. @default none */
   readonly tokens?: TokenGate | undefined
+  /** Receives the causes of the failures that upload tokens are not told. @default silent */
+  readonly log?: Logger | undefined
   /** @default systemClock */
   readonly clock?: Clock | undefined
 }
@@ -57,6 +62,14 @@ export interface Api {
   readonly close: () => void
 }
 
+/** Returns the reason why a token may not use a route, or undefined if it may. */
+function whyRefused<C> (grant: Grant, [, , , scopes = ['admin'], uploadScopes]: Route<C>): string | undefined {
+  const needed = isUploadToken(grant) ? uploadScopes : scopes
+  if (needed === undefined) return `an upload token can use only the names that begin with "${uploadPrefix(grant)}"`
+  const missing = needed.filter((scope) => !hasScope(grant, scope))
+  return missing.length > 0 ? `this token lacks the scope ${missing.join(', ')}` : undefined
+}
+
 export function createService<C> (
   {
     routes,
@@ -67,6 +80,7 @@ export function createService<C> (
     headers = {},
     login,
     tokens,
+    log,
     clock = systemClock
   }: ServiceComponents<C>
 ): Api {
@@ -85,17 +99,15 @@ export function createService<C> (
         extra
       )
     }
-    const isAdmin = grant?.scopes.includes('admin') === true
-    return await router.route(request, {
-      isAuthenticated: user !== undefined || isAdmin,
+    const response = await router.route(request, {
+      isAuthenticated: user !== undefined || (grant !== undefined && hasScope(grant, 'admin')),
       grant,
-      refusal: ([, , , needed = ['admin']]) => {
-        const missing = grant === undefined || isAdmin ? [] : needed.filter((scope) => !grant.scopes.includes(scope))
-        return missing.length > 0
-          ? problem(403, `forbidden: this token lacks the scope ${missing.join(', ')}`)
-          : undefined
+      refusal: (found) => {
+        const reason = grant && whyRefused(grant, found)
+        return reason === undefined ? undefined : problem(403, `forbidden: ${reason}`)
       }
     })
+    return isUploadToken(grant) ? withoutDetails(response, log) : response
   }
 
   return {

@@ -6,17 +6,18 @@ import type { Findings } from './schema/diagnostics.ts'
 
 const isExposed = (address: Multiaddr): boolean => address.getComponents()[0]?.name !== 'unix' && !isLoopback(address)
 
-/** Adds a warning for each API that listens on a non-loopback address without requiring credentials. */
-export function warnAboutOpenApis (api: Config['api'], findings: Findings): void {
+interface OpenApi {
+  readonly key: string
+  readonly exposed: readonly Multiaddr[]
+  readonly remedy: string
+}
+
+/** Lists the settings that make an API without credentials listen on a non-loopback address. */
+function openApis (api: Config['api']): readonly OpenApi[] {
+  const found: OpenApi[] = []
   const check = (key: string, addresses: readonly Multiaddr[], remedy: string): void => {
     const exposed = addresses.filter(isExposed)
-    if (exposed.length === 0) return
-    findings.warn(
-      key,
-      ` opens the API to other machines without credentials: anyone who reaches ${
-        exposed.join(' or ')
-      } can pin and unpin. ${remedy}`
-    )
+    if (exposed.length > 0) found.push({ key, exposed, remedy })
   }
   for (const section of ['restapi', 'pinsvcapi'] as const) {
     const config = api[section]
@@ -30,4 +31,26 @@ export function warnAboutOpenApis (api: Config['api'], findings: Findings): void
     api.ipfsproxy?.listenMultiaddress ?? [],
     'The IPFS proxy has no authentication: listen on 127.0.0.1, or restrict the port with a firewall'
   )
+  return found
+}
+
+export function warnAboutOpenApis (api: Config['api'], findings: Findings): void {
+  for (const { key, exposed, remedy } of openApis(api)) {
+    const risk = `anyone who reaches ${exposed.join(' or ')} can pin and unpin`
+    findings.warn(key, ` opens the API to other machines without credentials: ${risk}. ${remedy}`)
+  }
+}
+
+/** Returns why the users of a web app could avoid the limits of their upload tokens, or undefined if they cannot. */
+export function whyNoUploadTokens (
+  api: Config['api'],
+  requiresLogin = api.restapi?.basicAuthCredentials != null
+): string | undefined {
+  const risk = 'an upload token would not limit its user, because'
+  if (!requiresLogin) {
+    return `${risk} the REST API requires no credentials. Set api.restapi.basic_auth_credentials, and restart`
+  }
+  const [open] = openApis(api)
+  return open
+    && `${risk} ${open.key} opens an API to other machines without credentials. Change it to 127.0.0.1, and restart`
 }

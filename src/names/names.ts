@@ -100,12 +100,17 @@ export interface PublishOptions extends AbortOptions {
   readonly replicationFactorMax?: number | undefined
 }
 
+/** A quota counts each version as at least this many bytes, because every peer stores its pin. */
+export const minVersionBytes = 65_536
+
 /** The options through which an API restricts a publish to what a token allows. */
 export interface PublishRestrictions {
   /** Additional metadata for the pin. */
   readonly metadata?: Readonly<Record<string, string>> | undefined
   /** Called if the request lowers `keep` or `keepFor`. It throws to refuse that. */
   readonly onLowerRetention?: (() => void) | undefined
+  /** Limits the total size of the versions of all names with this prefix, and the uploads per day. */
+  readonly quota?: { readonly prefix: string, readonly maxBytes: number } | undefined
 }
 
 export interface PublishResult {

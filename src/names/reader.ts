@@ -1,5 +1,5 @@
 /** Reads names from the pinset, through its index of pin names. */
-import type { AbortOptions } from '../component.ts'
+import { type AbortOptions, systemClock } from '../component.ts'
 import { PinRefusedError } from '../errors.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
 import { stateOf } from './history.ts'
@@ -34,17 +34,30 @@ export async function readName (
   return stateOfPins(pins)
 }
 
-/** Yields the state of each name in alphabetical order, except for the names that a later release wrote. */
+/**
+ * Yields the state of each name in alphabetical order, except for the names that a later release wrote. The pinset
+ * lists pins by CID, so they are collected first. To bound memory, names with pins beyond `maxHeld` are read again.
+ */
 export async function* readNames (
   pinset: Pinset,
-  { prefix = '', signal }: AbortOptions & { readonly prefix?: string | undefined } = {}
+  { prefix = '', signal }: AbortOptions & { readonly prefix?: string | undefined } = {},
+  maxHeld = 50_000
 ): AsyncGenerator<NameState> {
-  const names = new Set<string>()
+  const names = new Map<string, ListedPin[] | undefined>()
+  let count = 0
   for await (const pins of pinset.listed({ namePrefix: versionPrefix + prefix, signal })) {
-    for (const { name } of pins) names.add(name.slice(versionPrefix.length).normalize())
+    for (const pin of pins) {
+      const name = pin.name.slice(versionPrefix.length).normalize()
+      const held = ++count > maxHeld ? undefined : names.get(name) ?? []
+      held?.push(pin)
+      names.set(name, held)
+    }
   }
-  for (const name of [...names].sort()) {
-    const state = await readName(pinset, name, { signal })
+  for (const [index, name] of [...names.keys()].sort().entries()) {
+    // Checking the records takes CPU time without any I/O, so other work must be given a turn.
+    if (index % 200 === 199) await systemClock.sleep(0, { signal })
+    const held = names.get(name)
+    const state = held === undefined ? await readName(pinset, name, { signal }) : stateOfPins(held)
     if (typeof state === 'object') yield state
   }
 }

@@ -20,7 +20,9 @@ export const undescribed: RestRoute = ['GET', '/x', () => empty(204)]
 export const misnamed: RestRoute = ['GET', '/x', () => empty(204), 'x']
 
 /** One call for every client method. */
-const calls: Readonly<Record<Exclude<keyof ClusterClient, 'json' | 'names'>, (client: ClusterClient) => unknown>> = {
+const calls: Readonly<
+  Record<Exclude<keyof ClusterClient, 'json' | 'names' | 'tokens' | 'links'>, (client: ClusterClient) => unknown>
+> = {
   id: (client) => client.id(),
   version: (client) => client.version(),
   peers: (client) => client.peers(),

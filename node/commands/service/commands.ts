@@ -95,7 +95,7 @@ const token = command({
 CLUSTER_CREDENTIALS. The API must have \`basic_auth_credentials\`, which keep full access. A request that the token does
 not allow gets status 403.
 
-Tokens are valid only on this peer, and are stored as hashes in its tokens.json. A running peer applies changes
+Tokens are valid only on this peer, and are stored as hashes in its folder. A running peer applies changes
 immediately. Quotas count the owner's pins in the whole cluster.`,
   commands: {
     create: command({
@@ -105,17 +105,24 @@ immediately. Quotas count the owner's pins in the whole cluster.`,
       flags: {
         scope: required(
           'scopes',
-          'comma-separated permissions: read, pin, unpin, share (make pins public), invite (create join links that contain the cluster secret), admin (all permissions)'
+          'comma-separated permissions: read, pin, unpin, share (make pins public), invite (create join links that contain the cluster secret), admin (all permissions), publish (an upload token, see below)'
         ),
         expires: optional('duration', 'lifetime of the token, such as 720h (default: unlimited)'),
         namePrefix: optional('text', 'allow pinning and unpinning only for names with this prefix'),
-        maxPins: optional('n', "maximum number of pins that the token's owner can have")
+        maxPins: optional('n', "maximum number of pins that the token's owner can have"),
+        maxBytes: optional('size', 'quota of an upload token, such as 1GB')
       },
-      examples: [[
-        'token create ana --scope read,pin,unpin --name-prefix ana/ --max-pins 1000 --expires 720h',
-        'let ana manage up to 1,000 pins for 30 days'
-      ]],
-      notes: '<name> is the owner of the token. Pins that are created with the token record this name.',
+      examples: [
+        [
+          'token create ana --scope read,pin,unpin --name-prefix ana/ --max-pins 1000 --expires 720h',
+          'let ana manage up to 1,000 pins for 30 days'
+        ],
+        ['token create ana --scope publish --max-bytes 1GB', 'let ana upload 1 GB, and see only her own files']
+      ],
+      notes: `<name> is the owner of the token. Pins that are created with the token record this name.
+
+An upload token is for an untrusted user of a web app. It can list, read, publish and remove only the names under
+users/<name>/. It needs --max-bytes, and its only other possible scope is share.`,
       run: async (context) =>
         await (await import('./token.ts')).createToken(context, context.args[0] ?? '', context.flags)
     }),

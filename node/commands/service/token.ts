@@ -2,13 +2,16 @@
  * `ipfs-cluster-service token create | ls | revoke`: manages scoped API tokens. A running peer picks up changes
  * automatically.
  */
-import { isScope, scopes } from '../../../src/api/auth/scopes.ts'
+import { isScope, isUploadToken, scopes } from '../../../src/api/auth/scopes.ts'
 import type { TokenRecord } from '../../../src/api/auth/tokens.ts'
-import { isOwner, newToken } from '../../../src/api/auth/tokens.ts'
+import { grantProblem, newToken } from '../../../src/api/auth/tokens.ts'
+import { whyNoUploadTokens } from '../../../src/config/open-apis.ts'
 import { parseDuration } from '../../../src/encoding/go/duration.ts'
 import { formatGoTime } from '../../../src/encoding/go/time.ts'
 import { printable } from '../../../src/encoding/printable.ts'
-import { changeTokens, readTokens } from '../../folder/tokens.ts'
+import { readSize } from '../../../src/input/size.ts'
+import { formatBytes } from '../../../src/overview/format.ts'
+import { addToken, readTokens, removeToken } from '../../folder/tokens.ts'
 import { wrap } from '../cli/wrap.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
@@ -19,6 +22,7 @@ export interface CreateFlags {
   readonly expires?: string | undefined
   readonly namePrefix?: string | undefined
   readonly maxPins?: string | undefined
+  readonly maxBytes?: string | undefined
 }
 
 const creating = 'creating a token'
@@ -37,7 +41,7 @@ function expiryOf (text: string, now: number): number {
 export async function createToken (
   context: ServiceContext,
   owner: string,
-  { scope, expires, namePrefix, maxPins }: CreateFlags
+  { scope, expires, namePrefix, maxPins, maxBytes }: CreateFlags
 ): Promise<void> {
   const { config: { api } } = await loadConfig(context)
   const sections = (['restapi', 'pinsvcapi'] as const).filter((section) => api[section] !== undefined)
@@ -50,21 +54,25 @@ export async function createToken (
       } is not set), so a token would have no effect`
     )
   }
-  if (!isOwner(owner)) fail('the token name must be 1 to 64 characters long, using only letters, digits and . _ @ + -')
   const wanted = [...new Set(scope.split(','))].map((each) =>
     isScope(each) ? each : fail(`invalid --scope ${each}: expected one of ${scopes.join(', ')}`)
   )
   if (maxPins !== undefined && !/^\d{1,15}$/.test(maxPins)) fail(`--max-pins ${maxPins}: must be a whole number`)
   const now = Date.now()
   const expiresAt = expires === undefined ? undefined : await doing(creating, () => expiryOf(expires, now))
-  const { token, record } = await newToken(
-    { owner, scopes: wanted, namePrefix, maxPins: maxPins === undefined ? undefined : Number(maxPins) },
-    now,
-    expiresAt
-  )
-  await doing(creating, async () => {
-    await changeTokens(context.folder, (tokens) => [...tokens, record])
-  })
+  const grant = {
+    owner,
+    scopes: wanted,
+    namePrefix,
+    maxPins: maxPins === undefined ? undefined : Number(maxPins),
+    maxBytes: maxBytes === undefined
+      ? undefined
+      : readSize(maxBytes) ?? fail(`--max-bytes ${maxBytes}: expected a size such as 1GB`)
+  }
+  const problem = grantProblem(grant) ?? (isUploadToken(grant) ? whyNoUploadTokens(api) : undefined)
+  if (problem !== undefined) fail(problem)
+  const { token, record } = await newToken(grant, now, expiresAt)
+  await doing(creating, async () => await addToken(context.folder, record))
   context.out(`${token}\n`)
   context.err(
     `The token is shown only once. To revoke it: ${
@@ -76,13 +84,17 @@ export async function createToken (
   }
 }
 
-const line = ({ id, owner, scopes: allowed, namePrefix, maxPins, expiresAt }: TokenRecord, now: number): string =>
+const line = (
+  { id, owner, scopes: allowed, namePrefix, maxPins, maxBytes, expiresAt }: TokenRecord,
+  now: number
+): string =>
   [
     id,
     owner,
     allowed.join(','),
     ...namePrefix === undefined ? [] : [`name prefix ${JSON.stringify(namePrefix)}`],
     ...maxPins === undefined ? [] : [`max ${maxPins} pins`],
+    ...maxBytes === undefined ? [] : [`max ${formatBytes(maxBytes)}`],
     expiresAt === undefined ? 'never expires' : `${expiresAt <= now ? 'expired' : 'expires'} ${formatGoTime(expiresAt)}`
   ].join(' | ')
 
@@ -93,12 +105,7 @@ export async function listTokens (context: ServiceContext): Promise<void> {
 
 export async function revokeToken ({ folder, err }: ServiceContext, id: string): Promise<void> {
   const revoking = 'revoking a token'
-  await doing(revoking, async () => {
-    await changeTokens(folder, (tokens) => {
-      const left = tokens.filter((token) => token.id !== id)
-      if (left.length === tokens.length) throw new CommandError(revoking, 'token not found. See `token ls`')
-      return left
-    })
-  })
+  const removed = await doing(revoking, async () => await removeToken(folder, id))
+  if (removed === undefined) throw new CommandError(revoking, 'token not found. See `token ls`')
   err('Token revoked. This takes effect immediately.\n')
 }

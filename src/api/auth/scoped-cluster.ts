@@ -14,8 +14,10 @@ import { isShared, shareKey, unshared } from '../../pin/sharing.ts'
 import { forbidden } from '../errors.ts'
 import { quotaOf } from './quota.ts'
 import { scopedNames } from './scoped-names.ts'
+import { hasScope, isUploadToken } from './scopes.ts'
 import type { Grant } from './tokens.ts'
 import { ownerKey } from './tokens.ts'
+import { uploadNames } from './upload-names.ts'
 
 /** Throws a 403 error if a token is limited to pins with other names. */
 export function checkNamePrefix (grant: Grant | undefined, pinName: string): void {
@@ -36,7 +38,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     checkName(name)
   }
   const requireAdminForVersions = (): void => {
-    if (!grant.scopes.includes('admin')) {
+    if (!hasScope(grant, 'admin')) {
       throw forbidden('creating or restoring the version of a name needs the scope admin')
     }
   }
@@ -54,8 +56,9 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   }
   const checkMetadata = ({ metadata }: Pick<PinEdit, 'metadata'>): void => {
     if (metadata?.[recordKey] !== undefined) requireAdminForVersions()
-    const mayShare = grant.scopes.includes('share') || grant.scopes.includes('admin')
-    if (!mayShare && typeof metadata?.[shareKey] === 'string') throw forbidden('sharing a pin needs the scope share')
+    if (!hasScope(grant, 'share') && typeof metadata?.[shareKey] === 'string') {
+      throw forbidden('sharing a pin needs the scope share')
+    }
   }
   const assertPathsAllowed = (): void => {
     if (namePrefix !== undefined) {
@@ -108,7 +111,6 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     const { [ownerKey]: _, ...metadata } = merged.metadata
     return { ...merged, metadata: { ...before.metadata, ...metadata } }
   }
-  const mayRead = grant.scopes.includes('read') || grant.scopes.includes('admin')
   async function* add (...[entries, options]: Parameters<Cluster['add']>): AsyncGenerator<Added> {
     checkNewName(options.pin.name)
     checkMetadata(options.pin)
@@ -123,7 +125,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       pinned = cids[0]
     }
     try {
-      const onExisting = mayRead ? options.onExisting : undefined
+      const onExisting = hasScope(grant, 'read') ? options.onExisting : undefined
       yield* cluster.add(entries, { ...options, pin: owned(options.pin), beforePins, restrict, onExisting })
     } finally {
       reservation?.release(pinned)
@@ -140,15 +142,16 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   const [pinSet, pinRestore] = [cluster.pinSet?.bind(cluster), cluster.pinRestore?.bind(cluster)]
 
   return replacing(cluster, {
-    names: cluster.names && scopedNames(cluster, cluster.names, grant),
+    names: cluster.names
+      && (isUploadToken(grant) ? uploadNames(cluster.names, grant) : scopedNames(cluster, cluster.names, grant)),
     pinSet: pinSet && ((pins, edit, options = {}) => {
       if (edit.name !== undefined) checkNewName(edit.name)
       checkMetadata(edit)
-      if (!grant.scopes.includes('admin')) {
+      if (!hasScope(grant, 'admin')) {
         if (edit.metadata?.[ownerKey] !== undefined) {
           throw forbidden('changing the owner of a pin needs the scope admin')
         }
-        if (typeof edit.expireAt === 'number' && !grant.scopes.includes('unpin')) {
+        if (typeof edit.expireAt === 'number' && !hasScope(grant, 'unpin')) {
           throw forbidden('setting the expiry of existing pins needs the scope unpin')
         }
       }

@@ -4,17 +4,13 @@ import { HeadsChangedError, type Names } from '../../names/names.ts'
 import { parseName, sitePrefix } from '../../names/syntax.ts'
 import { ApiError, forbidden } from '../errors.ts'
 import { quotaOf } from './quota.ts'
-import type { Scope } from './scopes.ts'
+import { hasScope, type Scope } from './scopes.ts'
 import { type Grant, ownerKey } from './tokens.ts'
 
-export function scopedNames (
-  cluster: Cluster,
-  names: Names,
-  { owner, namePrefix = '', maxPins, scopes }: Grant
-): Names {
-  const has = (scope: Scope): boolean => scopes.includes(scope) || scopes.includes('admin')
+export function scopedNames (cluster: Cluster, names: Names, grant: Grant): Names {
+  const { owner, namePrefix = '', maxPins } = grant
   const requireScope = (scope: Scope, action: string): void => {
-    if (!has(scope)) throw forbidden(`${action} needs the scope ${scope}`)
+    if (!hasScope(grant, scope)) throw forbidden(`${action} needs the scope ${scope}`)
   }
   const allowed = (given: string): string => {
     const name = parseName(given)
@@ -22,7 +18,7 @@ export function scopedNames (
       throw forbidden(`this token only allows names that begin with ${JSON.stringify(namePrefix)}`)
     }
     // One host can be the prefix of another, as example.co is of example.com.
-    if (name.startsWith(sitePrefix) && name !== namePrefix && !has('admin')) {
+    if (name.startsWith(sitePrefix) && name !== namePrefix && !hasScope(grant, 'admin')) {
       throw forbidden(
         `changing this site needs a token with the name prefix ${JSON.stringify(name)}, or the scope admin`
       )
@@ -47,7 +43,7 @@ export function scopedNames (
           onLowerRetention: () => requireScope('unpin', 'lowering keep or keep-for')
         })
       } catch (error) {
-        throw error instanceof HeadsChangedError && !has('read')
+        throw error instanceof HeadsChangedError && !hasScope(grant, 'read')
           ? new ApiError(409, error.message, { cause: error })
           : error
       } finally {

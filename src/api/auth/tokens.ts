@@ -3,11 +3,12 @@
  */
 import { base64url } from 'multiformats/bases/base64'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
-import { asList, asObject, asText, encodeJson, parseJson } from '../../encoding/go/json.ts'
+import { asInteger, asList, asObject, asText, encodeJson, parseJson } from '../../encoding/go/json.ts'
 import { formatGoTime, parseGoTime } from '../../encoding/go/time.ts'
 import { DecodeError } from '../../errors.ts'
+import { minVersionBytes } from '../../names/names.ts'
 import type { Scope } from './scopes.ts'
-import { isScope, scopes } from './scopes.ts'
+import { isScope, isUploadToken, scopes } from './scopes.ts'
 
 /** The permissions of a scoped token. Callers that authenticate in other ways are unrestricted. */
 export interface Grant {
@@ -18,6 +19,8 @@ export interface Grant {
   readonly namePrefix?: string | undefined
   /** Maximum number of pins that the owner may have. @default unlimited */
   readonly maxPins?: number | undefined
+  /** The quota of an upload token, in bytes. Other tokens have none. */
+  readonly maxBytes?: number | undefined
 }
 
 /** The stored form of a token. */
@@ -41,12 +44,38 @@ export const ownerKey = 'owner'
 
 const form = /^pwt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/
 const ownerForm = /^[\p{L}\p{N}._@+-]{1,64}$/u
-const maxTokens = 10_000
+export const maxTokens = 10_000
 /** Maximum length of the token file, in characters. */
 export const maxTokensLength = 8 * 1024 * 1024
 
 export const isScopedToken = (text: string): boolean => text.startsWith('pwt_')
-export const isOwner = (text: string): boolean => ownerForm.test(text)
+
+/** Returns the prefix of all names that an upload token can use. */
+export const uploadPrefix = ({ owner }: Grant): string => `users/${owner}/`
+
+/** Returns the reason why no token can have these permissions, or undefined if they are valid. */
+export function grantProblem (grant: Grant): string | undefined {
+  const { owner, namePrefix, maxPins, maxBytes } = grant
+  if (!isUploadToken(grant)) {
+    if (maxBytes !== undefined) return 'only a token with the scope publish can have a quota in bytes'
+    return ownerForm.test(owner)
+      ? undefined
+      : 'the token name must be 1 to 64 characters long, using only letters, digits and . _ @ + -'
+  }
+  // The owner becomes part of each name, so two owners must not differ only in case or in Unicode form.
+  if (!/^[a-z0-9_-]{1,64}$/.test(owner)) {
+    return 'the name of an upload token must be 1 to 64 characters long, using only a-z, 0-9, _ and -'
+  }
+  if (grant.scopes.some((scope) => scope !== 'publish' && scope !== 'share')) {
+    return 'the scope publish can be combined only with share, because other scopes reach the files of other users'
+  }
+  if (namePrefix !== undefined || maxPins !== undefined) {
+    return `an upload token takes no name prefix or pin limit. Its names always begin with ${uploadPrefix(grant)}`
+  }
+  return maxBytes !== undefined && Number.isSafeInteger(maxBytes) && maxBytes >= minVersionBytes
+    ? undefined
+    : `the scope publish needs a quota of at least ${minVersionBytes} bytes (--max-bytes, or max_bytes in the API)`
+}
 
 const hex = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
 async function hashOf (secret: string): Promise<string> {
@@ -81,13 +110,14 @@ export async function checkToken (source: TokenSource, text: string, now: number
 }
 
 const recordToJson = (
-  { id, owner, scopes: allowed, namePrefix, maxPins, createdAt, expiresAt, hash }: TokenRecord
+  { id, owner, scopes: allowed, namePrefix, maxPins, maxBytes, createdAt, expiresAt, hash }: TokenRecord
 ): JsonObject => ({
   id,
   owner,
   scopes: [...allowed],
   ...namePrefix === undefined ? {} : { name_prefix: namePrefix },
   ...maxPins === undefined ? {} : { max_pins: maxPins },
+  ...maxBytes === undefined ? {} : { max_bytes: maxBytes },
   created_at: formatGoTime(createdAt),
   ...expiresAt === undefined ? {} : { expires_at: formatGoTime(expiresAt) },
   hash
@@ -100,7 +130,6 @@ function recordFromJson (value: Json): TokenRecord {
   const hash = asText(token['hash'], 'hash')
   if (!/^[0-9a-f]{16}$/.test(id)) throw new DecodeError('id: must be 16 hex digits')
   if (!/^[0-9a-f]{64}$/.test(hash)) throw new DecodeError('hash: must be 64 hex digits')
-  if (!isOwner(owner)) throw new DecodeError('owner: must be 1 to 64 letters, digits or . _ @ + -')
   const allowed = asList(token['scopes'], 'scopes').map((scope) => {
     if (isScope(scope)) return scope
     throw new DecodeError(`scopes: each must be one of ${scopes.join(', ')}`)
@@ -110,16 +139,20 @@ function recordFromJson (value: Json): TokenRecord {
     throw new DecodeError('max_pins: must be a non-negative integer')
   }
   const expires = token['expires_at']
-  return {
+  const record = {
     id,
     owner,
     hash,
     scopes: allowed,
     namePrefix: token['name_prefix'] === undefined ? undefined : asText(token['name_prefix'], 'name_prefix'),
     maxPins,
+    maxBytes: token['max_bytes'] === undefined ? undefined : asInteger(token['max_bytes'], 'max_bytes'),
     createdAt: parseGoTime(asText(token['created_at'], 'created_at')),
     expiresAt: expires === undefined ? undefined : parseGoTime(asText(expires, 'expires_at'))
   }
+  const problem = grantProblem(record)
+  if (problem !== undefined) throw new DecodeError(`token ${id}: ${problem}`)
+  return record
 }
 
 export const encodeTokens = (tokens: readonly TokenRecord[]): string =>

@@ -93,3 +93,15 @@ export async function nodeOf (response: ClientResponse): Promise<RemoteNode> {
   const size = length === null || !/^\d+$/.test(length) ? undefined : BigInt(length)
   return { kind: 'file', size, content: wholeContent(response, size), ...metadata }
 }
+
+/** Yields the bytes of a downloaded file. Throws if `target` is not a file. */
+export async function* fileOf (response: ClientResponse, target: string): AsyncGenerator<Uint8Array> {
+  const node = await nodeOf(response)
+  if (node.kind !== 'file') {
+    // Cancel the response body by starting to read it and breaking out of the loop. Otherwise the unread data would
+    // keep the connection open.
+    for await (const _ of response.body) break
+    throw new ApiError(0, `${target} is a ${node.kind}`)
+  }
+  yield* node.content
+}

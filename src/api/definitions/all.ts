@@ -1,4 +1,5 @@
 /** Lists every route by its operation name. It is not bundled for browser tabs. */
+import type { Scope } from '../auth/scopes.ts'
 import { contentOperations } from '../openapi/operations/content.ts'
 import { healthOperations } from '../openapi/operations/health.ts'
 import { peerOperations } from '../openapi/operations/peers.ts'
@@ -12,6 +13,7 @@ import { healthApi } from './health.ts'
 import { historyApi } from './history.ts'
 import { joinPageApi } from './join-page.ts'
 import { linksApi } from './links.ts'
+import { nameContentApi } from './name-content.ts'
 import { namesApi } from './names.ts'
 import { peersApi } from './peers.ts'
 import { raftApi } from './raft.ts'
@@ -20,6 +22,7 @@ import { rewardsApi } from './rewards.ts'
 import { settingsApi } from './settings.ts'
 import { sharingApi } from './sharing.ts'
 import { statementsApi } from './statements.ts'
+import { tokensApi } from './tokens.ts'
 
 /** Go's routes have a hand-written OpenAPI operation, and all others a definition. */
 export const allRoutes = {
@@ -36,6 +39,7 @@ export const allRoutes = {
   ...historyApi,
   ...joinPageApi,
   ...linksApi,
+  ...nameContentApi,
   ...namesApi,
   ...peersApi,
   ...raftApi,
@@ -43,5 +47,23 @@ export const allRoutes = {
   ...rewardsApi,
   ...settingsApi,
   ...sharingApi,
-  ...statementsApi
+  ...statementsApi,
+  ...tokensApi
+}
+
+/**
+ * The only routes that accept an upload token, with the scopes that it needs. Add a route only if its handler limits
+ * such a token to the names of its owner.
+ */
+export const uploadScopes: { readonly [Name in keyof typeof allRoutes]?: readonly Scope[] } = {
+  names: ['publish'],
+  nameGet: ['publish'],
+  nameContent: ['publish'],
+  nameContentPath: ['publish'],
+  namePublish: ['publish'],
+  nameRemove: ['publish'],
+  nameUnshare: ['publish'],
+  links: ['publish', 'share'],
+  linkCreate: ['publish', 'share'],
+  linkRevoke: ['publish', 'share']
 }

@@ -22,7 +22,7 @@ const ofFiles = {
 const entries = () => ({ 'x-item-schema': ref('DirectoryEntry') })
 
 /** A function, so that bundlers can drop it. */
-const download = (): RouteDoc => ({
+export const download = (): RouteDoc => ({
   summary: 'Download content from the cluster',
   path: { path: { description: 'a CID, optionally followed by a path', schema: text(undefined, { minLength: 1 }) } },
   parameters: [

@@ -1,34 +1,10 @@
-/** Routes for the settings and API tokens of a server. */
-import type { Shape } from '../../encoding/json-codec.ts'
-import {
-  checked,
-  choice,
-  integer,
-  listOf,
-  nullable,
-  object,
-  optional,
-  text,
-  timeText
-} from '../../encoding/json-codec.ts'
+/** Routes for the settings of a server. */
+import { nullable, object, optional, text } from '../../encoding/json-codec.ts'
 import { settingChangesJson, settingsJson } from '../../settings/types.ts'
-import { scopes } from '../auth/scopes.ts'
-import { isOwner } from '../auth/tokens.ts'
 import { define, route } from './definition.ts'
 
-const token = {
-  id: text,
-  owner: text,
-  scopes: listOf(choice(scopes)),
-  name_prefix: optional(text),
-  max_pins: optional(integer),
-  created_at: timeText,
-  expires_at: optional(timeText)
-}
-export type TokenInfo = Shape<typeof token>
-
-const description = 'Needs admin rights, even if the API requires no credentials.'
-const forbidden = { 403: 'the caller has no admin rights' }
+export const description = 'Needs admin rights, even if the API requires no credentials.'
+export const forbidden = { 403: 'the caller has no admin rights' }
 
 export const settingsApi = define({
   settings: route('GET', '/settings', ['read'], { response: settingsJson, noStore: true }).about({
@@ -63,36 +39,5 @@ export const settingsApi = define({
     description,
     returns: 'the webhook accepted the message',
     failures: { ...forbidden, 409: 'no webhook is set, or it did not accept the message' }
-  }),
-  tokens: route('GET', '/settings/tokens', ['admin'], { response: listOf(object(token)), noStore: true }).about({
-    summary: 'List the scoped API tokens',
-    description,
-    returns: 'the tokens, without their secrets',
-    failures: { ...forbidden, 500: 'failed to read tokens.json' }
-  }),
-  tokenCreate: route('POST', '/settings/tokens', ['admin'], {
-    body: object({
-      owner: checked(
-        text,
-        isOwner,
-        'the token name must be 1 to 64 characters long, using only letters, digits and . _ @ + -'
-      ),
-      scopes: checked(token.scopes, ({ length }) => length > 0, `scopes: choose from ${scopes.join(', ')}`),
-      expires: optional(text).about('a Go duration')
-    }),
-    response: object({ ...token, token: text }),
-    noStore: true
-  }).about({
-    summary: 'Create a scoped API token',
-    description: `${description} The token expires no later than the caller's own.`,
-    returns: 'the token, which is shown only once',
-    body: 'the name and the rights of the token',
-    failures: { 400: 'invalid body', ...forbidden, 500: 'failed to write tokens.json' }
-  }),
-  tokenRevoke: route('DELETE', '/settings/tokens/:id', ['admin']).about({
-    summary: 'Revoke a scoped API token',
-    description,
-    returns: 'the token is revoked',
-    failures: { 400: 'invalid URL escape', ...forbidden, 404: 'no such token', 500: 'failed to write tokens.json' }
   })
 })

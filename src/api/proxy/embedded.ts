@@ -36,7 +36,7 @@ const id: EmbeddedCommand = async ({ connector, arg, signal }) => {
   })
 }
 
-const commands: ReadonlyMap<string, EmbeddedCommand> = new Map<string, EmbeddedCommand>([
+export const commands: ReadonlyMap<string, EmbeddedCommand> = new Map<string, EmbeddedCommand>([
   ['id', id],
   ['version', () => kuboJson({ Version: version, Commit: '', Repo: '', System: '', Golang: '' })],
   ...contentCommands,

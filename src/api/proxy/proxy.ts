@@ -25,7 +25,8 @@ export interface ProxyOptions extends HeaderOptions {
 }
 
 const base = '/api/v0/'
-const commands = new Map<string, ProxyHandler>([
+/** The commands that the proxy intercepts. */
+export const commands: ReadonlyMap<string, ProxyHandler> = new Map<string, ProxyHandler>([
   ['pin/add', pinAdd],
   ['pin/rm', pinRemove],
   ['pin/ls', pinList],

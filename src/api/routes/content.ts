@@ -130,12 +130,12 @@ function timeoutOf (query: URLSearchParams): number {
 const absent = new Set(['NotFoundError', 'BlockNotFoundError', 'NoPropError', 'ERR_NOT_FOUND', 'ERR_NO_PROP'])
 
 /**
- * Handles `GET /ipfs/…`. The `timeout` parameter applies only until the response headers are sent. While the body is
+ * Serves an `/ipfs/` path. The `timeout` parameter applies only until the response headers are sent. While the body is
  * sent, only the IPFS connector's timeout applies.
  */
-const content: Handler = async (context) => {
+export async function serveContent (path: string, context: RouteContext): Promise<ApiResponse> {
   const { request, query, clock } = context
-  const [path, format, timeout] = [pathOf(context), formatOf(query, request.headers.get('accept')), timeoutOf(query)]
+  const [format, timeout] = [formatOf(query, request.headers.get('accept')), timeoutOf(query)]
   const reading = new AbortController()
   const unlink = abortWith(reading, request.signal)
   const end = (): void => {
@@ -169,6 +169,8 @@ const content: Handler = async (context) => {
     stopTimer?.()
   }
 }
+
+const content: Handler = async (context) => await serveContent(pathOf(context), context)
 
 export const contentRoutes: readonly RestRoute[] = [
   handle(contentApi.content, content),

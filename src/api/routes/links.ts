@@ -2,6 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import type { PinLog } from '../../consensus/consensus.ts'
 import { PinNotFoundError } from '../../errors.ts'
+import { versionPrefix } from '../../names/syntax.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { PrivateLinks } from '../../private-links/private-links.ts'
 import type { Link } from '../../private-links/records.ts'
@@ -10,6 +11,9 @@ import { linkSegment, shortId } from '../../private-links/token.ts'
 import type { Exposure } from '../../sharing/exposure.ts'
 import { fileNameQuery, missingFileText, titleOf } from '../../sharing/titles.ts'
 import { checkNamePrefix } from '../auth/scoped-cluster.ts'
+import { isUploadToken } from '../auth/scopes.ts'
+import { type Grant, uploadPrefix } from '../auth/tokens.ts'
+import { LinkAllowance } from '../auth/upload-links.ts'
 import type { LinkInfo } from '../definitions/links.ts'
 import { linksApi } from '../definitions/links.ts'
 import { ApiError, badRequest } from '../errors.ts'
@@ -26,6 +30,16 @@ export interface LinksHost {
 /** 100 years, in seconds. */
 const maxLifetime = 36_500 * 86_400
 
+/** Returns the prefix of the pins that the caller can see. Only an upload token has one. */
+const visiblePrefix = (grant: Grant | undefined): string =>
+  grant !== undefined && isUploadToken(grant) ? versionPrefix + uploadPrefix(grant) : ''
+
+/** Hides the names of servers from an upload token. */
+const serverNames = (names: readonly string[], grant: Grant | undefined): readonly string[] =>
+  isUploadToken(grant) && names.length > 0 ? ['another server'] : names
+
+const linkNotFound = (): Error => new ApiError(404, 'this machine knows no such link')
+
 export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestRoute[] {
   const infoOf = (id: string, link: Link, { name }: Pin): LinkInfo => ({
     ...link,
@@ -39,10 +53,19 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
     await log.settled()
     await log.confirm?.({ signal })
   }
+  const visibleLinks = async ({ grant, request: { signal } }: RouteContext) => {
+    if (!isUploadToken(grant)) return links.list()
+    const own = new Set<string>()
+    for await (const pins of log.pinset.listed({ namePrefix: visiblePrefix(grant), signal })) {
+      for (const { cid } of pins) own.add(cid)
+    }
+    return links.list().filter(({ link }) => own.has(link.pin.toString()))
+  }
+  const allowance = new LinkAllowance()
   return [
-    handle(linksApi.links, async function* (_, { cid }) {
+    handle(linksApi.links, async function* (context, { cid }) {
       const wanted = cid === undefined ? undefined : cidParameter(cid)
-      const listed = links.list().filter(({ link }) => wanted?.equals(link.pin) !== false)
+      const listed = (await visibleLinks(context)).filter(({ link }) => wanted?.equals(link.pin) !== false)
       for (const { id, link } of listed.sort((one, other) => one.link.createdAt - other.link.createdAt)) {
         const pin = await log.pinset.get(link.pin)
         if (pin !== undefined) yield infoOf(id, link, pin)
@@ -50,7 +73,7 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
     }),
 
     handle(linksApi.linkCreate, async (context, { body: { cid, path = '', label = '', expiresIn } }) => {
-      const { request: { signal }, clock } = context
+      const { request: { signal }, clock, grant } = context
       if (label.length > maxLabel) throw badRequest(`the label must have at most ${maxLabel} characters`)
       if (path.length > maxPath) throw badRequest(`the path must have at most ${maxPath} characters`)
       if (expiresIn !== undefined && (expiresIn < 1 || expiresIn > maxLifetime)) {
@@ -58,8 +81,8 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
       }
       await catchUp(context)
       const pin = await log.pinset.get(cidParameter(cid), { signal })
-      if (pin === undefined) throw new PinNotFoundError()
-      checkNamePrefix(context.grant, pin.name)
+      if (pin === undefined || !pin.name.startsWith(visiblePrefix(grant))) throw new PinNotFoundError()
+      checkNamePrefix(grant, pin.name)
       if (pin.type !== 'pin' && pin.type !== 'meta-pin') {
         throw badRequest('this is a shard. Share the whole file instead')
       }
@@ -67,25 +90,37 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
       if (content === undefined) throw badRequest(missingFileText({ cid, name: pin.name, path: target.path }))
       const { pins: [parent], unchecked } = await exposure.sharedParents([content], { signal })
       if (parent !== undefined) {
+        // The shared file may belong to another user, so an upload token is not told its name.
+        if (isUploadToken(grant)) {
+          throw new ApiError(409, 'a link would not be private, because this content is public', {
+            errorCode: 'name_shared'
+          })
+        }
         const title = titleOf({ name: parent.name, cid: parent.cid.toString() })
         const message =
           `a link would not be private, because this content is public through ${title}. Stop sharing that first`
         throw new ApiError(409, message, { errorCode: 'conflict' })
       }
       const expiresAt = expiresIn === undefined ? undefined : Math.floor(clock.now() + expiresIn * 1000)
-      const { id, token, link, ...notes } = await links.create({ ...target, content, pin: pin.cid, label, expiresAt })
+      const create = async () => await links.create({ ...target, content, pin: pin.cid, label, expiresAt })
+      const { id, token, link, kubo, unconfirmed } = grant !== undefined && isUploadToken(grant)
+        ? await allowance.spend(grant.owner, clock, async () => (await visibleLinks(context)).length, create)
+        : await create()
       const info = infoOf(id, link, pin)
-      return { ...info, ...notes, unchecked, urlPath: `/${linkSegment}/${token}${fileNameQuery(info)}` }
+      const urlPath = `/${linkSegment}/${token}${fileNameQuery(info)}`
+      return { ...info, kubo, unconfirmed: serverNames(unconfirmed, grant), unchecked, urlPath }
     }),
 
     handle(linksApi.linkRevoke, async (context, { id }) => {
-      for (const { link } of links.list().filter((each) => shortId(each.id) === id)) {
+      const found = (await visibleLinks(context)).filter((each) => shortId(each.id) === id)
+      if (found.length === 0 && isUploadToken(context.grant)) throw linkNotFound()
+      for (const { link } of found) {
         const pin = await log.pinset.get(link.pin)
         if (pin !== undefined) checkNamePrefix(context.grant, pin.name)
       }
       const unconfirmed = await links.revoke(id)
-      if (unconfirmed === undefined) throw new ApiError(404, 'this machine knows no such link')
-      return { unconfirmed }
+      if (unconfirmed === undefined) throw linkNotFound()
+      return { unconfirmed: serverNames(unconfirmed, context.grant) }
     }),
 
     handle(linksApi.sharedParents, async (context, { body: { targets } }) => {

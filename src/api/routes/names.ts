@@ -1,14 +1,18 @@
 /** The routes of names. */
 import type { AddEntry } from '../../adder/adder.ts'
 import { bufferUpTo } from '../../adder/small-file.ts'
+import { segmentsOf } from '../../adder/tree.ts'
 import { nameOfBytes } from '../../encoding/file-names.ts'
 import { DecodeError } from '../../errors.ts'
 import { HeadsChangedError, nameNotFound, type Names, type NameSource } from '../../names/names.ts'
 import { versionJson } from '../../names/version-json.ts'
+import { isUploadToken } from '../auth/scopes.ts'
+import { nameContentApi } from '../definitions/name-content.ts'
 import { namesApi } from '../definitions/names.ts'
 import { ApiError, badRequest } from '../errors.ts'
-import { errorToJson, failure, json } from '../http/response.ts'
+import { type ApiResponse, errorToJson, failure, json } from '../http/response.ts'
 import { openUpload, uploadHeaders } from './add.ts'
+import { serveContent } from './content.ts'
 import { handle } from './handle.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
@@ -41,7 +45,7 @@ async function editOf (upload: AsyncIterable<AddEntry>): Promise<NameSource> {
 }
 
 const publishRoute = (namesOf: NamesOf): RestRoute =>
-  handle(namesApi.namePublish, async ({ request }, input, names) => {
+  handle(namesApi.namePublish, async ({ request, grant }, input, names) => {
     const { name, path = '', upload: kind = 'folder' } = input
     const upload = path === '' ? await openUpload(request) : undefined
     const headers = upload === undefined ? [] : uploadHeaders
@@ -62,7 +66,8 @@ const publishRoute = (namesOf: NamesOf): RestRoute =>
         attempt: input.attempt,
         refuseShrink: input['refuse-shrink'],
         maxSize: input['max-size'],
-        size: input.size,
+        // A known size lets the quota refuse an upload before it uses up the owner's daily limit.
+        size: input.size ?? (isUploadToken(grant) ? Number(request.headers.get('content-length')) : undefined),
         replicationFactorMin: input['replication-min'],
         replicationFactorMax: input['replication-max']
       })
@@ -98,5 +103,27 @@ export const nameRoutesFor = (namesOf: NamesOf): readonly RestRoute[] => [
   )
 ]
 
+async function nameContent (
+  context: RouteContext,
+  { name, path = '', version }: { readonly name: string, readonly path?: string, readonly version?: string | undefined }
+): Promise<ApiResponse> {
+  const state = await clusterNames(context).get(name, { signal: context.request.signal })
+  const found = version === undefined ? state?.current : state?.versions.find(({ cid }) => cid === version)
+  if (found === undefined) throw nameNotFound(name, state && version)
+  const query = new URLSearchParams(context.query)
+  // A single file has no file name of its own, so the end of the name decides its content type.
+  if (path === '' && !query.has('filename') && !query.has('format')) query.set('filename', name.replace(/^.*\//s, ''))
+  // The path starts at the version's root, so that the peer can find its pin and its holders.
+  const target = ['/ipfs', found.cid, 'content', ...segmentsOf(path)].join('/')
+  return (await serveContent(target, { ...context, query })).with([['Cache-Control', 'private, no-cache']])
+}
+
+/** A function, so that bundlers can drop these routes from browser tabs. */
+const serverRoutes = (): readonly RestRoute[] => [
+  ...nameRoutesFor(clusterNames),
+  handle(nameContentApi.nameContent, nameContent),
+  handle(nameContentApi.nameContentPath, nameContent)
+]
+
 /** The routes of a server. */
-export const nameRoutes = /* @__PURE__ */ nameRoutesFor(clusterNames)
+export const nameRoutes = /* @__PURE__ */ serverRoutes()

@@ -37,13 +37,15 @@ export interface RequestParts {
 
 /**
  * An HTTP method, a path pattern, a handler, and the scopes that a token needs for the route (`['admin']` by default).
+ * An upload token needs `uploadScopes` instead, and is refused if they are omitted.
  * A request goes to the first route that matches.
  */
 export type Route<C> = readonly [
   method: 'GET' | 'HEAD' | 'POST' | 'DELETE' | 'PUT',
   path: string,
   handler: (context: C) => Promise<ApiResponse> | ApiResponse,
-  scopes?: readonly Scope[]
+  scopes?: readonly Scope[],
+  uploadScopes?: readonly Scope[] | undefined
 ]
 
 /** The context passed to REST API handlers. */

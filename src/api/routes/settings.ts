@@ -3,14 +3,14 @@ import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { parseDuration } from '../../encoding/go/duration.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
-import { formatGoTime } from '../../encoding/go/time.ts'
 import { errorCodeOf } from '../../error-codes.ts'
 import type { Settings } from '../../settings/types.ts'
 import { adminOf, requireAdmin } from '../auth/admin.ts'
+import { isUploadToken, scopes } from '../auth/scopes.ts'
 import type { TokenRecord } from '../auth/tokens.ts'
-import { newToken } from '../auth/tokens.ts'
-import type { TokenInfo } from '../definitions/settings.ts'
+import { grantProblem, newToken } from '../auth/tokens.ts'
 import { settingsApi } from '../definitions/settings.ts'
+import { tokensApi } from '../definitions/tokens.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import { withKeepAlive } from '../http/keep-alive.ts'
 import { ApiResponse, jsonType } from '../http/response.ts'
@@ -26,20 +26,12 @@ export interface SettingsHost {
   readonly emptyBin?: ((options: AbortOptions) => Promise<void>) | undefined
   readonly testWebhook: (options: AbortOptions) => Promise<void>
   readonly tokens: () => Promise<readonly TokenRecord[]>
+  /** Returns why users could avoid the limits of an upload token. `requiresLogin` describes the running REST API. */
+  readonly whyNoUploadTokens: (requiresLogin: boolean) => string | undefined
   readonly addToken: (record: TokenRecord) => Promise<void>
   /** Returns false if there is no such token. */
   readonly revokeToken: (id: string) => Promise<boolean>
 }
-
-const infoOf = ({ id, owner, scopes, namePrefix, maxPins, createdAt, expiresAt }: TokenRecord): TokenInfo => ({
-  id,
-  owner,
-  scopes,
-  name_prefix: namePrefix,
-  max_pins: maxPins,
-  created_at: formatGoTime(createdAt),
-  expires_at: expiresAt === undefined ? undefined : formatGoTime(expiresAt)
-})
 
 function lifeOf (expires: string): number {
   const life = orBadRequest(() => Math.round(parseDuration(expires)), (reason) => reason)
@@ -80,17 +72,21 @@ export function settingsRoutes (host: SettingsHost): readonly RestRoute[] {
         throw new ApiError(409, errorText(error))
       })
     }, requireAdmin),
-    handle(settingsApi.tokens, async () => (await host.tokens()).map(infoOf), requireAdmin),
-    handle(settingsApi.tokenCreate, async ({ clock }, { body: { owner, scopes, expires } }, admin) => {
+    handle(tokensApi.tokens, async () => await host.tokens(), requireAdmin),
+    handle(tokensApi.tokenCreate, async ({ clock, isAuthenticated }, { body: { expires, ...wanted } }, admin) => {
+      const grant = { ...wanted, scopes: [...new Set(wanted.scopes)] }
+      const problem = grant.scopes.length === 0 ? `scopes: choose from ${scopes.join(', ')}` : grantProblem(grant)
+      if (problem !== undefined) throw badRequest(problem)
+      const unsafe = isUploadToken(grant) ? host.whyNoUploadTokens(isAuthenticated) : undefined
+      if (unsafe !== undefined) throw new ApiError(409, unsafe)
       const now = clock.now()
       // A token must not outlive the token that created it.
       const end = Math.min(expires === undefined ? Infinity : now + lifeOf(expires), admin.expiresAt ?? Infinity)
-      const grant = { owner, scopes: [...new Set(scopes)] }
       const { token, record } = await newToken(grant, now, end === Infinity ? undefined : end)
       await host.addToken(record)
-      return { ...infoOf(record), token }
+      return { ...record, token }
     }, requireAdmin),
-    handle(settingsApi.tokenRevoke, async (_, { id }) => {
+    handle(tokensApi.tokenRevoke, async (_, { id }) => {
       if (!await host.revokeToken(id)) throw new ApiError(404, 'token not found')
     }, requireAdmin)
   ]

@@ -244,7 +244,7 @@ test('releases the quota reservation if a pin fails', async () => {
 
 test('round-trips token records without storing their secrets', async () => {
   const created = await newToken(
-    { owner: 'ana', scopes: [...scopes], namePrefix: 'a "b"', maxPins: 0 },
+    { owner: 'ana', scopes: scopes.filter((scope) => scope !== 'publish'), namePrefix: 'a "b"', maxPins: 0 },
     1_700_000_000_000,
     1_800_000_000_000
   )

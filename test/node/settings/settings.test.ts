@@ -17,6 +17,7 @@ import { clientOf } from '../../../src/api/client/client-of.ts'
 import { type ClientOptions, JsonClient } from '../../../src/api/client/json-client.ts'
 import { historyApi } from '../../../src/api/definitions/history.ts'
 import { settingsApi } from '../../../src/api/definitions/settings.ts'
+import { tokensApi } from '../../../src/api/definitions/tokens.ts'
 import type { Environment } from '../../../src/config/config.ts'
 import { withSection } from '../../../src/config/document.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
@@ -44,7 +45,8 @@ async function started (extra: Environment = {}, blocks?: string) {
   await peer.start()
   await peer.ready()
   const url = urlOf(peer.restAddresses()[0] ?? '')
-  const as = (credentials?: ClientOptions['credentials']) => clientOf(settingsApi, new JsonClient({ url, credentials }))
+  const as = (credentials?: ClientOptions['credentials']) =>
+    clientOf({ ...settingsApi, ...tokensApi }, new JsonClient({ url, credentials }))
   const pinswarm = async (...args: readonly string[]): Promise<string> => {
     let output = ''
     const print = (part: string): void => void (output += part)
@@ -180,10 +182,10 @@ it('passwords and unlimited admin tokens count as admin, but a password does not
     CLUSTER_RESTAPI_CORSALLOWEDMETHODS: 'GET,POST'
   })
   const ana = as({ user: 'ana', password: 'password' })
-  const { token, id, expires_at: expiry } = await ana.tokenCreate({
+  const { token, id, expiresAt: expiry } = await ana.tokenCreate({
     body: { owner: 'ops', scopes: ['admin'], expires: '1h' }
   })
-  expect((await as({ token }).tokenCreate({ body: { owner: 'next', scopes: ['read'] } })).expires_at).toBe(expiry)
+  expect((await as({ token }).tokenCreate({ body: { owner: 'next', scopes: ['read'] } })).expiresAt).toBe(expiry)
 
   const fromOtherOrigin = async (authorization: string): Promise<number> => {
     const headers = { authorization, origin: 'https://pages.invalid' }

@@ -2,8 +2,8 @@
 import { KeyedLock } from '../../../async/keyed-lock.ts'
 import { type AbortOptions, systemClock } from '../../../component.ts'
 import type { Names, NameState, NameVersion, PublishResult } from '../../../names/names.ts'
-import type { ContentOptions } from '../content.ts'
-import type { JsonClient } from '../json-client.ts'
+import { type ContentOptions, fileOf } from '../content.ts'
+import { escapedPath, type JsonClient } from '../json-client.ts'
 import { nameCalls, type PublishCallOptions } from '../names.ts'
 import { type NameContent, sourceOf } from './content.ts'
 import { type NameUpdateOptions, type NameUpdater, updateName } from './update.ts'
@@ -15,7 +15,7 @@ export interface NameClient extends Omit<Names, 'publish'> {
   publish: (name: string, content: NameContent, options?: PublishCallOptions) => Promise<PublishResult>
   /** Downloads the content of a version that is a file, or the file at `path` in a version that is a folder. */
   read: (
-    version: Pick<NameVersion, 'cid'>,
+    version: Pick<NameVersion, 'cid' | 'name'>,
     options?: ContentOptions & { readonly path?: string | undefined }
   ) => Promise<Blob>
   /**
@@ -33,12 +33,16 @@ export interface NameClient extends Omit<Names, 'publish'> {
 
 interface Client {
   readonly json: JsonClient
-  readonly cat: (path: string, options: ContentOptions) => AsyncIterable<Uint8Array>
+}
+
+interface NameClientOptions extends Partial<Pick<WatchComponents, 'clock' | 'isStopped'>> {
+  /** Reads content through its name. Only servers have that route, and upload tokens can use no other. */
+  readonly readsByName?: boolean
 }
 
 export function nameClient (
   client: Client,
-  { clock = systemClock, isStopped }: Partial<Pick<WatchComponents, 'clock' | 'isStopped'>> = {}
+  { clock = systemClock, isStopped, readsByName = false }: NameClientOptions = {}
 ): NameClient {
   const calls = nameCalls(client.json)
   const components = { client: client.json, calls, clock, isStopped }
@@ -46,13 +50,22 @@ export function nameClient (
   return {
     ...calls,
     publish: async (name, content, options) => await calls.publish(name, sourceOf(content), options),
-    read: async ({ cid }, { path = '', ...options } = {}) => {
+    read: async ({ cid, name }, { path = '', timeout, signal } = {}) => {
       if (typeof cid !== 'string') throw new TypeError('pass a version, such as `current` from the result of `get`')
+      const inner = ['content', ...path.split('/').filter((segment) => segment !== '')]
+      if (inner.includes('..')) throw new TypeError('the path must not contain ".."')
       // The path starts at the version's root, so that the peer can find its pin and its holders.
-      const target = [cid, 'content', ...path.split('/').filter((segment) => segment !== '')]
-      if (target.includes('..')) throw new TypeError('the path must not contain ".."')
+      const root = readsByName ? `/names/${encodeURIComponent(name)}` : `/ipfs/${encodeURIComponent(cid)}`
+      const query = new URLSearchParams({
+        ...readsByName && { version: cid },
+        ...timeout !== undefined && { timeout: `${Math.ceil(timeout)}ms` }
+      })
+      const response = await client.json.requestBytes('GET', `${root}/${escapedPath(inner.join('/'))}`, {
+        signal,
+        query
+      })
       const chunks: Array<Uint8Array<ArrayBuffer>> = []
-      for await (const chunk of client.cat(target.join('/'), options)) chunks.push(new Uint8Array(chunk))
+      for await (const chunk of fileOf(response, path || name)) chunks.push(new Uint8Array(chunk))
       return new Blob(chunks)
     },
     watch: (name, options) => watchName(components, name, options),

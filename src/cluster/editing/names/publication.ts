@@ -39,6 +39,8 @@ export interface PublicationRequest extends PublishOptions, PublishRestrictions 
   readonly name: string
   readonly request: string
   readonly signal: AbortSignal
+  /** Receives the size of each block of the content before it is stored. It throws to refuse the block. */
+  readonly onBlock?: ((bytes: number) => void) | undefined
 }
 
 /** The state of the name when the request began, and the pin of its current version. */
@@ -57,7 +59,11 @@ export class Publication {
   readonly #upload: AdderComponents
   readonly #pinOptions: PinOptions
   readonly #sink: SingleSink
-  readonly #put: PutBlock = (block, size) => this.#sink.put(block, size)
+  readonly #put: PutBlock = (block, size) => {
+    this.#request.signal.throwIfAborted()
+    this.#request.onBlock?.(block.bytes.length)
+    return this.#sink.put(block, size)
+  }
   readonly #check: SharedContentCheck | undefined
   /** The IDs of the current holders that cannot be reached. They are the last choice for the new version. */
   #unreachable: ReadonlySet<string> = new Set()
@@ -213,8 +219,8 @@ export class Publication {
 
   /** Ends the transfer. The root must come last, because holders protect an upload until its last block is pinned. */
   async #finishWith ({ record, root }: ReturnType<typeof versionBlocks>): Promise<AddedPinOptions['delivery']> {
-    await this.#put(record)
-    await this.#put(root)
+    await this.#sink.put(record)
+    await this.#sink.put(root)
     return await this.#sink.flush()
   }
 }

@@ -20,6 +20,7 @@ import { catchUp, requireSynced } from '../bulk.ts'
 import { Publication, type PublicationComponents } from './publication.ts'
 import { validateOptions } from './publish-rules.ts'
 import { type Attempt, UpdateTurns, type View } from './turns.ts'
+import { type Meter, UploadQuotas } from './upload-quota.ts'
 
 /** Returns the result of an earlier request with the same ID. */
 function earlierResult (state: NameState | undefined, request: string): PublishResult | undefined {
@@ -31,6 +32,7 @@ export function nameService (components: PublicationComponents): Names {
   const { log } = components.consensus
   const reader = nameReader(log.pinset)
   const locks = new KeyedLock()
+  const quotas = new UploadQuotas(components)
   const turns = new UpdateTurns(components.clock, components.self.toString())
 
   /** Runs `change` with the latest state of the name. The lock is held until its writes are visible in the pinset. */
@@ -51,7 +53,8 @@ export function nameService (components: PublicationComponents): Names {
   async function publish (
     source: NameSource,
     options: PublishOptions & PublishRestrictions & Attempt,
-    view: View
+    view: View,
+    meter?: Meter
   ): Promise<PublishResult> {
     const { name, request } = options
     const ended = new AbortController()
@@ -68,13 +71,15 @@ export function nameService (components: PublicationComponents): Names {
       if (earlier !== undefined) return earlier
       const pin = state && await log.pinset.get(CID.parse(state.current.cid), { signal })
       const base = state && pin && { state, pin }
-      const started = publication = new Publication(components, { ...options, signal }, base)
+      const started = publication = new Publication(components, { ...options, signal, onBlock: meter?.count }, base)
       const content = await started.store(source)
-      return await locked(
-        name,
-        { signal },
-        async (latest) => earlierResult(latest, request) ?? await started.commit(content, view(latest))
-      )
+      const write = async (): Promise<PublishResult> =>
+        await locked(
+          name,
+          { signal },
+          async (latest) => earlierResult(latest, request) ?? await started.commit(content, view(latest))
+        )
+      return await (meter?.commit(content.size, write) ?? write())
     } finally {
       await publication?.close()
       unlink()
@@ -87,10 +92,14 @@ export function nameService (components: PublicationComponents): Names {
 
     publish: async (given, source, options = {}) => {
       const name = parseName(given)
-      const { request = crypto.randomUUID() } = options
+      const { request = crypto.randomUUID(), quota } = options
       validateOptions(options)
       const wanted = { ...options, name, request }
-      return await turns.run(wanted, async (view) => await publish(source, wanted, view))
+      const run = async (meter?: Meter): Promise<PublishResult> =>
+        await turns.run(wanted, async (view) => await publish(source, wanted, view, meter))
+      if (quota === undefined) return await run()
+      // The retry of a request that has filled the quota must still succeed.
+      return earlierResult(await reader.get(name, options), request) ?? await quotas.run(quota, options, run)
     },
 
     remove: async (name, { version, signal } = {}) =>

@@ -2,17 +2,16 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { isScope } from '../../../../src/api/auth/scopes.ts'
-import type { ClientOf } from '../../../../src/api/client/client-of.ts'
-import { clientOf } from '../../../../src/api/client/client-of.ts'
-import type { TokenInfo } from '../../../../src/api/definitions/settings.ts'
-import { settingsApi } from '../../../../src/api/definitions/settings.ts'
+import type { TokenClient, TokenInfo } from '../../../../src/api/client/tokens.ts'
+import { formatBytes, plural } from '../../../../src/overview/format.ts'
 import type { Session } from '../../session/session.ts'
 import type { SettingsAccess } from '../../ui/admin.tsx'
 import { Select } from '../../ui/field.tsx'
 import { Button, confirm, CopyText, Dialog, Failure, Field, formatTime, Notice, useLoaded } from '../../ui/index.ts'
 import { useAction } from './section.tsx'
 
-type Calls = ClientOf<typeof settingsApi>
+/** A web app can have thousands of upload tokens. */
+const maxShown = 20
 
 /** Lists of scopes, with their labels. */
 const rights = [
@@ -24,17 +23,19 @@ const rights = [
 ] as const
 const lifetimes = [['720h', 'In 30 days'], ['8760h', 'In a year'], ['', 'Never']] as const
 
-function describe ({ scopes, name_prefix: prefix, max_pins: maxPins, expires_at: expiry }: TokenInfo): string {
-  const end = expiry === undefined ? undefined : Date.parse(expiry)
+function describe ({ owner, scopes, namePrefix: prefix, maxPins, maxBytes, expiresAt: end }: TokenInfo): string {
   return [
-    rights.find(([list]) => list === scopes.join())?.[1] ?? scopes.join(', '),
+    scopes.includes('publish')
+      ? `Upload${scopes.includes('share') ? ' and share' : ''} in users/${owner}/`
+      : rights.find(([list]) => list === scopes.join())?.[1] ?? scopes.join(', '),
     ...prefix === undefined ? [] : [`names that start with “${prefix}”`],
     ...maxPins === undefined ? [] : [`at most ${maxPins} files`],
+    ...maxBytes === undefined ? [] : [`at most ${formatBytes(maxBytes)}`],
     end === undefined ? 'never expires' : `${end > Date.now() ? 'expires' : 'expired'} ${formatTime(end)}`
   ].join(' · ')
 }
 
-function CreateDialog ({ calls, onClose }: { readonly calls: Calls, readonly onClose: () => void }): JSX.Element {
+function CreateDialog ({ calls, onClose }: { readonly calls: TokenClient, readonly onClose: () => void }): JSX.Element {
   const [owner, setOwner] = useState('')
   const [scopes, setScopes] = useState<string>('read,pin')
   const [expires, setExpires] = useState<string>('8760h')
@@ -43,7 +44,7 @@ function CreateDialog ({ calls, onClose }: { readonly calls: Calls, readonly onC
   const submit = (event: Event): void => {
     event.preventDefault()
     const request = { owner, scopes: scopes.split(',').filter(isScope), expires: expires || undefined }
-    run(async () => setToken((await calls.tokenCreate({ body: request })).token))
+    run(async () => setToken((await calls.create(request)).token))
   }
   return (
     <Dialog title="New API token" onClose={onClose}>
@@ -84,18 +85,16 @@ function CreateDialog ({ calls, onClose }: { readonly calls: Calls, readonly onC
 export function Tokens (
   { session, access: { client, settings } }: { readonly session: Session, readonly access: SettingsAccess }
 ): JSX.Element {
-  const calls = clientOf(settingsApi, client.json)
-  const [loaded, reload] = useLoaded(
-    session,
-    'tokens',
-    async (signal) => await clientOf(settingsApi, client.json, { signal }).tokens()
-  )
+  const [loaded, reload] = useLoaded(session, 'tokens', async (signal) => await client.tokens.list({ signal }))
+  const [search, setSearch] = useState('')
+  const all = loaded.kind === 'loaded' ? loaded.value : []
+  const found = all.filter(({ owner }) => owner.toLowerCase().includes(search.trim().toLowerCase()))
   const [isCreating, setCreating] = useState(false)
   const [, error, run] = useAction()
   const revoke = async ({ id, owner }: TokenInfo): Promise<void> => {
     const text = 'Programs that use this token lose access at once. Their files are kept.'
     if (!await confirm({ title: `Revoke “${owner}”?`, text, action: 'Revoke', danger: true })) return
-    await calls.tokenRevoke({ id }).finally(reload)
+    await client.tokens.revoke(id).finally(reload)
   }
   const close = (): void => {
     setCreating(false)
@@ -110,7 +109,15 @@ export function Tokens (
         </Notice>
       )}
       {loaded.kind === 'failed' && <Failure what="Could not load the tokens" error={loaded.error} />}
-      {loaded.kind === 'loaded' && loaded.value.map((token) => (
+      {(all.length > maxShown || search !== '') && (
+        <Field
+          label="Find a token by name"
+          value={search}
+          onInput={setSearch}
+          hint={`Showing ${Math.min(found.length, maxShown)} of ${plural(all.length, 'token')}.`}
+        />
+      )}
+      {found.slice(0, maxShown).map((token) => (
         <div key={token.id} class="setting-current">
           <div>
             <strong dir="auto">{token.owner}</strong>
@@ -123,7 +130,7 @@ export function Tokens (
       <div class="view-actions">
         <Button onClick={() => setCreating(true)}>New token</Button>
       </div>
-      {isCreating && <CreateDialog calls={calls} onClose={close} />}
+      {isCreating && <CreateDialog calls={client.tokens} onClose={close} />}
     </>
   )
 }

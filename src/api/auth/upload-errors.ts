@@ -1,0 +1,25 @@
+/** Keeps the details of failures from the holders of upload tokens, because they can name machines, paths and files. */
+import type { Logger } from '../../component.ts'
+import { asObject, parseJson } from '../../encoding/go/json.ts'
+import { type ErrorCode, parseErrorCode } from '../../error-codes.ts'
+import { ApiResponse, failureWith } from '../http/response.ts'
+
+/** The refusals with status 409 that concern only the caller's own name. */
+const ownConflicts = new Set<ErrorCode | undefined>([
+  'content_shrunk',
+  'edit_refused',
+  'heads_changed',
+  'hidden_file',
+  'name_shared'
+])
+
+/** If the response reports a problem of the cluster, moves its message to the log. The status and the code remain. */
+export function withoutDetails (response: ApiResponse, log: Logger | undefined): ApiResponse {
+  const { status, headers, body } = response
+  if ((status < 500 && status !== 409) || typeof body !== 'string') return response
+  const errorCode = parseErrorCode(asObject(parseJson(body), 'error')['error_code'])
+  if (ownConflicts.has(errorCode)) return response
+  log?.warn('a request with an upload token failed:', body.trim())
+  const message = 'the server could not complete the request. Try again later. Its operator finds the cause in the log'
+  return new ApiResponse({ status, headers, body: failureWith(status, message, [], undefined, errorCode).body })
+}

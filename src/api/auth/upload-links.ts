@@ -1,0 +1,32 @@
+/** Limits the private links of upload tokens, because all users share the cluster's table of links. */
+import { KeyedLock } from '../../async/keyed-lock.ts'
+import { TokenBucket } from '../../async/token-bucket.ts'
+import { LruMap } from '../../collections/bounded-map.ts'
+import { type Clock, monotonicTime } from '../../component.ts'
+import { CodedError } from '../../error-codes.ts'
+import { maxTokens } from './tokens.ts'
+
+/** The most links that an owner can have, and can create per day. Servers remember even the revoked ones. */
+const maxLinks = 100
+
+const exceeded = (message: string): Error => new CodedError(message, { errorCode: 'quota_exceeded' })
+
+export class LinkAllowance {
+  readonly #locks = new KeyedLock()
+  readonly #daily = new LruMap<string, TokenBucket>(maxTokens)
+
+  /** Runs `create` if the owner may have another link. `count` returns the number of links that the owner has. */
+  async spend<T> (owner: string, clock: Clock, count: () => Promise<number>, create: () => Promise<T>): Promise<T> {
+    const release = await this.#locks.acquire(owner)
+    try {
+      if (await count() >= maxLinks) throw exceeded(`a user can have at most ${maxLinks} links. Revoke some first`)
+      const daily = this.#daily.get(owner)
+        ?? new TokenBucket({ burst: maxLinks, perSecond: maxLinks / 86_400 }, () => monotonicTime(clock))
+      this.#daily.set(owner, daily)
+      if (!daily.take(1)) throw exceeded(`a user can create ${maxLinks} links per day. Try again in 15 minutes`)
+      return await create()
+    } finally {
+      release()
+    }
+  }
+}

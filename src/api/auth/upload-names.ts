@@ -1,0 +1,79 @@
+/** Restricts names to what an upload token allows: its owner's own names, uploaded content, and default settings. */
+import type { AddEntry } from '../../adder/adder.ts'
+import { CodedError } from '../../error-codes.ts'
+import type { Names, PublishOptions } from '../../names/names.ts'
+import { parseName } from '../../names/syntax.ts'
+import { badRequest, forbidden } from '../errors.ts'
+import { hasScope } from './scopes.ts'
+import { type Grant, ownerKey, uploadPrefix } from './tokens.ts'
+
+const [maxEntries, maxDepth, maxPathLength] = [1000, 16, 1024]
+
+/** Bounds the structure of a folder, which stays in memory and is not counted by the quota until the upload ends. */
+async function* bounded (entries: AsyncIterable<AddEntry> | Iterable<AddEntry>): AsyncGenerator<AddEntry> {
+  let count = 0
+  for await (const entry of entries) {
+    if (++count > maxEntries) throw forbidden(`an upload can have at most ${maxEntries} files and folders. Split it`)
+    if (entry.path.length > maxPathLength || entry.path.split('/').length > maxDepth) {
+      throw forbidden(`a path in an upload can have at most ${maxPathLength} characters and ${maxDepth} levels`)
+    }
+    yield entry
+  }
+}
+
+function requireDefaults (
+  { keep = 1, keepFor = 0, hidden = [], replicationFactorMin = 0, replicationFactorMax = 0 }: PublishOptions
+): void {
+  if (keep !== 1 || keepFor !== 0 || hidden.length > 0 || replicationFactorMin !== 0 || replicationFactorMax !== 0) {
+    throw forbidden('an upload token cannot set keep, keep-for, hidden or the number of copies. Omit these options')
+  }
+}
+
+/** Lists each method and each option instead of spreading them, so that a new one is not allowed by accident. */
+export function uploadNames (names: Names, grant: Grant): Names {
+  const prefix = uploadPrefix(grant)
+  const own = (given: string): string => {
+    const name = parseName(given)
+    if (name.startsWith(prefix)) return name
+    throw new CodedError(`this token can use only names that begin with "${prefix}"`, { errorCode: 'name_not_found' })
+  }
+  return {
+    async *list ({ prefix: wanted = '', signal } = {}) {
+      if (prefix.startsWith(wanted)) yield* names.list({ prefix, signal })
+      else if (wanted.startsWith(prefix)) yield* names.list({ prefix: wanted, signal })
+    },
+    get: async (name, options) => await names.get(own(name), options),
+    remove: async (name, options) => await names.remove(own(name), options),
+    unshare: async (name, options) => await names.unshare(own(name), options),
+    publish: async (given, source, options = {}) => {
+      const name = own(given)
+      const { signal, share, replaces, request, attempt, refuseShrink, size } = options
+      // A name is not a path, but an application may use it as one, and would then leave the prefix.
+      if (name.split(/[/\\]/).some((part) => /^\.{0,2}$/.test(part))) {
+        throw badRequest('no part of the name between slashes may be empty, "." or ".."')
+      }
+      if (source.kind !== 'file' && source.kind !== 'folder') {
+        throw forbidden('an upload token cannot publish a CID or an edit. Upload the whole file or folder')
+      }
+      if (share === true && !hasScope(grant, 'share')) throw forbidden('sharing a name needs the scope share')
+      requireDefaults(options)
+      return await names.publish(
+        name,
+        { kind: source.kind, entries: bounded(source.entries) },
+        {
+          signal,
+          share,
+          replaces,
+          request,
+          attempt,
+          refuseShrink,
+          size,
+          keep: 1,
+          // No other token can have this owner, so the pin does not count against the pin limit of a namesake.
+          metadata: { [ownerKey]: prefix.slice(0, -1) },
+          quota: { prefix, maxBytes: grant.maxBytes ?? 0 }
+        }
+      )
+    }
+  }
+}

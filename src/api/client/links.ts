@@ -1,0 +1,43 @@
+/** The interface through which applications manage private links. */
+import type { AbortOptions } from '../../component.ts'
+import { linksApi } from '../definitions/links.ts'
+import { clientOf } from './client-of.ts'
+import type { JsonClient } from './json-client.ts'
+
+export interface PrivateLinkRequest {
+  /** The CID of a pin, or the `cid` of a version. */
+  readonly cid: string
+  /** A file or folder inside the pin. In a version, it begins with `content/`. @default all of the content */
+  readonly path?: string | undefined
+  /** A note that visitors do not see. @default none */
+  readonly label?: string | undefined
+  /** The lifetime in seconds. @default unlimited */
+  readonly expiresIn?: number | undefined
+}
+
+/** A private link without its secret. Times are in Unix ms. */
+export interface PrivateLink {
+  readonly id: string
+  readonly cid: string
+  readonly path: string
+  readonly label: string
+  readonly createdAt: number
+  readonly expiresAt?: number | undefined
+  readonly expired: boolean
+}
+
+/** Manages private links, through which anyone can read one file or folder from a gateway. */
+export interface PrivateLinkClient {
+  /** Append `urlPath` to the address of a gateway. It is not stored, so it cannot be requested again. */
+  create: (request: PrivateLinkRequest, options?: AbortOptions) => Promise<PrivateLink & { readonly urlPath: string }>
+  /** Lists the links that are not revoked, oldest first. */
+  list: (options?: AbortOptions) => AsyncIterable<PrivateLink>
+  /** `unconfirmed` lists the servers that may still serve the link. */
+  revoke: (id: string, options?: AbortOptions) => Promise<{ readonly unconfirmed: readonly string[] }>
+}
+
+export const linkClient = (client: JsonClient): PrivateLinkClient => ({
+  create: async (body, options) => await clientOf(linksApi, client, options).linkCreate({ body }),
+  list: (options) => clientOf(linksApi, client, options).links(),
+  revoke: async (id, options) => await clientOf(linksApi, client, options).linkRevoke({ id })
+})

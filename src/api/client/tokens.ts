@@ -1,0 +1,39 @@
+/** The interface through which the backend of an application manages API tokens. */
+import type { AbortOptions } from '../../component.ts'
+import type { Scope } from '../auth/scopes.ts'
+import { tokensApi } from '../definitions/tokens.ts'
+import { clientOf } from './client-of.ts'
+import type { JsonClient } from './json-client.ts'
+
+export interface TokenRequest {
+  readonly owner: string
+  /** `publish` creates an upload token, which can use only the names under `users/OWNER/`. */
+  readonly scopes: readonly Scope[]
+  /** The quota in bytes. It is required for an upload token, and refused for any other. */
+  readonly maxBytes?: number | undefined
+  /** The lifetime, such as `12h`. @default that of the caller's credentials */
+  readonly expires?: string | undefined
+}
+
+/** A token without its secret. Times are in Unix ms. */
+export interface TokenInfo extends Omit<TokenRequest, 'expires'> {
+  readonly id: string
+  readonly namePrefix?: string | undefined
+  readonly maxPins?: number | undefined
+  readonly createdAt: number
+  readonly expiresAt?: number | undefined
+}
+
+/** Manages the API tokens of one server. All methods need admin rights. */
+export interface TokenClient {
+  /** The server does not store `token`, so it cannot be requested again. */
+  create: (request: TokenRequest, options?: AbortOptions) => Promise<TokenInfo & { readonly token: string }>
+  list: (options?: AbortOptions) => Promise<readonly TokenInfo[]>
+  revoke: (id: string, options?: AbortOptions) => Promise<void>
+}
+
+export const tokenClient = (client: JsonClient): TokenClient => ({
+  create: async (body, options) => await clientOf(tokensApi, client, options).tokenCreate({ body }),
+  list: async (options) => await clientOf(tokensApi, client, options).tokens(),
+  revoke: async (id, options) => await clientOf(tokensApi, client, options).tokenRevoke({ id })
+})

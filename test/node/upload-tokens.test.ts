@@ -1,0 +1,113 @@
+/** Tests the creation, storage and private links of upload tokens with a real peer. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { runService } from '../../node/commands/service/program.ts'
+import { folderAt } from '../../node/folder/folder.ts'
+import { readLocalToken } from '../../node/folder/local-tokens.ts'
+import { addToken } from '../../node/folder/tokens.ts'
+import { createNodePeer } from '../../node/peer.ts'
+import { newToken } from '../../src/api/auth/tokens.ts'
+import { ClusterClient } from '../../src/api/client.ts'
+import { collect } from '../contract/values.ts'
+import { runInProcess } from './commands/run-in-process.ts'
+import { temporaryFolder } from './temporary-folder.ts'
+
+const anyPort = '/ip4/127.0.0.1/tcp/0'
+const withLogin = { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'root:password' }
+const grant = { owner: 'ana', scopes: ['publish', 'share'], maxBytes: 1_000_000 } as const
+
+async function start (more: Record<string, string> = withLogin) {
+  const folder = join(await temporaryFolder(), 'peer')
+  const environment = {
+    CLUSTER_MDNSINTERVAL: '0s',
+    CLUSTER_LISTENMULTIADDRESS: anyPort,
+    CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
+    CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
+    CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort,
+    CLUSTER_GATEWAY_LISTENMULTIADDRESS: anyPort,
+    ...more
+  }
+  const peer = await createNodePeer({ folder, environment })
+  onTestFinished(async () => await peer.stop())
+  await peer.start()
+  await peer.ready()
+  const url = `http://127.0.0.1:${peer.restAddresses()[0]?.split('/').at(-1)}`
+  const as = (token = ''): ClusterClient => new ClusterClient({ url, credentials: { token } })
+  const admin = as(await readLocalToken(folderAt(folder), 'admin'))
+  await vi.waitFor(async () => expect(await admin.metrics('freespace')).toHaveLength(1), 30_000)
+  const user = async (owner: string) => as((await admin.tokens.create({ ...grant, owner })).token)
+  const service = async (line: string, env = {}) =>
+    await runInProcess(runService, line.split(' '), { env: { IPFS_CLUSTER_PATH: folder, ...environment, ...env } })
+  return { folder, admin, as, user, service }
+}
+
+it('keeps upload tokens out of the file that earlier releases read, and drops expired ones', async () => {
+  const { folder, admin, as, user, service } = await start()
+  await addToken(folderAt(folder), (await newToken({ ...grant, owner: 'expired' }, 1000, 2000)).record)
+  await admin.tokens.create({ owner: 'backup', scopes: ['read'] })
+  const token = (await service('token create ana --scope publish --max-bytes 1GB')).stdout.trim()
+  await Promise.all(Array.from({ length: 20 }, async (_, index) => await user(`user${index}`)))
+  expect(await readFile(join(folder, 'tokens.json'), 'utf8')).not.toContain('publish')
+  expect(await readFile(join(folder, 'upload-tokens.json'), 'utf8')).not.toMatch(/expired|backup/)
+  expect((await service('token ls')).stdout).toContain('ana | publish | max 1.0 GB | never expires')
+  expect(JSON.stringify(await admin.json.request('GET', '/settings/tokens'))).not.toContain('hash')
+  const tokens = await admin.tokens.list()
+  expect(tokens).toHaveLength(22)
+
+  await as(token).names.publish('users/ana/a', 'kept')
+  await admin.tokens.revoke(tokens.find(({ maxBytes }) => maxBytes === 1e9)?.id ?? '')
+  await expect(as(token).names.get('users/ana/a')).rejects.toMatchObject({ code: 401 })
+  expect(await (await user('ana')).names.get('users/ana/a')).toBeDefined()
+})
+
+it('refuses an upload token that is invalid, or that an open API would defeat', async () => {
+  const { admin, service } = await start({})
+  for (
+    const change of [
+      { owner: 'Ana' },
+      { owner: '..' },
+      { owner: 'ana/b' },
+      { scopes: ['publish', 'read'] },
+      { scopes: ['publish', 'admin'] },
+      { scopes: ['pin'] },
+      { maxBytes: undefined },
+      { maxBytes: 1 }
+    ] as const
+  ) await expect(admin.tokens.create({ ...grant, ...change })).rejects.toMatchObject({ code: 400 })
+  await expect(admin.tokens.create(grant)).rejects.toThrow('the REST API requires no credentials')
+
+  const create = 'token create ana --scope publish --max-bytes'
+  // The command only reads these settings, so nothing listens on the address.
+  for (const key of ['CLUSTER_IPFSPROXY_LISTENMULTIADDRESS', 'CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS']) {
+    const { stderr } = await service(`${create} 1GB`, { ...withLogin, [key]: '/ip4/0.0.0.0/tcp/9999' })
+    expect(stderr).toContain('would not limit its user')
+  }
+  expect((await service(`${create} much`, withLogin)).stderr).toContain('expected a size')
+  expect((await service(`${create} 1GB --name-prefix a`, withLogin)).stderr).toContain('no name prefix')
+  expect(await admin.tokens.list()).toEqual([])
+})
+
+it("limits private links to the owner's names, and limits their number", async () => {
+  const { admin, user } = await start()
+  const [ana, ben] = [await user('ana'), await user('ben')]
+  const { version: { cid, content } } = await ana.names.publish('users/ana/a', 'private')
+  const { id, urlPath } = await ana.links.create({ cid })
+  const { url } = await admin.json.request('GET', '/sharing') as { url: string }
+  expect(await collect(ben.links.list())).toEqual([])
+  await expect(ben.links.create({ cid })).rejects.toMatchObject({ code: 404 })
+  await expect(ben.links.revoke(id)).rejects.toMatchObject({ code: 404 })
+  expect(await (await fetch(url + urlPath)).text()).toBe('private')
+  expect((await fetch(`${url}/ipfs/${content}`)).status).toBe(404)
+
+  await Promise.allSettled(Array.from({ length: 105 }, async () => await ana.links.create({ cid })))
+  expect(await collect(ana.links.list())).toHaveLength(100)
+  await expect(ana.links.create({ cid })).rejects.toThrow('at most 100 links')
+  await ana.links.revoke(id)
+  expect((await fetch(url + urlPath)).status).toBe(404)
+  await expect(ana.links.create({ cid })).rejects.toThrow('100 links per day')
+
+  await ana.names.publish('users/ana/title', 'public', { share: true })
+  const { version } = await ben.names.publish('users/ben/b', 'public')
+  await expect(ben.links.create({ cid: version.cid })).rejects.toThrow(/this content is public$/)
+})
