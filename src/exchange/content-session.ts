@@ -46,6 +46,11 @@ const damagedBlocks = { perSecond: 1 / 30, burst: 3 }
 /** Maximum delay before requesting a corrupt block from this peer again, in ms. */
 const maxBackoff = 600_000
 
+/** A peer has sent so many corrupt blocks that it is not worth asking for now. */
+export class CorruptPeerError extends Error {
+  override name = 'CorruptPeerError'
+}
+
 export interface SessionOptions {
   /** Maximum wait for the next bytes of a response, in ms. */
   readonly answerTimeout: number
@@ -234,7 +239,7 @@ export class ContentSession {
    */
   #refuse ({ cid, result }: PendingRequest): void {
     this.#damaged.failed(blockKey(cid))
-    if (!this.#damageLimit.take(1)) throw new Error('the peer sent too many corrupt blocks')
+    if (!this.#damageLimit.take(1)) throw new CorruptPeerError('the peer sent too many corrupt blocks')
     result.reject(new BlockMismatchError(cid))
   }
 

@@ -5,7 +5,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
-import { withAnySignal } from '../async/signals.ts'
+import { raceSignal, withAnySignal } from '../async/signals.ts'
 import { TaskGroup } from '../async/task-group.ts'
 import { shuffled } from '../collections/shuffle.ts'
 import type { Clock, ComponentLogger, Logger } from '../component.ts'
@@ -16,7 +16,8 @@ import type { Transport } from '../transport/transport.ts'
 import type { ContentResponse, Want } from './content-frames.ts'
 import { contentProtocol, isRequestable } from './content-frames.ts'
 import { SendSlots, serveContent } from './content-server.ts'
-import { ContentSession } from './content-session.ts'
+import { ContentSession, CorruptPeerError } from './content-session.ts'
+import { SkippedPeers } from './skipped-peers.ts'
 
 export interface ContentComponents {
   readonly transport: Transport
@@ -32,7 +33,7 @@ export interface ContentOptions {
   readonly answerTimeout?: number | undefined
   /** How long an unused stream stays open. @default 30_000 */
   readonly idleTimeout?: number | undefined
-  /** How long to skip a peer that failed or does not support the protocol. @default 30_000 */
+  /** How long to prefer other peers to one that failed or does not support the protocol. @default 30_000 */
   readonly refusalTime?: number | undefined
   /** Initial delay before querying all peers again. It doubles up to 10 s. @default 500 */
   readonly retryInterval?: number | undefined
@@ -69,8 +70,7 @@ export class ContentExchange implements BlockExchange {
   readonly #log: Logger
   readonly #options: Required<{ [K in keyof ContentOptions]: number }>
   readonly #sessions = new Map<string, ContentSession>()
-  /** Peers that are temporarily skipped, with the time of their failure. */
-  readonly #refused = new Map<string, number>()
+  readonly #skipped: SkippedPeers
   /** Peers that had the last block that was requested from them. */
   readonly #providers = new Set<string>()
   #searchedAt = -Infinity
@@ -90,13 +90,14 @@ export class ContentExchange implements BlockExchange {
       retryInterval: options.retryInterval ?? 500,
       maxInboundStreams: options.maxInboundStreams ?? 16
     }
+    this.#skipped = new SkippedPeers(clock, this.#options.refusalTime)
   }
 
   async start (): Promise<void> {
     this.#tasks = new TaskGroup()
     this.#unsubscribe = [
       this.#transport.onConnect((peer) => {
-        this.#refused.delete(peer.toString())
+        this.#skipped.delete(peer.toString())
       }),
       this.#transport.onDisconnect((peer) => {
         this.#forget(peer.toString())
@@ -144,7 +145,10 @@ export class ContentExchange implements BlockExchange {
   /** Queries each peer once. Returns undefined if no peer has the block. */
   async fetchNow (cid: CID, { from = [], ...options }: FetchOptions = {}): Promise<Uint8Array | undefined> {
     if (!isRequestable(cid)) return undefined
-    const candidates = this.#candidates(from)
+    const { candidates = [], skipped = [] } = Object.groupBy(
+      this.#candidates(from),
+      ({ peer }) => this.#skipped.has(peer.toString()) ? 'skipped' : 'candidates'
+    )
     const preferred = candidates.filter((each) => rankOf(each) > 0).slice(0, directRequests).map(({ peer }) => peer)
     this.#searchMoreHolders(candidates, cid)
     for (const peer of preferred) {
@@ -152,7 +156,23 @@ export class ContentExchange implements BlockExchange {
       if (bytes !== undefined) return bytes
     }
     const others = candidates.map(({ peer }) => peer).filter((peer) => !preferred.includes(peer))
-    for await (const holder of this.#holders(others, cid, options)) {
+    const bytes = await this.#fromAny(others, cid, options)
+    if (bytes !== undefined || skipped.length === 0) return bytes
+    const recovered = await raceSignal(this.#recovered(skipped, cid), options.signal)
+    return await this.#fromAny(recovered, cid, options)
+  }
+
+  /** Returns the skipped peers that respond again. */
+  async #recovered (skipped: readonly Candidate[], cid: CID): Promise<PeerId[]> {
+    const results = await Promise.all(skipped.map(async ({ peer }) => {
+      const responds = async (): Promise<boolean> => await this.#request(peer, cid, 'have', {}) !== undefined
+      return await this.#skipped.probe(peer, responds) ? [peer] : []
+    }))
+    return results.flat()
+  }
+
+  async #fromAny (peers: readonly PeerId[], cid: CID, options: FetchOptions): Promise<Uint8Array | undefined> {
+    for await (const holder of this.#holders(peers, cid, options)) {
       const bytes = await this.#block(holder, cid, options)
       if (bytes !== undefined) return bytes
     }
@@ -169,9 +189,7 @@ export class ContentExchange implements BlockExchange {
     )
     peers.delete(this.#transport.peerId.toString())
     const named = new Set(from.map(String))
-    return [...peers].filter(([name]) =>
-      timeSince(this.#clock, this.#refused.get(name) ?? -Infinity) >= this.#options.refusalTime
-    )
+    return [...peers]
       .map(([name, peer]) => ({
         peer,
         isNamed: named.has(name),
@@ -222,8 +240,8 @@ export class ContentExchange implements BlockExchange {
 
   /**
    * Sends a request to one peer. Returns undefined if the block is corrupt or the request fails. A peer whose request
-   * failed is skipped for a while, or until it reconnects. The skip is temporary because a peer that is starting up may
-   * connect before it has registered the protocol.
+   * failed is skipped for a while, or until it reconnects or responds to a probe. The skip is temporary because a peer
+   * that is starting up may connect before it has registered the protocol.
    */
   async #request (peer: PeerId, cid: CID, want: Want, options: FetchOptions): Promise<ContentResponse | undefined> {
     const name = peer.toString()
@@ -238,7 +256,12 @@ export class ContentExchange implements BlockExchange {
         return undefined
       }
       this.#log.debug('content request to %s failed: %s', name, error)
-      this.#refused.set(name, this.#clock.now())
+      // Go peers never support the protocol, so such a peer is probed only if there is no other.
+      const isUnsupported = error instanceof Error && error.name === 'UnsupportedProtocolError'
+      const canProbe = isUnsupported
+        ? this.#transport.connectedPeers().length === 1
+        : !(error instanceof CorruptPeerError)
+      this.#skipped.add(name, canProbe)
       this.#providers.delete(name)
       return undefined
     }

@@ -196,6 +196,34 @@ it('times out on an unresponsive peer and tries another', async () => {
   expect(await at(all, 0).content.fetchNow(block.cid, { from: [plain.peerId] })).toEqual(block.bytes)
 })
 
+it.each([1, 2])('asks the only source again after it has stalled, in a cluster of %i more', async (count) => {
+  const { members: all } = await members(1 + count, { answerTimeout: 300 }, new ManualClock())
+  const [requester, source] = [at(all, 0), at(all, 1)]
+  const block = await rawBlock('only here')
+  source.ipfs.addBlock(block)
+  const stall = Promise.withResolvers<undefined>()
+  vi.spyOn(source.ipfs, 'blockGetLocal').mockReturnValueOnce(stall.promise)
+  expect(await requester.content.fetchNow(block.cid)).toBeUndefined()
+  stall.resolve(undefined)
+  expect(await requester.content.fetchNow(block.cid)).toEqual(block.bytes)
+})
+
+it('does not wait again for each missing block while a failed peer stays silent', async () => {
+  const clock = new ManualClock()
+  const { members: all, plain } = await members(1, { answerTimeout: 600_000 }, clock)
+  const { content } = at(all, 0)
+  let streams = 0
+  await plain.handle(contentProtocol, (stream) => {
+    if (++streams === 1) stream.abort(new Error('reset'))
+  })
+  const { cid } = await rawBlock('nowhere')
+  expect(await content.fetchNow(cid)).toBeUndefined()
+  const probing = content.fetchNow(cid)
+  await vi.waitFor(() => expect(streams).toBe(2))
+  await clock.advance(2_000)
+  expect([await probing, await content.fetchNow(cid), streams]).toEqual([undefined, undefined, 2])
+})
+
 it('retries a failed peer even if the system clock is set back', async () => {
   const clock = new ManualClock()
   const { members: all, plain } = await members(1, { refusalTime: 30_000 }, clock)

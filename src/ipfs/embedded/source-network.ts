@@ -59,6 +59,8 @@ const maxDials = 50
 const dialTimeout = 10_000
 /** Delay before a peer is dialed again after a failure, in ms. */
 const dialBackoff = 30_000
+/** The same delay while a fetch has no other source. go-libp2p accepts about one connection per address in this time. */
+const lastSourceBackoff = 5_000
 /** Interval between checks for new addresses while a fetch is pending, in ms. */
 const redialInterval = 2_000
 /** Time in ms after which a block is reported as unavailable. If there are nodes to dial, `dialTimeout` is added. */
@@ -157,7 +159,9 @@ export class SourceNetwork implements ContentNetwork {
     let report = onUnavailable
     for (let waited = 0; !signal.aborted; waited += redialInterval) {
       const targets = this.#targets(origins)
-      for (const [peer, addresses] of targets) void this.#dial(peer, addresses)
+      const hasSource = this.#started?.peers().some((peer) => targets.has(peer.toString())) === true
+      const backoff = hasSource ? dialBackoff : lastSourceBackoff
+      for (const [peer, addresses] of targets) void this.#dial(peer, addresses, backoff)
       if (waited >= unavailableAfter + (targets.size > 0 ? dialTimeout : 0)) {
         report?.()
         report = undefined
@@ -167,8 +171,8 @@ export class SourceNetwork implements ContentNetwork {
   }
 
   /** Dials a peer unless a dial to it is already in progress. Never rejects. */
-  async #dial (peer: string, addresses: readonly Multiaddr[]): Promise<void> {
-    if (this.#tasks.isRunning(peer) || timeSince(this.#clock, this.#failed.get(peer) ?? -Infinity) < dialBackoff) return
+  async #dial (peer: string, addresses: readonly Multiaddr[], backoff = dialBackoff): Promise<void> {
+    if (this.#tasks.isRunning(peer) || timeSince(this.#clock, this.#failed.get(peer) ?? -Infinity) < backoff) return
     await this.#tasks.singleFlight(peer, async () => {
       try {
         const link = await this.#link()

@@ -4,7 +4,7 @@ import { silentLogger } from '../../../src/component.ts'
 import { SourceNetwork } from '../../../src/ipfs/embedded/source-network.ts'
 import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
 
-it('retries a failed dial on schedule even if the clock is set back', async () => {
+it('dials the only source again before a download times out, even if the clock is set back', async () => {
   const clock = new ManualClock()
   let dials = 0
   const network = new SourceNetwork(
@@ -31,11 +31,11 @@ it('retries a failed dial on schedule even if the clock is set back', async () =
   const stop = new AbortController()
   const fetching = network.fetch(testCid(1), { origins: [], signal: stop.signal })
   await clock.advance(10_000)
-  expect(dials).toBe(1)
+  expect(dials).toBe(2)
   const { now } = clock
   clock.now = () => now() - 3_600_000
-  await clock.advance(30_000)
-  expect(dials).toBe(2)
+  await clock.advance(6_000)
+  expect(dials).toBe(3)
   stop.abort(new Error('enough'))
   await expect(fetching).rejects.toThrow('enough')
   await network.stop()
