@@ -1,6 +1,7 @@
 /** Publishes changes to a name. The user must agree before a change resolves a conflict or becomes public. */
 import type { UploadEntry } from '../../src/api/client.ts'
 import type { PublishCallOptions } from '../../src/api/client/names.ts'
+import { newRequestId } from '../../src/api/client/request-id.ts'
 import { ApiError } from '../../src/api/errors.ts'
 import { headsOf } from '../../src/names/history.ts'
 import type { NameSource, NameState, PublishOptions } from '../../src/names/names.ts'
@@ -94,8 +95,7 @@ export async function queueUpload (
     action: kind === 'edit' ? 'Add' : 'Publish'
   }
   if (seen !== undefined && !await confirmChange(seen, question)) return false
-  // `crypto.randomUUID` is missing on pages that are served over plain HTTP.
-  const request = crypto.getRandomValues(new Uint32Array(4)).join('-')
+  const request = newRequestId()
   const change = { name, seen, source: { kind, entries } }
   uploadsOf(session).add(item, {
     name,

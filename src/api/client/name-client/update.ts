@@ -6,6 +6,7 @@ import { headsOf } from '../../../names/history.ts'
 import { HeadsChangedError, type NameVersion, type PublishResult } from '../../../names/names.ts'
 import { ApiError } from '../../errors.ts'
 import type { NameCalls, PublishCallOptions } from '../names.ts'
+import { newRequestId } from '../request-id.ts'
 import { type NameContent, sourceOf } from './content.ts'
 
 /** Returns the new content. `heads` holds the current version and then its conflicts, and is empty for a new name. */
@@ -29,8 +30,7 @@ export async function updateName (
   options: NameUpdateOptions = {}
 ): Promise<PublishResult> {
   const { signal } = options
-  // Pages that are served over plain HTTP lack `crypto.randomUUID`.
-  const request = crypto.getRandomValues(new Uint32Array(4)).join('-')
+  const request = newRequestId()
 
   /** The request is not sent again, because it could reach a server that has not received its version yet. */
   async function findResult (cause: unknown): Promise<PublishResult> {
