@@ -181,6 +181,8 @@ async function checkTarball (): Promise<void> {
     'LICENSE-MIT',
     'LICENSE-APACHE',
     'dist/LICENSES.txt',
+    'dist/web.js',
+    'dist/media-worker.js',
     'docs/raft.md',
     'docs/ipfs-cluster.service',
     ...['pinswarm', ...programs].map((name) => `dist/bin/${name}.js`)

@@ -162,6 +162,29 @@ async function buildBrowserEntries (): Promise<void> {
   })
 }
 
+/** Builds `dist/web.js`, which is `pinswarm/web` in one file without imports, for pages that have no bundler. */
+async function buildSelfContained (): Promise<void> {
+  await buildForBrowsers({
+    root,
+    configFile: false,
+    logLevel: 'warn',
+    plugins: [lightHeliaForBrowsers, ...browserPlugins(), bundledForBrowsers],
+    build: {
+      outDir: dist,
+      emptyOutDir: false,
+      copyPublicDir: false,
+      target: 'es2024',
+      reportCompressedSize: false,
+      chunkSizeWarningLimit: Infinity,
+      rolldownOptions: {
+        input: join(root, 'web/index.ts'),
+        preserveEntrySignatures: 'strict',
+        output: { entryFileNames: 'web.js', codeSplitting: false }
+      }
+    }
+  })
+}
+
 /** `pinswarm/web` as Node.js imports it, for example during server-side rendering. It shares the client's classes. */
 const webForNode = `export * from './browser/web.js'
 export { ApiError, ClusterClient, HeadsChangedError } from './client.js'
@@ -200,6 +223,8 @@ async function buildPackage (): Promise<void> {
     // Build `ctl` separately, so that it has fewer chunks and starts faster. It is run often, including in loops.
     build({ ...forNode, entryPoints: programs([ctl]), chunkNames: 'chunks/ctl/[name]-[hash]' }),
     buildBrowserEntries(),
+    buildSelfContained(),
+    cp(join(root, 'web/dashboard/public/media-worker.js'), join(dist, 'media-worker.js')),
     buildForBrowsers({
       configFile: join(root, 'vite.config.ts'),
       logLevel: 'warn',
@@ -207,7 +232,7 @@ async function buildPackage (): Promise<void> {
     })
   ])
   for (const name of [...peers, ctl]) await chmod(join(dist, 'bin', `${name}.js`), 0o755)
-  await writeFile(join(dist, 'web.js'), webForNode)
+  await writeFile(join(dist, 'web-node.js'), webForNode)
   const packages = await packagesOf(bundledModules)
   await writeFile(join(dist, 'sbom.cdx.json'), `${JSON.stringify(sbom(await readPackage(root), packages), null, 2)}\n`)
   await writeFile(join(dist, 'LICENSES.txt'), await notice(packages))

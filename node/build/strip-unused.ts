@@ -41,7 +41,9 @@ function withoutUnused (path: string, source: string): string | undefined {
   const missing = new Set(unused[path.split('/node_modules/').at(-1) ?? ''])
   // protons generates a second, streaming decoder for each protobuf message. None of the libraries uses it.
   const hasStreamDecoders = /^import \{.*\bstreamMessage\b.*\} from 'protons-runtime'/m.test(source)
-  if (missing.size === 0 && !hasStreamDecoders) return undefined
+  // pinswarm passes no metrics registry to gossipsub or libp2p.
+  const hasMetrics = /\/(?:gossipsub|libp2p\/dist\/src\/connection-manager\/index)\.js$/.test(path)
+  if (missing.size === 0 && !hasStreamDecoders && !hasMetrics) return undefined
   let code = source
   const strip = (name: ESTree.Node | null, { body }: ESTree.Function | ESTree.ArrowFunctionExpression): void => {
     if (name?.type === 'Identifier' && body?.type === 'BlockStatement' && missing.delete(name.name)) {
@@ -63,7 +65,7 @@ function withoutUnused (path: string, source: string): string | undefined {
       const text = source.slice(start, end)
       const isUnused = hasStreamDecoders
         ? /^\w+\.stream = stream;$/.test(text)
-        : path.endsWith('/gossipsub.js') && /^this\.metrics\?\.[^]*\);$/.test(text)
+        : hasMetrics && /^this\.metrics\?\.[^]*\);$/.test(text)
       // The semicolon stays, because the statement may be the body of an `if`.
       if (isUnused) code = blank(code, start, end - 1)
     }
