@@ -24,7 +24,11 @@ export default defineConfig({
           groups: [
             { name: 'start', tags: ['$initial'] },
             // The peer uses these modules too, and must not wait for the views.
-            { name: 'shared', test: /src[\\/](?:api[\\/]http[\\/](?:media-types|range)|async[\\/]semaphore)\.ts$/ },
+            {
+              name: 'shared',
+              test:
+                /(?:src[\\/](?:api[\\/]http[\\/](?:media-types|range)|async[\\/]semaphore)|web[\\/]media[\\/][\w-]+)\.ts$/
+            },
             { name: 'views', test: /views[\\/](?:pin|name|add[\\/]add|settings|invite)\.tsx$/ }
           ]
         }

@@ -7,7 +7,10 @@ import type { Added, AddEntry, AddOptions } from '../src/adder/adder.ts'
 import type { Allocator } from '../src/allocator/allocator.ts'
 import { type Api, createLocalApi } from '../src/api/api.ts'
 import { ClusterClient, localTransport } from '../src/api/client.ts'
+import { type AddInput, entriesOf, warnIfOnlyAwaited } from '../src/api/client/add-input.ts'
 import { type NameClient, nameClient } from '../src/api/client/name-client/name-client.ts'
+import { type UploadEntries } from '../src/api/client/upload.ts'
+import { type Content } from '../src/api/multipart/writer.ts'
 import { nameRoutes } from '../src/api/routes/names.ts'
 import { raceSignal } from '../src/async/signals.ts'
 import { TaskGroup } from '../src/async/task-group.ts'
@@ -116,9 +119,9 @@ export interface NodePeer extends Startable {
   readonly ended: Promise<Error>
   readonly pin: (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions) => Promise<Pin>
   readonly unpin: (cid: CID, options?: AbortOptions) => Promise<Pin>
-  /** Adds and pins files. The last entry yielded is the root. */
+  /** Adds and pins files while the caller iterates over the result. The last entry yielded is the root. */
   readonly add: (
-    entries: Iterable<AddEntry> | AsyncIterable<AddEntry>,
+    entries: AddInput | Iterable<AddEntry> | AsyncIterable<AddEntry>,
     options?: NodeAddOptions
   ) => AsyncIterable<Added>
   /** Returns the file or directory at a CID or `CID/path` that the cluster stores. */
@@ -215,8 +218,15 @@ interface Components {
   readonly identity: Identity
 }
 
-async function* iterate<T> (items: Iterable<T> | AsyncIterable<T>): AsyncGenerator<T> {
-  yield* items
+async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
+  yield* content instanceof Uint8Array ? [content] : content instanceof Blob ? content.stream() : content
+}
+
+/** Converts the content of each file to the stream that the adder needs. */
+async function* withStreams (entries: UploadEntries): AsyncGenerator<AddEntry> {
+  for await (const entry of entries) {
+    yield entry.kind === 'file' ? { ...entry, content: chunksOf(entry.content) } : entry
+  }
 }
 
 class ServerPeer implements NodePeer {
@@ -369,8 +379,10 @@ class ServerPeer implements NodePeer {
   async unpin (cid: CID, options?: AbortOptions): Promise<Pin> {
     return await this.#peer.unpin(cid, options)
   }
-  add (entries: Iterable<AddEntry> | AsyncIterable<AddEntry>, options: NodeAddOptions = {}): AsyncIterable<Added> {
-    return this.#peer.add(iterate(entries), { ...options, pin: { ...defaultPinOptions, ...options.pin } })
+  add (entries: AddInput, options: NodeAddOptions = {}): AsyncIterable<Added> {
+    const pin = { ...defaultPinOptions, ...options.pin }
+    const results = this.#peer.add(withStreams(entriesOf(entries)), { ...options, pin })
+    return warnIfOnlyAwaited(results, (message) => process.emitWarning(message))
   }
   async get (path: CID | string, options?: AbortOptions): Promise<ContentNode> {
     const text = path.toString()

@@ -6,6 +6,7 @@ import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { ClusterClient } from '../src/api/client.ts'
+import { entriesOf, warnIfOnlyAwaited } from '../src/api/client/add-input.ts'
 import { type NameClient, nameClient } from '../src/api/client/name-client/name-client.ts'
 import { named } from '../src/api/client/named.ts'
 import type { AbortOptions, Logger } from '../src/component.ts'
@@ -23,8 +24,10 @@ import {
 } from './errors.ts'
 import { TabHelia } from './helia/tab-helia.ts'
 import { LocalOnlyContent } from './ipfs/local-only.ts'
+import { mediaUrl } from './media/media-url.ts'
 import type { Profile } from './profile/profile.ts'
 import { firstStore, forget, openProfile } from './profile/select-profile.ts'
+import { put } from './put.ts'
 import { askPersist } from './store/quota.ts'
 import { tabChannel } from './tabs/channel.ts'
 import { Election } from './tabs/election.ts'
@@ -66,10 +69,10 @@ const sharedBy = ({ store, databases }: Profile) => {
  * import { createWebPeer } from 'pinswarm/web'
  *
  * const peer = await createWebPeer({ join: location.hash })
+ * history.replaceState(null, '', location.pathname + location.search) // The link is secret.
  * await peer.start()
  * await peer.connected()
- * const file = { kind: 'file', path: 'hello.txt', content: new Blob(['hello']) } as const
- * for await (const { cid } of peer.add([file], { durable: true })) console.log('added', String(cid))
+ * console.log('added', String(await peer.put(new File(['hello'], 'note.txt'))))
  * for await (const pin of peer.client.pins()) console.log(String(pin.cid), pin.name)
  * ```
  */
@@ -191,7 +194,17 @@ class TabPeer implements WebPeer {
   }
 
   add (...[entries, { pin, ...options } = {}]: Parameters<WebPeer['add']>): ReturnType<WebPeer['add']> {
-    return this.#localOnly.add(entries, { ...pin, ...options })
+    return warnIfOnlyAwaited(this.#localOnly.add(entriesOf(entries), { ...pin, ...options }), (message) => {
+      console.error(`${message}, or call \`await peer.put(file)\``)
+    })
+  }
+
+  async put (...[file, options]: Parameters<WebPeer['put']>): ReturnType<WebPeer['put']> {
+    return await put(this, file, options)
+  }
+
+  async url (...[path, options]: Parameters<WebPeer['url']>): Promise<string> {
+    return await mediaUrl(this.client, String(path), this.#options.mediaWorker, options)
   }
 
   addEventListener<K extends keyof WebPeerEvents> (type: K, listener: (event: WebPeerEvents[K]) => void): void {

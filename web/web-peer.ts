@@ -1,10 +1,11 @@
 /** The public interface of a peer in a browser tab, exported from `pinswarm/web`. */
 import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
 import type { AddOptions } from '../src/adder/adder.ts'
 import type { ClusterClient } from '../src/api/client.ts'
+import type { AddInput, FileContent } from '../src/api/client/add-input.ts'
 import type { NameClient } from '../src/api/client/name-client/name-client.ts'
-import type { UploadEntry } from '../src/api/multipart/writer.ts'
 import type { AbortOptions, ComponentLogger, Startable } from '../src/component.ts'
 import type { JoinLink } from '../src/join/join-link.ts'
 import type { PinOptions } from '../src/pin/pin.ts'
@@ -47,6 +48,12 @@ export interface WebPeerOptions {
    * @default /dnsaddr addresses are not resolved
    */
   readonly dnsResolver?: string | undefined
+  /**
+   * The URL at which the application serves the package's `dist/media-worker.js`, or its own service worker that imports
+   * that file. It must be in the folder of the page, or in one above it. With it, `url` streams audio and video.
+   * @default `url` reads the whole file first
+   */
+  readonly mediaWorker?: string | URL | undefined
   /** @default a logger that discards all output */
   readonly logger?: ComponentLogger | undefined
 }
@@ -59,6 +66,14 @@ export interface WebPeerOptions {
  * - `stopped`: the peer is not running.
  */
 export type WebPeerRole = 'electing' | 'leader' | 'follower' | 'stopped'
+
+/** The options of `put`, which include those of the pin. */
+export interface PutOptions extends AbortOptions, Partial<Omit<PinOptions, 'name' | 'mode'>> {
+  /** The name of the pin. @default the name that the pin already has, or the name of the `File` */
+  readonly name?: string | undefined
+  /** Reports how many bytes of the file the peer has read. After the last byte, `put` still waits for a server. */
+  readonly onProgress?: ((progress: { readonly loaded: number, readonly total: number }) => void) | undefined
+}
 
 export interface WebPeerEvents {
   'role:changed': CustomEvent<WebPeerRole>
@@ -93,15 +108,29 @@ export interface WebPeer extends Startable {
   /** Asks the browser not to evict this peer's data. Best called from a click handler. */
   readonly persist: () => Promise<boolean>
   /**
-   * Adds and pins files. When iteration ends, the files are stored in this browser. The last entry's `durable` field
+   * Adds and pins one file, and resolves with its CID once a server reports that it has all of it. While no server is
+   * reachable, it waits until `signal` aborts. A failed or aborted wait does not remove the pin.
+   */
+  readonly put: (file: FileContent, options?: PutOptions) => Promise<CID>
+  /**
+   * Returns a URL of the file at a CID or `CID/path`, for an `<img>`, `<video>` or `<audio>` element of this page. It is
+   * valid until `signal` aborts. Without the `mediaWorker` option, the whole file is read first, up to 256 MB.
+   */
+  readonly url: (path: CID | string, options?: AbortOptions) => Promise<string>
+  /**
+   * Adds and pins files while the caller iterates over the result.
+   *
+   * When iteration ends, the files are stored in this browser. The last entry's `durable` field
    * reports whether a server in the cluster also has all of them. With the `durable` option, iteration ends only once a server
    * has the files. To wait for a server's copy later instead, call `client.waitFor(cid, 'pinned', { durable: true })`.
    */
   readonly add: (
-    entries: readonly UploadEntry[],
+    entries: AddInput,
     options?: Partial<Omit<AddOptions, 'pin' | 'restrict'>> & {
       readonly pin?: Partial<PinOptions> | undefined,
-      readonly durable?: boolean | undefined
+      readonly durable?: boolean | undefined,
+      /** Called with the number of bytes that have been read, including the headers of the entries. */
+      readonly onUpload?: ((bytes: number) => void) | undefined
     }
   ) => AsyncIterable<AddedHere>
   readonly addEventListener: <K extends keyof WebPeerEvents>(

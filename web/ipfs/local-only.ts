@@ -4,7 +4,8 @@
  * while a page of the app is open, and is lost if the user clears the site data.
  */
 import type { Added } from '../../src/adder/adder.ts'
-import type { AddCallOptions, ClusterClient, UploadEntry } from '../../src/api/client.ts'
+import type { AddCallOptions, ClusterClient } from '../../src/api/client.ts'
+import type { UploadEntries } from '../../src/api/client/upload.ts'
 import { hasOwnPin } from '../../src/api/client/wait.ts'
 import { withTimeout } from '../../src/async/signals.ts'
 import { systemClock } from '../../src/component.ts'
@@ -46,7 +47,7 @@ export class LocalOnlyContent {
   }
 
   async *add (
-    entries: readonly UploadEntry[],
+    entries: UploadEntries,
     { durable = false, keepOptions = true, ...options }: AddHereOptions
   ): AsyncGenerator<AddedHere> {
     const release = this.#hold()

@@ -2,13 +2,13 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { defaultPinOptions } from '../../../src/pin/pin.ts'
-import { mediaOf } from '../../../web/dashboard/content/media.ts'
 import { hrefWith, parseRoute } from '../../../web/dashboard/route.ts'
 import { servedBy } from '../../../web/dashboard/session/start.ts'
 import { itemsOfFiles, together } from '../../../web/dashboard/views/add/items.ts'
 import { targetOf } from '../../../web/dashboard/views/add/pin.tsx'
 import { apiAddress } from '../../../web/dashboard/views/connect/connect.tsx'
 import { draftOf, emptyOptions, requestFrom } from '../../../web/dashboard/views/pin-options.tsx'
+import { mediaOf } from '../../../web/media/media-type.ts'
 
 describe('pin options form', () => {
   it('builds a pin request from the form values', () => {

@@ -2,6 +2,7 @@
 import type { ClusterClient, DirectoryEntry } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/component.ts'
 import { bytesOfName } from '../../../src/encoding/file-names.ts'
+import { headOf } from '../../media/blobs.ts'
 
 /** The most entries of one folder that the page lists. */
 export const maxEntries = 10_000
@@ -30,11 +31,6 @@ async function folderOf (source: AsyncIterable<DirectoryEntry>): Promise<Folder>
   return { kind: 'directory', entries, isTruncated: found.length > maxEntries }
 }
 
-async function headOf (content: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  for await (const chunk of content) if (chunk.length > 0) return chunk.slice(0, 4096)
-  return new Uint8Array(0)
-}
-
 /** Returns the entries of a folder, or the size and first bytes of a file. Waits until a peer provides the content. */
 export async function inspect (client: ClusterClient, cid: string, { signal }: AbortOptions): Promise<Content> {
   const node = await client.get(cid, { signal, timeout: 0 })
@@ -45,48 +41,6 @@ export async function inspect (client: ClusterClient, cid: string, { signal }: A
     size: node.size === undefined ? undefined : Number(node.size),
     head: await headOf(node.content)
   }
-}
-
-export interface BlobOptions {
-  /**
-   * A blob URL has the dashboard's origin, so this must never be a type that browsers run as a page.
-   * @default 'application/octet-stream'
-   */
-  readonly type?: string | undefined
-  /** The number of bytes after which reading stops. @default Infinity */
-  readonly limit?: number | undefined
-  readonly onBytes?: ((bytes: number) => void) | undefined
-}
-
-/** Maximum number of chunks, typically 64 to 256 KiB each, to buffer before moving them into a Blob. */
-const partsInMemory = 256
-
-/** Collects chunks into a Blob, which browsers keep on disk if it is large. */
-export async function blobOf (
-  chunks: AsyncIterable<Uint8Array>,
-  { type = 'application/octet-stream', limit = Infinity, onBytes }: BlobOptions = {}
-): Promise<Blob> {
-  let parts: BlobPart[] = []
-  let bytes = 0
-  for await (const chunk of chunks) {
-    parts.push(chunk.slice())
-    if (parts.length >= partsInMemory) parts = [new Blob(parts)]
-    bytes += chunk.length
-    onBytes?.(bytes)
-    if (bytes >= limit) break
-  }
-  return new Blob(parts).slice(0, Math.min(bytes, limit), type)
-}
-
-/** Returns a `data:` URL. Unlike a blob URL, it has an origin of its own, so it is safe for SVG. */
-export async function dataUrlOf (blob: Blob): Promise<string> {
-  const reader = new FileReader()
-  await new Promise((resolve, reject) => {
-    reader.addEventListener('load', resolve)
-    reader.addEventListener('error', () => reject(reader.error ?? new Error('could not read the file')))
-    reader.readAsDataURL(blob)
-  })
-  return reader.result as string
 }
 
 export interface Download {

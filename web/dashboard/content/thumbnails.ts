@@ -2,8 +2,9 @@
 import type { ClusterClient } from '../../../src/api/client.ts'
 import { Semaphore } from '../../../src/async/semaphore.ts'
 import { LruMap } from '../../../src/collections/bounded-map.ts'
-import { maxSvgSize, mediaOf, svgType } from './media.ts'
-import { blobOf, dataUrlOf } from './read.ts'
+import { blobOf, dataUrlOf } from '../../media/blobs.ts'
+import { mediaOf, svgType } from '../../media/media-type.ts'
+import { maxSvgSize } from './media.ts'
 
 /** Width and height of a thumbnail in pixels, enough for a tile on a high-density screen. */
 const side = 360

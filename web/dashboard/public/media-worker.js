@@ -1,9 +1,9 @@
-// A service worker that lets <video> and <audio> send range requests to a peer that runs in the page. It passes each
-// request to the page that made it (content/media-worker.ts). It never handles navigations, so pinned content cannot
-// become a page of this origin.
-const prefix = new URL('media/', location.href).href
+// A service worker that lets <img>, <video> and <audio> load files from a pinswarm peer that runs in the page. It passes
+// each request to the page that made it (web/media/worker-client.ts). It never handles navigations or scripts, so pinned
+// content cannot run in this origin. An application's own worker can import this file, and then shares its global names.
+const pinswarmPrefix = new URL('media/pinswarm-', location.href).href
 
-async function askPage ({ clientId, request }) {
+async function askPinswarmPage ({ clientId, request }) {
   const page = await self.clients.get(clientId)
   if (page === undefined) return Response.error()
   const { port1, port2 } = new MessageChannel()
@@ -19,8 +19,10 @@ async function askPage ({ clientId, request }) {
 
 self.addEventListener('install', () => self.skipWaiting())
 // A page sends a message to become controlled without a reload.
-self.addEventListener('message', (event) => event.waitUntil(self.clients.claim()))
+self.addEventListener('message', (event) => {
+  if (event.data === 'claim') event.waitUntil(self.clients.claim())
+})
 self.addEventListener('fetch', (event) => {
   const { url, destination } = event.request
-  if (url.startsWith(prefix) && (destination === 'video' || destination === 'audio')) event.respondWith(askPage(event))
+  if (url.startsWith(pinswarmPrefix) && ['image', 'video', 'audio'].includes(destination)) event.respondWith(askPinswarmPage(event))
 })

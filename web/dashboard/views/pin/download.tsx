@@ -1,8 +1,8 @@
 /** The button that saves a file or an archive. */
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
+import { blobOf } from '../../../media/blobs.ts'
 import type { Download } from '../../content/read.ts'
-import { blobOf } from '../../content/read.ts'
 import { Button, formatBytes, Progress, toastError } from '../../ui/index.ts'
 
 function save (url: string, name: string): void {

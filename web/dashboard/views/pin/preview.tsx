@@ -2,10 +2,10 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { ClusterClient } from '../../../../src/api/client.ts'
-import { streamUrl } from '../../content/media-worker.ts'
-import type { Media } from '../../content/media.ts'
-import { blobLimit, svgType } from '../../content/media.ts'
-import { blobOf, dataUrlOf } from '../../content/read.ts'
+import { blobOf, dataUrlOf } from '../../../media/blobs.ts'
+import { type Media, svgType } from '../../../media/media-type.ts'
+import { streamUrl } from '../../../media/worker-client.ts'
+import { blobLimit } from '../../content/media.ts'
 import { problemText } from '../../problem.ts'
 import { Button, Empty, formatBytes, Loading, Notice, Progress } from '../../ui/index.ts'
 
@@ -41,7 +41,9 @@ async function load (
   const limit = blobLimit(media)
   if (kind !== 'text') {
     const direct = url
-      ?? (kind === 'video' || kind === 'audio' ? await streamUrl(client, { cid, size, type }, signal) : undefined)
+      ?? (kind === 'video' || kind === 'audio'
+        ? await streamUrl(client, { cid, size, type }, 'media-worker.js', signal).catch(() => undefined)
+        : undefined)
     if (direct !== undefined) return { kind: 'media', url: direct }
     if (size > limit) return { kind: 'too large' }
     if (size > autoReadLimit) await new Promise<void>((resolve) => show({ kind: 'offered', read: resolve }))

@@ -1,0 +1,52 @@
+/** Reads streamed content into the forms that a page can show. */
+
+/** The size in bytes of the largest file that is read as a whole only to be shown. */
+export const maxBlobSize = 256_000_000
+
+/** Returns the first bytes of the content, and cancels the rest. */
+export async function headOf (content: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  for await (const chunk of content) if (chunk.length > 0) return chunk.slice(0, 4096)
+  return new Uint8Array(0)
+}
+
+export interface BlobOptions {
+  /**
+   * A blob URL has the page's origin, so this must never be a type that browsers run as a page.
+   * @default 'application/octet-stream'
+   */
+  readonly type?: string | undefined
+  /** The number of bytes after which reading stops. @default Infinity */
+  readonly limit?: number | undefined
+  readonly onBytes?: ((bytes: number) => void) | undefined
+}
+
+/** Maximum number of chunks, typically 64 to 256 KiB each, to buffer before moving them into a Blob. */
+const partsInMemory = 256
+
+/** Collects chunks into a Blob, which browsers keep on disk if it is large. */
+export async function blobOf (
+  chunks: AsyncIterable<Uint8Array>,
+  { type = 'application/octet-stream', limit = Infinity, onBytes }: BlobOptions = {}
+): Promise<Blob> {
+  let parts: BlobPart[] = []
+  let bytes = 0
+  for await (const chunk of chunks) {
+    parts.push(chunk.slice())
+    if (parts.length >= partsInMemory) parts = [new Blob(parts)]
+    bytes += chunk.length
+    onBytes?.(bytes)
+    if (bytes >= limit) break
+  }
+  return new Blob(parts).slice(0, Math.min(bytes, limit), type)
+}
+
+/** Returns a `data:` URL. Unlike a blob URL, it has an origin of its own, so it is safe for SVG. */
+export async function dataUrlOf (blob: Blob): Promise<string> {
+  const reader = new FileReader()
+  await new Promise((resolve, reject) => {
+    reader.addEventListener('load', resolve)
+    reader.addEventListener('error', () => reject(reader.error ?? new Error('could not read the file')))
+    reader.readAsDataURL(blob)
+  })
+  return reader.result as string
+}

@@ -1,0 +1,97 @@
+/** Serves images, audio and video from a peer in this browser, by responding to the requests of `media-worker.js`. */
+import type { ClusterClient } from '../../src/api/client.ts'
+import { parseRange } from '../../src/api/http/range.ts'
+import { onAbort, within } from '../../src/async/signals.ts'
+import { systemClock } from '../../src/component.ts'
+import { blobOf } from './blobs.ts'
+
+/** The most bytes in the response to a range request. The player requests the rest when it needs it. */
+const maxRange = 2 * 2 ** 20
+/** How long the worker may take to start, in ms. */
+const startTimeout = 10_000
+/** The start of the URLs that the worker handles, relative to its own URL. */
+const urlPrefix = 'media/pinswarm-'
+
+export interface Stream {
+  readonly cid: string
+  readonly size: number
+  readonly type: string
+}
+
+interface Reply extends ResponseInit {
+  readonly body?: Blob
+}
+
+/** The functions that respond to the requests for each URL of this page. They receive the `Range` header. */
+const responders = new Map<string, (range: string | null) => Promise<Reply>>()
+
+function onRequest ({ data, ports: [port] }: MessageEvent<{ url?: unknown, range: string | null } | null>): void {
+  // The application's own service worker may send other messages.
+  if (typeof data?.url !== 'string' || !data.url.includes(`/${urlPrefix}`)) return
+  // An application may append a fragment, such as the start time of a video.
+  const respond = responders.get(data.url.replace(/[?#].*/, '')) ?? (async () => ({ status: 404 }))
+  void respond(data.range).catch((): Reply => ({ status: 502 })).then((reply) => port?.postMessage(reply))
+}
+
+/** Makes the worker control this page. Throws if the browser refuses, as it does with a self-signed certificate. */
+async function startWorker (script: string, signal: AbortSignal): Promise<void> {
+  if (!('serviceWorker' in navigator)) throw new Error('this browser has no service workers')
+  const workers = navigator.serviceWorker
+  if (workers.controller?.scriptURL === script) return
+  const registration = await workers.getRegistration()
+  const registered = (registration?.installing ?? registration?.waiting ?? registration?.active)?.scriptURL
+  if (registered === undefined) {
+    if (!location.href.startsWith(new URL('.', script).href)) {
+      throw new Error(`${script} must be in the folder of this page, or in one above it`)
+    }
+    await workers.register(script)
+  } else if (registered !== script) {
+    // A page has only one service worker, and the application's must not be replaced.
+    throw new Error(
+      `this page already uses ${registered}. Import media-worker.js there, and set mediaWorker to that URL`
+    )
+  }
+  const { active } = await workers.ready
+  if (workers.controller !== null) return
+  await new Promise((resolve) => {
+    workers.addEventListener('controllerchange', resolve, { once: true, signal })
+    active?.postMessage('claim', [])
+  })
+}
+
+async function replyTo (
+  client: ClusterClient,
+  { cid, size, type }: Stream,
+  header: string | null,
+  signal: AbortSignal | undefined
+): Promise<Reply> {
+  const range = parseRange(header, BigInt(size))
+  if (range === undefined) return { body: await blobOf(client.cat(cid, { signal, timeout: 0 }), { type }) }
+  if (range === 'unsatisfiable') return { status: 416, headers: { 'Content-Range': `bytes */${size}` } }
+  const offset = Number(range.offset)
+  const limit = Math.min(Number(range.length), maxRange)
+  const body = await blobOf(client.cat(cid, { offset, signal, timeout: 0 }), { limit, type })
+  const headers = {
+    'Accept-Ranges': 'bytes',
+    'Content-Length': String(body.size),
+    'Content-Range': `bytes ${offset}-${offset + body.size - 1}/${size}`
+  }
+  return { status: 206, headers, body }
+}
+
+/** Returns a URL that this page can use until `signal` aborts. Throws if the service worker at `worker` cannot start. */
+export async function streamUrl (
+  client: ClusterClient,
+  stream: Stream,
+  worker: string | URL,
+  signal: AbortSignal | undefined
+): Promise<string> {
+  const script = new URL(worker, document.baseURI).href
+  await within(systemClock, startTimeout, { signal }, async (options) => await startWorker(script, options.signal))
+  const url = new URL(urlPrefix + crypto.randomUUID(), script).href
+  responders.set(url, async (range) => await replyTo(client, stream, range, signal))
+  onAbort(signal, () => responders.delete(url))
+  navigator.serviceWorker.addEventListener('message', onRequest)
+  navigator.serviceWorker.startMessages()
+  return url
+}
