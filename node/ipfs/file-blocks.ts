@@ -3,10 +3,7 @@
  * partial blocks. Blocks are verified against their CID on read. They are durable after `sync`; concurrent callers
  * share one sync. Small blocks go into a key-value store, if one is provided.
  */
-import { base32 } from 'multiformats/bases/base32'
-import { CID } from 'multiformats/cid'
-import * as raw from 'multiformats/codecs/raw'
-import { decode } from 'multiformats/hashes/digest'
+import type { CID } from 'multiformats/cid'
 import { access, constants, mkdir, readdir, rm } from 'node:fs/promises'
 import { basename, join, resolve, sep } from 'node:path'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
@@ -15,15 +12,16 @@ import { Semaphore } from '../../src/async/semaphore.ts'
 import type { Logger } from '../../src/component.ts'
 import { errorText } from '../../src/component.ts'
 import { blockKey, matchesCid } from '../../src/ipfs/block.ts'
-import type { BlockStart, BlockStorage, DamageHandler } from '../../src/ipfs/embedded/block-storage.ts'
-import { StorageFullError } from '../../src/ipfs/errors.ts'
+import type { BlockInfo, BlockStorage, DamageHandler } from '../../src/ipfs/embedded/block-storage.ts'
 import type { Block } from '../../src/ipfs/ipfs.ts'
-import { diskRemedy, LimitReachedError } from '../../src/ipfs/space/errors.ts'
-import { StoreError } from '../../src/store/errors.ts'
+import { isPbLeaf } from '../../src/ipfs/space/block-info.ts'
+import { LimitReachedError } from '../../src/ipfs/space/errors.ts'
 import type { Store } from '../../src/store/store.ts'
 import { diskFree } from '../system/disk-free.ts'
 import { codeOf } from '../system/files.ts'
 import { rename } from '../system/rename.ts'
+import { cidOfKey } from './block-key.ts'
+import { DiskFullError, isDiskFull } from './disk-full.ts'
 import { readFile, readStart, stat, unlink, writeFile } from './file-io.ts'
 import { FileSync } from './file-sync.ts'
 import { smallBlock, SmallBlocks } from './small-blocks.ts'
@@ -36,11 +34,7 @@ const countConcurrency = 8
 const blocksPerTurn = 500
 /** Maximum number of open files. A batch may contain thousands of blocks, and file descriptors are limited. */
 const maxOpenFiles = 64
-/** Error codes for a full disk and for an exceeded user quota. */
-const fullCodes: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT'])
 const isMissing = (error: unknown): boolean => codeOf(error) === 'ENOENT'
-
-const cidOf = (key: string): CID => CID.createV1(raw.code, decode(base32.decode(key)))
 
 /** Returns the subfolder and the file of a block in the block folder `root`. */
 export function blockFile (root: string, key: string): { readonly folder: string, readonly file: string } {
@@ -63,15 +57,6 @@ async function bytesIn (folder: string, signal: AbortSignal): Promise<number> {
     bytes += size
   })
   return bytes
-}
-
-/** The disk is full although usage is below the storage limit. */
-class DiskFullError extends StorageFullError {
-  constructor (used: bigint, storageMax: bigint, cause: unknown) {
-    super(used, storageMax)
-    this.message = `the disk of the IPFS store is full: ${errorText(cause)}. ${diskRemedy}`
-    this.cause = cause
-  }
 }
 
 export interface FileBlocksOptions {
@@ -191,7 +176,7 @@ export class FileBlocks implements BlockStorage {
       return bytes
     } catch (error) {
       if (isMissing(error) || this.#unreadable.has(key)) return undefined
-      this.#log.warn('failed to read block %s: %s', cidOf(key), errorText(error))
+      this.#log.warn('failed to read block %s: %s', cidOfKey(key), errorText(error))
       await this.#onDamage(async () => {
         this.#unreadable.add(key)
       })
@@ -205,11 +190,13 @@ export class FileBlocks implements BlockStorage {
     return !this.#unreadable.has(key) && await stat(this.#path(key).file).then(() => true, () => false)
   }
 
-  async peek (cid: CID): Promise<BlockStart | undefined> {
+  async peek (cid: CID): Promise<BlockInfo | undefined> {
     const key = blockKey(cid)
     const small = await this.#small?.get(key)
-    if (small !== undefined) return { size: small.length, start: small }
-    return await this.#withFile(async () => await readStart(this.#path(key).file)).catch(() => undefined)
+    if (small !== undefined) return { size: small.length, isLeaf: isPbLeaf(small) }
+    if (this.#unreadable.has(key)) return undefined
+    return await this.#withFile(async () => await readStart(this.#path(key).file))
+      .then(({ size, start }) => ({ size, isLeaf: isPbLeaf(start, size) }), () => undefined)
   }
 
   async purge (): Promise<void> {
@@ -246,8 +233,7 @@ export class FileBlocks implements BlockStorage {
 
   /** Converts a disk-full error to a DiskFullError, and returns other errors unchanged. */
   #mapError (error: unknown): unknown {
-    const isFull = fullCodes.has(codeOf(error)) || error instanceof StoreError && error.reason === 'full'
-    return isFull ? new DiskFullError(this.#used.bytes, this.storageMax, error) : error
+    return isDiskFull(error) ? new DiskFullError(this.#used.bytes, this.storageMax, error) : error
   }
 
   async #write (key: string, bytes: Uint8Array): Promise<void> {
@@ -304,7 +290,7 @@ export class FileBlocks implements BlockStorage {
   }
 
   async #discard (file: string): Promise<void> {
-    const cid = cidOf(basename(file))
+    const cid = cidOfKey(basename(file))
     await this.#onDamage(async () => {
       await this.delete(cid)
     })
@@ -341,11 +327,11 @@ export class FileBlocks implements BlockStorage {
     for (const folder of await this.#subfolders()) {
       for (const [index, key] of (await keysIn(folder)).entries()) {
         if (index % blocksPerTurn === 0) await yieldToEventLoop()
-        yield cidOf(key)
+        yield cidOfKey(key)
       }
     }
     if (this.#small !== undefined) {
-      for await (const keys of this.#small.keys()) for (const key of keys) yield cidOf(key)
+      for await (const keys of this.#small.keys()) for (const key of keys) yield cidOfKey(key)
     }
   }
 

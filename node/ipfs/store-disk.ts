@@ -9,7 +9,7 @@ import type { BlockStorage, DamageHandler } from '../../src/ipfs/embedded/block-
 import { schedulePinCheck } from '../../src/ipfs/embedded/pin-check.ts'
 import type { Store } from '../../src/store/store.ts'
 import { openLevelStore } from '../store/level-store.ts'
-import { codeOf } from '../system/files.ts'
+import { lacksDescriptors } from '../system/files.ts'
 import { FileBlocks } from './file-blocks.ts'
 import { blocksFolder, pinsFolder } from './pins-folder.ts'
 import { passesSpotCheck } from './spot-check.ts'
@@ -19,8 +19,6 @@ import { forgetSize } from './used-space.ts'
 
 /** Interval in ms at which the disk is checked. */
 const pollInterval = 2000
-/** Error codes for a lack of file descriptors, which says nothing about the disk. */
-const busyCodes: ReadonlySet<string | undefined> = new Set(['EMFILE', 'ENFILE'])
 
 export interface StoreDiskOptions {
   readonly storageMax?: bigint | undefined
@@ -210,7 +208,7 @@ export class StoreDisk {
       try {
         await requireId(this.#folders, expected)
       } catch (error) {
-        if (!busyCodes.has(codeOf(error))) throw this.#lose(error)
+        if (!lacksDescriptors(error)) throw this.#lose(error)
         checking = undefined
         throw error
       }

@@ -10,6 +10,9 @@ import { rename } from './rename.ts'
 export const codeOf = (error: unknown): string | undefined =>
   error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined
 
+/** Returns true if there are too many open files. Such an error says nothing about the file or its disk. */
+export const lacksDescriptors = (error: unknown): boolean => ['EMFILE', 'ENFILE'].includes(codeOf(error) ?? '')
+
 /** Reads a file, or returns undefined if it does not exist. */
 export async function bytesIfExists (path: string): Promise<Buffer | undefined> {
   try {

@@ -2,8 +2,11 @@
  * Block storage of the embedded IPFS node. Blocks are keyed by multihash, so the CIDv0 and CIDv1 of the same content
  * share one block.
  */
+import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
+import { replacing } from '../../collections/override-methods.ts'
+import type { AbortOptions } from '../../component.ts'
 import { blockKey, inlineBlock } from '../block.ts'
 import type { BlockReader } from '../dag/check-dag.ts'
 import { StorageFullError } from '../errors.ts'
@@ -15,10 +18,10 @@ import type { Block } from '../ipfs.ts'
  */
 export type DamageHandler = (remove: () => Promise<void>) => Promise<void>
 
-export interface BlockStart {
+export interface BlockInfo {
   readonly size: number
-  /** The first bytes of the block, at least 5 unless it is shorter. They are not verified. */
-  readonly start: Uint8Array
+  /** True only if the bytes are a DAG-PB node without links. Under another codec, they may still have links. */
+  readonly isLeaf: boolean
 }
 
 export interface BlockStorage {
@@ -49,7 +52,11 @@ export interface BlockStorage {
   /** Rejects if the disk is missing, has been replaced, or cannot be read. This method is optional. */
   readonly check?: (() => Promise<void>) | undefined
   /** Returns undefined if the block is missing or unreadable. Without this method, whole blocks are read instead. */
-  readonly peek?: ((cid: CID) => Promise<BlockStart | undefined>) | undefined
+  readonly peek?: ((cid: CID) => Promise<BlockInfo | undefined>) | undefined
+  /** Finds the blocks that the storage has lost track of. Rejects if nothing may be deleted. This method is optional. */
+  readonly audit?: ((options: AbortOptions) => Promise<void>) | undefined
+  /** Returns most of the space of deleted blocks to the disk. It is not needed if `delete` does that. */
+  readonly compact?: ((options: AbortOptions) => Promise<void>) | undefined
   /** Removes the bytes of deleted blocks from the storage's files. It is not needed if `delete` does that. */
   readonly purge?: (() => Promise<void>) | undefined
   /** Deletes a block. Returns true if it existed. */
@@ -126,3 +133,12 @@ export const existenceReader = (storage: Pick<BlockStorage, 'get' | 'has'>): Blo
   get: async (cid) => await storage.get(cid),
   has: async (cid) => await storage.has(cid)
 })
+
+/** Returns a view of a storage in which DAG-PB leaves are empty. An empty block is a valid node without links. */
+export const linksOnly = (storage: BlockStorage): BlockStorage =>
+  replacing(storage, {
+    get: async (cid) =>
+      cid.code === dagPb.code && (await storage.peek?.(cid))?.isLeaf === true
+        ? new Uint8Array()
+        : await storage.get(cid)
+  })

@@ -10,7 +10,7 @@ import { walkDag } from '../dag/dag-walk.ts'
 import { BlockNotFoundError, UnreadablePinError } from '../errors.ts'
 import type { RepoGcKey } from '../ipfs.ts'
 import type { AppRecords } from './app-records.ts'
-import { type BlockStorage, existenceReader, localBlock } from './block-storage.ts'
+import { type BlockStorage, existenceReader, linksOnly, localBlock } from './block-storage.ts'
 import type { GcGuard, Sweep } from './gc-guard.ts'
 import type { PinRecord, PinRecords } from './pin-records.ts'
 
@@ -54,10 +54,11 @@ export class BlockPinnedError extends Error {
  */
 export async function* collectGarbage (components: GcComponents, options: AbortOptions): AsyncGenerator<RepoGcKey> {
   const { storage, app, guard } = components
+  await storage.audit?.(options)
   const sweep = guard.beginSweep()
   try {
     for await (const key of app.protectedBlocks(options)) sweep.keep(key)
-    await mark(components, sweep, options)
+    await mark({ ...components, storage: linksOnly(storage) }, sweep, options)
     for await (const cid of storage.all()) {
       options.signal?.throwIfAborted()
       try {

@@ -33,7 +33,7 @@ import { Upload } from '../upload.ts'
 import { AppRecords } from './app-records.ts'
 import type { HeliaBackend } from './backend.ts'
 import { BlockFetcher } from './block-fetcher.ts'
-import { beginWrites, type BlockStorage, existenceReader, localBlock } from './block-storage.ts'
+import { beginWrites, type BlockStorage, existenceReader, linksOnly, localBlock } from './block-storage.ts'
 import { evictUnpinned } from './evict.ts'
 import { GcGuard } from './gc-guard.ts'
 import { collectGarbage, type GcComponents } from './gc.ts'
@@ -151,7 +151,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       cache: (block) => this.#write(block)
     })
     this.#check = new PinCheck({
-      storage,
+      storage: linksOnly(storage),
       store,
       records: this.#pins,
       markIncomplete: (cid, reason) => this.#markIncomplete(cid, reason),

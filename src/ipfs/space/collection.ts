@@ -73,6 +73,7 @@ export async function collect (
   options: AbortOptions
 ): Promise<Outcome> {
   const { storage, bin } = components
+  if (goal !== undefined) await storage.audit?.(options)
   return await withSweep(components, options, async (sweep, keep) => {
     let failure: Error | undefined
     /** A block that cannot be deleted, such as one in the database of a full disk, must not keep the others. */
@@ -156,23 +157,32 @@ export async function erase (
   const { storage, bin } = components
   const keys = new Set(roots.map(({ cid }) => blockKey(cid)))
   const isErased = ({ cid }: Root): boolean => keys.has(blockKey(cid))
+  await storage.audit?.(options)
   return await withSweep(components, options, async (sweep, keep) => {
     for await (const entry of bin.entries()) if (!isErased(entry)) await keep(entry)
     const results: ErasedContent[] = []
+    const visited: CID[][] = []
+    const remove = async (cid: CID): Promise<boolean> => await sweep.remove(blockKey(cid), () => storage.delete(cid))
     for (const root of roots) {
       const blocks: CID[] = []
       await visitStored(storage, root, (cid) => blocks.push(cid), options)
+      visited.push(blocks)
       let [deleted, shared] = [0, 0]
       // Parents go last, so that another attempt still finds the rest after a crash.
       for (const cid of blocks.toReversed()) {
         options.signal?.throwIfAborted()
-        if (await sweep.remove(blockKey(cid), () => storage.delete(cid))) deleted++
+        if (await remove(cid)) deleted++
         else if (await storage.has(cid)) shared++
       }
       results.push({ deleted, shared, isStored: await storage.has(root.cid) })
     }
     await bin.forget(bin.now, isErased)
-    await storage.purge?.()
+    // A purge can find an older copy of a deleted block, which is then stored again.
+    for (let isPurged = storage.purge === undefined; !isPurged;) {
+      await storage.purge?.()
+      isPurged = true
+      for (const cid of visited.flat()) if (await storage.has(cid) && await remove(cid)) isPurged = false
+    }
     return results
   })
 }

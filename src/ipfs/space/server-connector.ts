@@ -6,6 +6,7 @@ import { type AbortOptions, systemClock } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { blockKey } from '../block.ts'
 import { freeSpaceOf } from '../disk-space.ts'
+import { linksOnly } from '../embedded/block-storage.ts'
 import { type Root, visitStored } from '../embedded/gc.ts'
 import type { HeliaComponents, HeliaOptions } from '../embedded/helia.ts'
 import { BatchingConnector } from '../embedded/single-block-pins.ts'
@@ -21,7 +22,6 @@ import type {
   UnpinOptions
 } from '../ipfs.ts'
 import { Bin, day } from './bin.ts'
-import { linksOnly } from './block-info.ts'
 import { type CollectionComponents, erase } from './collection.ts'
 import { Collector } from './collector.ts'
 import { addNote } from './errors.ts'
@@ -209,6 +209,7 @@ export class ServerConnector extends BatchingConnector {
     try {
       yield* super.repoGc(options)
       await this.#bin.forget(startedAt)
+      await this.#collection.storage.compact?.({ signal: options?.signal })
     } finally {
       this.#collector.released()
     }

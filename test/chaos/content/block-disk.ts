@@ -6,6 +6,7 @@ import { blockKey, matchesCid } from '../../../src/ipfs/block.ts'
 import type { BlockStorage, DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
 import { StorageFullError } from '../../../src/ipfs/errors.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { isPbLeaf } from '../../../src/ipfs/space/block-info.ts'
 import type { ProcessState } from '../simulation/process-state.ts'
 
 /** `deleted` is the product's doing, `unsynced` is a power loss, and `damaged` is any injected fault of the disk. */
@@ -118,8 +119,8 @@ export class BlockDisk {
         return this.state !== 'failed' && !unreadable.has(blockKey(cid)) && blocks.has(blockKey(cid))
       },
       peek: async (cid) => {
-        const start = await storage.has(cid) ? blocks.get(blockKey(cid))?.bytes : undefined
-        return start && { size: start.length, start }
+        const bytes = await storage.has(cid) ? blocks.get(blockKey(cid))?.bytes : undefined
+        return bytes && { size: bytes.length, isLeaf: isPbLeaf(bytes) }
       },
       put: async ({ cid, bytes }) => {
         await requireWorking()

@@ -165,7 +165,7 @@ it('erases only the chosen removals, and reports the blocks that other content u
 })
 
 it('recognizes a DAG-PB leaf by its first bytes, in either order of the fields', () => {
-  const isLeaf = (bytes: Uint8Array): boolean => isPbLeaf({ size: bytes.length, start: bytes.subarray(0, 5) })
+  const isLeaf = (bytes: Uint8Array): boolean => isPbLeaf(bytes.subarray(0, 5), bytes.length)
   const link = dagPb.encode({ Links: [{ Hash: a.pin.cid }] })
   fc.assert(
     fc.property(fc.nat(40_000), (length) => {

@@ -1,0 +1,7 @@
+import { base32 } from 'multiformats/bases/base32'
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { decode } from 'multiformats/hashes/digest'
+
+/** Returns the raw CIDv1 whose `blockKey` is `key`. */
+export const cidOfKey = (key: string): CID => CID.createV1(raw.code, decode(base32.decode(key)))

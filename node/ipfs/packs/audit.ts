@@ -1,0 +1,130 @@
+/** Compares the index with the packs, and scans those that it does not explain. */
+import { join } from 'node:path'
+import { forEachConcurrently } from '../../../src/async/concurrently.ts'
+import type { Disk } from './disk.ts'
+import { Pack } from './pack.ts'
+import { packIdOf } from './records.ts'
+import { noteFailure, scan, type ScanContext } from './scan.ts'
+
+/** Receives the bytes that are scanned, and the bytes to scan. */
+export type ScanProgress = (done: number, total: number) => void
+
+interface PackFile {
+  readonly disk: Disk
+  /** Undefined if `stat` failed. */
+  readonly size: number | undefined
+}
+
+/** Its caller runs only one audit or compaction at a time. */
+export class Audit {
+  /** The paths of packs that also exist on another disk. Only the longest file is used. */
+  strayCopies: readonly string[] = []
+  readonly #context: ScanContext
+
+  constructor (context: ScanContext) {
+    this.#context = context
+  }
+
+  /** Reads the whole index. Afterwards, every intact block that was not deleted has an entry, if its pack is readable. */
+  async run (): Promise<void> {
+    const { index, signal } = this.#context
+    await this.compareLengths()
+    await index.recount(signal)
+    for (const pack of [...index.packs.values()]) {
+      if (!pack.isPresent || pack.state.isOpen) continue
+      if (pack.gap === 0 || pack.gap === pack.scannedGap || await this.#scan(pack, 0)) pack.scannedGap = pack.gap
+    }
+  }
+
+  /** Indexes what the packs hold beyond their indexed lengths, and reports the packs that are shorter or missing. */
+  async compareLengths (onProgress?: ScanProgress): Promise<void> {
+    const { index, disks, onDamage } = this.#context
+    const listed = disks.present
+    const packs = await this.#findPacks(listed)
+    const excess = ({ state: { size, indexed = 0 } }: Pack): number => size - indexed
+    const longer = packs.filter((pack) => pack.isPresent && excess(pack) > 0)
+    const total = longer.reduce((sum, pack) => sum + excess(pack), 0)
+    const scanLonger = async (): Promise<void> => {
+      let done = 0
+      for (const pack of longer) {
+        onProgress?.(done, total)
+        done += excess(pack)
+        await this.#scan(pack, pack.state.indexed ?? 0)
+      }
+    }
+    // An index that lacks a pack cannot tell whether others are missing.
+    await (longer.some(({ state }) => state.indexed === undefined) ? onDamage(scanLonger) : scanLonger())
+
+    // A pack that was not found may be on a missing disk, and then keeps its entries and marks.
+    const hasAllDisks = disks.all.every((disk) => disk.failure === undefined && listed.includes(disk))
+    const lost = packs.filter((pack) => pack.isPresent ? excess(pack) < 0 : hasAllDisks)
+    const acceptLosses = async (): Promise<void> => {
+      for (const pack of lost) await (pack.isPresent ? index.commit(pack, pack.state.size) : index.forget(pack))
+    }
+    const needed = lost.filter(({ state }) => state.used !== 0)
+    if (needed.length === 0) return await acceptLosses()
+    this.#context.log.warn('packs that are missing or too short: %d. Checking all pins', needed.length)
+    await onDamage(acceptLosses)
+  }
+
+  /** Updates the disk and the size of each sealed pack, including new ones, and returns these packs. */
+  async #findPacks (disks: readonly Disk[]): Promise<readonly Pack[]> {
+    const { packs: known } = this.#context.index
+    const packs = [...known.values()].filter(({ state }) => !state.isOpen)
+    const files = await this.#listFiles(disks)
+    for (const id of files.keys()) {
+      if (known.has(id)) continue
+      const pack = new Pack(id)
+      known.set(id, pack)
+      packs.push(pack)
+    }
+    for (const pack of packs) {
+      const file = files.get(pack.id)
+      // Without a size, the pack counts as longer than indexed, so that a scan reads it or reports the error.
+      if (file !== undefined) pack.update({ disk: file.disk, size: file.size ?? (pack.state.indexed ?? 0) + 1 })
+      else if (pack.isPresent && disks.includes(pack.disk)) pack.update({ disk: undefined })
+    }
+    return packs
+  }
+
+  async #listFiles (disks: readonly Disk[]): Promise<ReadonlyMap<string, PackFile>> {
+    const { fs } = this.#context
+    const files = new Map<string, PackFile>()
+    const strayCopies: string[] = []
+    for (const disk of disks) {
+      const names = await fs.list(disk.folder).catch(async (error: unknown) => {
+        await this.#context.disks.lose(disk, error)
+        return []
+      })
+      await forEachConcurrently(names, 8, async (name) => {
+        const id = packIdOf(name)
+        if (id === undefined) return
+        const file = { disk, size: await fs.size(join(disk.folder, name)).catch(() => undefined) }
+        const other = files.get(id)
+        const [used, stray] = other !== undefined && (other.size ?? 0) >= (file.size ?? 0)
+          ? [other, file]
+          : [file, other]
+        files.set(id, used)
+        if (stray !== undefined) strayCopies.push(join(stray.disk.folder, name))
+      })
+    }
+    this.strayCopies = strayCopies
+    return files
+  }
+
+  /** Returns false if the scan did not reach the end. One bad pack must not make the others unavailable. */
+  async #scan (pack: Pack, from: number): Promise<boolean> {
+    const { index, onDamage } = this.#context
+    try {
+      const { readError } = await scan(this.#context, pack, from)
+      if (readError === undefined) pack.update({ failure: undefined })
+      else noteFailure(this.#context, pack, readError)
+      return true
+    } catch (error) {
+      if (index.damage !== undefined) throw index.damage
+      noteFailure(this.#context, pack, error)
+      if (pack.state.failure?.attempts === 1) await onDamage(async () => {})
+      return false
+    }
+  }
+}

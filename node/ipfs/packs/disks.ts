@@ -1,0 +1,162 @@
+/** The disks of a pack store: notices their loss and return, and chooses the one that receives blocks. */
+import { asError, type Clock, errorText, type Logger, monotonicTime } from '../../../src/component.ts'
+import { lacksDescriptors } from '../../system/files.ts'
+import { Disk, type DiskSettings } from './disk.ts'
+import type { FileSystem } from './file-system.ts'
+
+export interface DisksComponents {
+  readonly fs: FileSystem
+  readonly log: Logger
+  readonly clock: Clock
+  /** Must call `remove`, which makes the blocks of a disk unavailable. */
+  readonly onLoss: (error: unknown, remove: () => void) => Promise<void>
+  /** Called when a disk has been added, has returned or has been given up. */
+  readonly onChange: () => void
+}
+
+/** The time in ms for which the other disks are preferred after a failed write. */
+const avoidTime = 600_000
+
+const firstOfEachDevice = (disks: readonly Disk[]): readonly Disk[] =>
+  disks.filter((disk, index) => !disks.slice(0, index).some(({ device }) => device === disk.device))
+
+export class Disks {
+  all: readonly Disk[] = []
+  readonly #components: DisksComponents
+  /** These hold no packs, only a reserve. */
+  readonly #databases: readonly Disk[]
+  #current: Disk | undefined
+
+  constructor (components: DisksComponents, databaseFolders: readonly string[]) {
+    const { fs, clock } = this.#components = components
+    this.#databases = databaseFolders.map((folder) => new Disk({ folder, check: async () => {} }, fs, clock))
+  }
+
+  get present (): readonly Disk[] {
+    return this.all.filter(({ failure }) => failure === undefined)
+  }
+
+  get #writable (): readonly Disk[] {
+    return this.all.filter(({ isWritable }) => isWritable)
+  }
+
+  total (name: 'live' | 'dead'): number {
+    return this.all.reduce((sum, { failure, totals }) => sum + (failure === undefined ? totals[name] : 0), 0)
+  }
+
+  /** The bytes that new blocks may take after compaction. Throws if no disk is writable. */
+  capacity (): number {
+    this.requireAny()
+    const failure = this.present.find(({ writeFailure }) => writeFailure !== undefined)?.writeFailure
+    if (failure !== undefined && this.#writable.length === 0) throw failure
+    const mostFirst = this.#writable.toSorted((one, other) => other.capacity - one.capacity)
+    return firstOfEachDevice(mostFirst).reduce((sum, { capacity }) => sum + capacity, 0)
+  }
+
+  requireAny (): void {
+    if (this.present.length === 0) throw this.all[0]?.failure ?? new Error('the store has no disk')
+  }
+
+  requireAll (): void {
+    const cause = this.all.find(({ failure }) => failure !== undefined)?.failure
+    if (cause !== undefined) throw new Error(`nothing is deleted while a disk is missing: ${cause.message}`, { cause })
+  }
+
+  /** Applies a new list. A disk that it omits is given up. */
+  async set (list: readonly DiskSettings[]): Promise<void> {
+    const { fs, clock, onChange } = this.#components
+    const disks: Disk[] = []
+    for (const settings of list) {
+      const disk = this.all.find(({ folder }) => folder === settings.folder) ?? new Disk(settings, fs, clock)
+      disk.settings = settings
+      if (!this.all.includes(disk)) await this.#attach(disk)
+      disks.push(disk)
+    }
+    const removed = this.all.filter((disk) => !disks.includes(disk))
+    for (const disk of removed) await this.lose(disk, new Error(`${disk.folder} was removed from the store`))
+    if (removed.length > 0 || disks.length !== this.all.length) onChange()
+    this.all = disks
+  }
+
+  /** Checks that the present disks are still there. */
+  async check (): Promise<void> {
+    await Promise.all(this.present.map(async (disk) => {
+      await disk.settings.check().catch(async (error: unknown) => await this.lose(disk, error))
+    }))
+  }
+
+  /** Looks for the missing disks. */
+  async reattach (): Promise<void> {
+    for (const disk of this.all) {
+      if (disk.failure === undefined || !await this.#attach(disk)) continue
+      this.#components.log.warn('%s is available again', disk.folder)
+      this.#components.onChange()
+    }
+  }
+
+  async #attach (disk: Disk): Promise<boolean> {
+    try {
+      await disk.settings.check()
+      await this.#components.fs.list(disk.folder)
+    } catch (error) {
+      disk.failure = asError(error)
+      return false
+    }
+    await disk.measure()
+    await disk.findReserve()
+    disk.failure = undefined
+    return true
+  }
+
+  /** Marks a disk as missing. Rethrows an error that says nothing about the disk. */
+  async lose (disk: Disk, error: unknown): Promise<void> {
+    if (lacksDescriptors(error)) throw error
+    if (disk.failure !== undefined) return
+    const remove = (): void => void (disk.failure = asError(error))
+    if (disk.totals.packs === 0) return remove()
+    this.#components.log.warn('the blocks in %s are unavailable: %s', disk.folder, errorText(error))
+    await this.#components.onLoss(error, remove)
+  }
+
+  /** Never rejects. */
+  async measure (): Promise<void> {
+    await Promise.all(this.present.map(async (disk) => await disk.measure()))
+  }
+
+  /** Returns a disk that has the space. It stays with one until that is full, so that a pin's blocks stay together. */
+  choose (bytes: number, roomOf = (disk: Disk) => disk.room): Disk | undefined {
+    const fits = (disk: Disk): boolean => disk.isWritable && roomOf(disk) >= bytes
+    const isSound = ({ failedAt }: Disk): boolean => monotonicTime(this.#components.clock) - failedAt > avoidTime
+    if (this.#current !== undefined && fits(this.#current) && isSound(this.#current)) return this.#current
+    const emptiestFirst = this.all.filter(fits).sort((one, other) => roomOf(other) - roomOf(one))
+    return this.#current = emptiestFirst.find(isSound) ?? emptiestFirst[0]
+  }
+
+  /** Returns true if the disks have space for the bytes that a compaction on `source` has to copy. */
+  canCopy (bytes: number, source: Disk): boolean {
+    return bytes <= 0 || this.#writable.some((disk) => disk.roomForCopies(source) >= bytes)
+  }
+
+  /** Deletes the reserves of the disks that are full. Never rejects. */
+  async releaseReserves (): Promise<void> {
+    const disks = [...this.present, ...this.#databases]
+    for (const disk of disks) await disk.measure()
+    const full = disks.filter(({ free, packSize }) => free < 2 * packSize)
+    // The free space does not show that a quota is exceeded.
+    for (const disk of full.length > 0 ? full : disks) await disk.releaseReserve()
+  }
+
+  /** Gives each disk a reserve, once the store holds a full pack. Never rejects. */
+  async restoreReserves (signal: AbortSignal): Promise<void> {
+    const stored = this.total('live') + this.total('dead')
+    if (!this.present.some(({ needsReserve, packSize }) => needsReserve || stored >= packSize)) return
+    for (const disk of this.#databases) await disk.measure()
+    for (const disk of firstOfEachDevice([...this.#writable, ...this.#databases])) {
+      disk.needsReserve = true
+      await disk.findReserve()
+      await disk.restoreReserve(signal).catch((error: unknown) => {
+        this.#components.log.debug('failed to write the reserve in %s: %s', disk.folder, errorText(error))
+      })
+    }
+  }
+}

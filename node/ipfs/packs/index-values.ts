@@ -1,0 +1,94 @@
+/** The keys and values of the index. Each value ends with a CRC-32, because LevelDB's reads verify no checksums. */
+import { crc32 } from 'node:zlib'
+import type { StoreOperation } from '../../../src/store/store.ts'
+import type { Usage } from './pack.ts'
+
+export const entryPrefix = 'at/'
+export const markPrefix = 'dead/'
+export const packPrefix = 'pack/'
+
+/** The place of a record. */
+export interface Location {
+  readonly pack: string
+  readonly offset: number
+  readonly length: number
+}
+
+/** The block is the last `size` bytes of the record. */
+export interface Entry extends Location {
+  readonly size: number
+  /** The bytes are a DAG-PB node without links. */
+  readonly isLeaf: boolean
+}
+
+export interface PackValue extends Usage {
+  readonly indexed: number
+}
+
+export const isSameLocation = (one: Location | undefined, other: Location): boolean =>
+  one?.pack === other.pack && one.offset === other.offset
+
+export const markKey = ({ pack, offset }: Location): string => `${markPrefix}${pack}/${offset}`
+
+const lengths = { entry: 21, mark: 3, pack: 24 } as const
+/** The checksum also covers the key, so that a value under a damaged key is ignored. */
+const checksum = (key: string, value: Buffer, length: number): number => crc32(value.subarray(0, length), crc32(key))
+
+function put (key: string, length: number, write: (value: Buffer) => void): StoreOperation {
+  const value = Buffer.allocUnsafe(length + 4)
+  write(value)
+  value.writeUInt32BE(checksum(key, value, length), length)
+  return { type: 'put', key, value }
+}
+
+function verified (key: string, bytes: Uint8Array | undefined, length: number): Buffer | undefined {
+  if (bytes?.length !== length + 4) return undefined
+  const value = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes)
+  return value.readUInt32BE(length) === checksum(key, value, length) ? value : undefined
+}
+
+export const putEntry = (key: string, { pack, offset, length, size, isLeaf }: Entry): StoreOperation =>
+  put(key, lengths.entry, (value) => {
+    value.write(pack, 'hex')
+    value.writeUIntBE(offset, 8, 6)
+    value.writeUIntBE(length, 14, 3)
+    value.writeUIntBE(size, 17, 3)
+    value[20] = Number(isLeaf)
+  })
+
+export function decodeEntry (key: string, bytes: Uint8Array | undefined): Entry | undefined {
+  const value = verified(key, bytes, lengths.entry)
+  return value && {
+    pack: value.toString('hex', 0, 8),
+    offset: value.readUIntBE(8, 6),
+    length: value.readUIntBE(14, 3),
+    size: value.readUIntBE(17, 3),
+    isLeaf: value[20] === 1
+  }
+}
+
+export const putMark = (location: Location): StoreOperation =>
+  put(markKey(location), lengths.mark, (value) => value.writeUIntBE(location.length, 0, 3))
+
+export function decodeMark (key: string, bytes: Uint8Array | undefined): Location | undefined {
+  const value = verified(key, bytes, lengths.mark)
+  if (value === undefined) return undefined
+  const [, pack = '', offset] = key.split('/')
+  return { pack, offset: Number(offset), length: value.readUIntBE(0, 3) }
+}
+
+/** The sums are signed, because they can be wrong between a lost batch and the next audit. */
+export const putPack = (id: string, { indexed, live, used, marked }: PackValue): StoreOperation =>
+  put(packPrefix + id, lengths.pack, (value) => {
+    for (const [index, number] of [indexed, live, used, marked].entries()) value.writeIntBE(number, 6 * index, 6)
+  })
+
+export function decodePack (key: string, bytes: Uint8Array): PackValue | undefined {
+  const value = verified(key, bytes, lengths.pack)
+  return value && {
+    indexed: value.readIntBE(0, 6),
+    live: value.readIntBE(6, 6),
+    used: value.readIntBE(12, 6),
+    marked: value.readIntBE(18, 6)
+  }
+}

@@ -1,0 +1,91 @@
+/** Reads blocks from packs through a limited number of open files, and checks that the packs still exist. */
+import { Semaphore } from '../../../src/async/semaphore.ts'
+import { TaskGroup } from '../../../src/async/task-group.ts'
+import type { PackContext } from './context.ts'
+import { closeFile, type OpenFile, readRange } from './file-system.ts'
+import type { Entry, Location } from './index-values.ts'
+import type { Pack } from './pack.ts'
+
+const maxOpenFiles = 32
+/** The time in ms for which the length of a pack is cached. */
+const lengthLifetime = 1000
+
+interface Handle {
+  readonly file: Promise<OpenFile>
+  readonly reads: TaskGroup
+}
+
+export class PackReader {
+  readonly #context: PackContext
+  readonly #handles = new Map<Pack, Handle>()
+  readonly #reads = new Semaphore(maxOpenFiles)
+  #closed = Promise.resolve()
+  /** The length of each file, or Infinity if it has all the bytes that were written to it. */
+  readonly #lengths = new WeakMap<Pack, { readonly at: number, readonly length: Promise<number> }>()
+
+  constructor (context: PackContext) {
+    this.#context = context
+  }
+
+  /** Returns true if the pack exists and is long enough. `maxAge` is the age in ms of a usable `stat`. */
+  async isValid ({ pack: id, offset, length }: Location, maxAge = lengthLifetime): Promise<boolean> {
+    const pack = this.#context.index.packs.get(id)
+    if (pack?.isPresent !== true) return false
+    const now = this.#context.now()
+    let cached = this.#lengths.get(pack)
+    if (cached === undefined || now - cached.at >= maxAge) {
+      this.#lengths.set(pack, cached = { at: now, length: this.#measure(pack, cached?.length) })
+    }
+    return offset + length <= Math.min(await cached.length, pack.state.size)
+  }
+
+  async #measure (pack: Pack, previous: Promise<number> | undefined): Promise<number> {
+    const { fs, onDamage, requestAudit } = this.#context
+    const expected = pack.state.size
+    const length = await fs.size(pack.path).catch(() => 0)
+    if (length >= expected) return Infinity
+    if (pack.state.used > 0 && length !== await previous) {
+      requestAudit()
+      // The audit reports the damage again if this fails.
+      await onDamage(async () => {}).catch(() => {})
+    }
+    return length
+  }
+
+  /** Returns the unverified bytes of a block. */
+  async read ({ pack: id, offset, length, size }: Entry): Promise<Uint8Array> {
+    await this.#reads.acquire()
+    try {
+      const pack = this.#context.index.packs.get(id)
+      if (pack === undefined) throw new Error(`pack ${id} is missing`)
+      const { file, reads } = this.#handles.get(pack) ?? this.#open(pack)
+      return await reads.track(file.then(async (open) => await readRange(open, offset + length - size, size)))
+        .catch((error: unknown) => {
+          void this.close([pack])
+          throw error
+        })
+    } finally {
+      this.#reads.release()
+    }
+  }
+
+  #open (pack: Pack): Handle {
+    const [oldest] = this.#handles.keys()
+    if (oldest !== undefined && this.#handles.size >= maxOpenFiles) void this.close([oldest])
+    const handle = { file: this.#context.fs.open(pack.path, 'read'), reads: new TaskGroup() }
+    this.#handles.set(pack, handle)
+    return handle
+  }
+
+  /** Waits for the running reads, and closes the files. A later read opens its pack again. Never rejects. */
+  async close (packs: Iterable<Pack> = this.#handles.keys()): Promise<void> {
+    const closed = [...packs].map(async (pack) => {
+      const handle = this.#handles.get(pack)
+      this.#handles.delete(pack)
+      await handle?.reads.idle()
+      await handle?.file.then(closeFile, () => {})
+    })
+    // An earlier call may still be closing another descriptor of the same pack.
+    await (this.#closed = Promise.all([this.#closed, ...closed]).then(() => {}))
+  }
+}

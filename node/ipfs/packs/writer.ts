@@ -1,0 +1,237 @@
+/** Appends records to the open pack, and commits them: it syncs the pack, and only then writes their entries. */
+import { randomBytes } from 'node:crypto'
+import { Mutex } from '../../../src/async/mutex.ts'
+import { errorText } from '../../../src/component.ts'
+import { carBlockHeader } from '../../../src/ipfs/dag/car-writer.ts'
+import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { isPbLeaf } from '../../../src/ipfs/space/block-info.ts'
+import { isDiskFull } from '../disk-full.ts'
+import type { PackContext } from './context.ts'
+import type { Disk } from './disk.ts'
+import { closeFile, type OpenFile, writeAll } from './file-system.ts'
+import type { Entry, Location } from './index-values.ts'
+import type { Appended } from './pack-index.ts'
+import { Pack } from './pack.ts'
+import { packHeader } from './records.ts'
+
+/** A commit starts by itself after this many bytes or records. */
+export const commitSize = { bytes: 16 << 20, records: 10_000 } as const
+
+export interface Append extends Block {
+  readonly key: string
+  readonly disk: Disk
+  /** The bytes by which the block increases the size of the store. */
+  readonly growth: number
+  /** The location from which compaction copies the block. Readers use that location until the commit. */
+  readonly source?: Location | undefined
+}
+
+interface Queued extends Append {
+  readonly prefix: Uint8Array
+  readonly length: number
+  readonly done: PromiseWithResolvers<Location>
+}
+
+interface Uncommitted extends Appended {
+  readonly growth: number
+}
+
+/** Each failure that lost blocks is a new object, so that writers can compare them by identity. */
+interface Loss {
+  readonly error: unknown
+}
+
+interface OpenPack {
+  readonly pack: Pack
+  readonly disk: Disk
+  readonly file: OpenFile
+  readonly records: Uncommitted[]
+  /** Set after a failed write or sync. The file is then never synced again, because Linux would report success. */
+  failure?: Loss
+}
+
+export class PackWriter {
+  /** Locates the blocks that are written but not yet committed. */
+  readonly pending = new Map<string, Entry>()
+  /** The growth from all blocks that are not yet committed. */
+  pendingBytes = 0
+  lastLoss: Loss | undefined
+  readonly #context: PackContext
+  readonly #sizeLimit: () => number
+  /** Writes continue during a commit. A holder of `#writes` may wait for `#commits`, but not the reverse. */
+  readonly #writes = new Mutex()
+  readonly #commits = new Mutex()
+  #queue: Queued[] = []
+  #open: OpenPack | undefined
+  /** The commit that has not begun yet, which all further requests share. */
+  #nextCommit: Promise<void> | undefined
+  #sinceCommit = { bytes: 0, records: 0 }
+
+  /** `sizeLimit` returns the size at which a pack is sealed, unless its disk requires a smaller one. */
+  constructor (context: PackContext, sizeLimit: () => number) {
+    this.#context = context
+    this.#sizeLimit = sizeLimit
+  }
+
+  get openPack (): Pack | undefined {
+    return this.#open?.pack
+  }
+
+  /** Claims the space at once, and resolves when the record is written. Concurrent records share a system call. */
+  append (append: Append): Promise<Location> {
+    const prefix = carBlockHeader(append.cid, append.bytes.length)
+    const [length, done] = [prefix.length + append.bytes.length, Promise.withResolvers<Location>()]
+    append.disk.claimed += length
+    this.pendingBytes += append.growth
+    if (this.#queue.push({ ...append, prefix, length, done }) === 1) {
+      void this.#writes.run(async () => await this.#writeQueue())
+    }
+    return done.promise
+  }
+
+  /** Commits all written records. It never rejects: a failure changes `lastLoss`. */
+  async commit (): Promise<void> {
+    await (this.#nextCommit ??= this.#commits.run(async () => {
+      this.#nextCommit = undefined
+      this.#sinceCommit = { bytes: 0, records: 0 }
+      if (this.#open !== undefined) await this.#commit(this.#open)
+    }))
+  }
+
+  /** Throws if blocks were lost since `lastLoss` had this value. */
+  requireNoLossSince (loss: Loss | undefined): void {
+    if (this.lastLoss !== loss) throw this.lastLoss?.error
+  }
+
+  /** Commits and closes the open pack, if it meets the condition. Never rejects. */
+  async seal (condition: (pack: Pack) => boolean = () => true): Promise<void> {
+    await this.#writes.run(async () => {
+      if (this.#open !== undefined && condition(this.#open.pack)) await this.#seal()
+    })
+  }
+
+  async #seal (): Promise<void> {
+    const open = this.#open
+    if (open === undefined) return
+    await this.commit()
+    this.#open = undefined
+    await closeFile(open.file)
+    open.pack.update({ isOpen: false })
+  }
+
+  async #writeQueue (): Promise<void> {
+    const queue = this.#queue
+    this.#queue = []
+    for (let first = queue[0]; first !== undefined; first = queue[0]) {
+      const { disk } = first
+      const limit = Math.min(disk.packSize, this.#sizeLimit())
+      const open = this.#open
+      if (open?.disk !== disk || open.failure !== undefined || open.pack.state.size >= limit) await this.#seal()
+      const group = takeGroup(queue, limit - (this.#open?.pack.state.size ?? packHeader.length))
+      await this.#write(disk, group).catch(async (error: unknown) => await this.#reject(disk, group, { error }))
+    }
+  }
+
+  async #write (disk: Disk, group: readonly Queued[]): Promise<void> {
+    const open = this.#open ?? await this.#create(disk)
+    const { pack, file, records } = open
+    let offset = pack.state.size
+    await writeAll(file, group.flatMap(({ prefix, bytes }) => [prefix, bytes]), offset)
+    if (open.failure !== undefined) throw open.failure.error
+    for (const { key, bytes, length, growth, source, done } of group) {
+      const entry = { pack: pack.id, offset, length, size: bytes.length, isLeaf: isPbLeaf(bytes) }
+      records.push({ key, entry, growth, source })
+      if (source === undefined) this.pending.set(key, entry)
+      offset += length
+      disk.wrote(length)
+      done.resolve(entry)
+    }
+    const since = this.#sinceCommit
+    since.bytes += offset - pack.state.size
+    since.records += group.length
+    pack.update({ size: offset })
+    if (since.bytes >= commitSize.bytes || since.records >= commitSize.records) void this.commit()
+  }
+
+  async #reject (disk: Disk, group: readonly Queued[], failure: Loss): Promise<void> {
+    if (this.#open !== undefined) this.#open.failure ??= failure
+    for (const { length } of group) disk.wrote(length)
+    await this.#noteFailure(disk, failure)
+    await this.#seal()
+    for (const { growth, done } of group) {
+      this.pendingBytes -= growth
+      done.reject(failure.error)
+    }
+  }
+
+  async #create (disk: Disk): Promise<OpenPack> {
+    const { fs, index } = this.#context
+    await disk.settings.check()
+    const pack = new Pack(randomBytes(8).toString('hex'), { disk, isOpen: true })
+    index.packs.set(pack.id, pack)
+    try {
+      this.#open = { pack, disk, file: await fs.open(pack.path, 'create'), records: [] }
+    } catch (error) {
+      pack.update({ disk: undefined })
+      index.packs.delete(pack.id)
+      throw error
+    }
+    await writeAll(this.#open.file, [packHeader], 0)
+    pack.update({ size: packHeader.length })
+    await fs.syncFolder(disk.folder)
+    await index.commit(pack, 0)
+    return this.#open
+  }
+
+  async #commit (open: OpenPack): Promise<void> {
+    const { fs, index } = this.#context
+    const { pack, file } = open
+    const [records, { size }] = [[...open.records], pack.state]
+    if (records.length === 0) return
+    if (open.failure !== undefined) return await this.#discard(open, open.failure)
+    try {
+      await file.sync()
+      // A sync also succeeds if the file has been deleted, or its disk has been detached.
+      if (await fs.size(pack.path) < size) throw new Error(`${pack.path} was truncated by another program`)
+      await index.commit(pack, size, records, () => this.#release(open.records.splice(0, records.length)))
+    } catch (error) {
+      const failure = open.failure = { error }
+      await this.#noteFailure(open.disk, failure)
+      await this.#discard(open, failure)
+      void this.seal((current) => current === pack)
+    }
+  }
+
+  async #noteFailure (disk: Disk, { error }: Loss): Promise<void> {
+    disk.failedAt = this.#context.now()
+    if (isDiskFull(error)) await this.#context.disks.releaseReserves()
+  }
+
+  async #discard ({ disk, records }: OpenPack, { error }: Loss): Promise<void> {
+    const { log, onDamage } = this.#context
+    log.warn('failed to write %d blocks to %s: %s', records.length, disk.folder, errorText(error))
+    const discard = async (): Promise<void> => {
+      this.#release(records.splice(0))
+      this.lastLoss = { error }
+    }
+    await onDamage(discard).catch(discard)
+  }
+
+  #release (records: readonly Uncommitted[]): void {
+    for (const { key, entry, growth } of records) {
+      this.pendingBytes -= growth
+      if (this.pending.get(key) === entry) this.pending.delete(key)
+    }
+  }
+}
+
+/** Removes the first record from the queue, and those after it that go to the same disk until `room` is filled. */
+function takeGroup (queue: Queued[], room: number): readonly Queued[] {
+  let [count, bytes] = [0, 0]
+  for (const { disk, length } of queue) {
+    if (count > 0 && (disk !== queue[0]?.disk || bytes >= room)) break
+    count++
+    bytes += length
+  }
+  return queue.splice(0, count)
+}

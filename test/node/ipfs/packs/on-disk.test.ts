@@ -1,0 +1,63 @@
+/** The pack store on a real file system, with LevelDB as its index. */
+import { CarReader } from '@ipld/car'
+import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { PackBlocks } from '../../../../node/ipfs/packs/pack-blocks.ts'
+import { openLevelStore } from '../../../../node/store/level-store.ts'
+import { silentLogger } from '../../../../src/component.ts'
+import type { Block } from '../../../../src/ipfs/ipfs.ts'
+import { blockStorageContract, numberedBlock } from '../../../contract/block-storage.ts'
+import { collect } from '../../../contract/values.ts'
+import { temporaryFolder } from '../../temporary-folder.ts'
+
+async function open (
+  root: string,
+  storageMax = 10n ** 10n
+): Promise<{ blocks: PackBlocks, close: () => Promise<void> }> {
+  const folder = join(root, 'packs')
+  await mkdir(folder, { recursive: true })
+  const index = await openLevelStore(join(root, 'index'))
+  const disks = [{ folder, check: async () => {} }]
+  const blocks = await PackBlocks.open({ index, disks, log: silentLogger.forComponent('test') }, { storageMax })
+  const close = async (): Promise<void> => {
+    await blocks.close()
+    await index.close()
+  }
+  onTestFinished(close)
+  return { blocks, close }
+}
+
+const cidsOf = (blocks: readonly Block[]): string[] => blocks.map(({ cid }) => String(cid)).sort()
+
+async function readAsCars (root: string): Promise<Block[]> {
+  const blocks: Block[] = []
+  for (const name of await readdir(join(root, 'packs'))) {
+    const car = await CarReader.fromBytes(await readFile(join(root, 'packs', name)))
+    expect(String(await car.getRoots())).toBe('bafkqaaa')
+    blocks.push(...await collect(car.blocks()))
+  }
+  return blocks
+}
+
+blockStorageContract('packs', async (storageMax) => (await open(await temporaryFolder(), storageMax)).blocks)
+
+it('writes CAR files, removes deleted blocks from them, and rebuilds its index from them', async () => {
+  const root = await temporaryFolder()
+  const all = await Promise.all(Array.from({ length: 40 }, (_, number) => numberedBlock(number, 1000)))
+  const kept = all.filter((_, number) => number % 2 === 0)
+  const first = await open(root, 640_000n)
+  await Promise.all(all.map((block) => first.blocks.put(block)))
+  expect(await readdir(join(root, 'packs'))).toHaveLength(4)
+  expect(cidsOf(await readAsCars(root))).toEqual(cidsOf(all))
+
+  for (const block of all) if (!kept.includes(block)) await first.blocks.delete(block.cid)
+  await first.blocks.purge()
+  await first.close()
+  expect(cidsOf(await readAsCars(root))).toEqual(cidsOf(kept))
+
+  await rm(join(root, 'index'), { recursive: true })
+  const { blocks } = await open(root)
+  expect(await blocks.size()).toBe(20_000n)
+  for (const { cid, bytes } of kept) expect(await blocks.get(cid)).toEqual(bytes)
+})
