@@ -64,6 +64,7 @@ import type { Identity } from './folder/identity.ts'
 import { lockFolder } from './folder/lock.ts'
 import { readStateReset } from './folder/state-reset.ts'
 import type { HttpServer } from './http/server.ts'
+import { type Invitations, openInvitations } from './invitations/open-invitations.ts'
 import { openConnector } from './ipfs/open-connector.ts'
 import { isExternal, reachesAllServers } from './ipfs/public/external-content.ts'
 import { JoinPage } from './join-page/join-page.ts'
@@ -143,7 +144,13 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // 3. Set up the network. `members` transfers pinned content between peers. `exchange` transfers the blocks of the
     // CRDT and the rewards ledger.
     const inlet = new WebSocketInlet()
-    const transport = await openTransport(options, config, inlet)
+    const invitations: Invitations = openInvitations(
+      options,
+      signer,
+      async () => joinPage.complete(await resolvedInvitation(options.config(), identity.peerId, transport.addresses()))
+    )
+    await stack.start(invitations.issuer, abort)
+    const transport = await openTransport(options, config, inlet, invitations)
     const monitor = pubsubMonitor({ transport, logger }, { checkInterval: config.monitor.pubsubmon.checkInterval })
     const contentBlocks = new ServedBlocks()
     const limits = new BandwidthLimits(systemClock, config.cluster)
@@ -272,13 +279,14 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const routes = [
       ...historyRoutes(recorder),
       ...joinPageRoutes(joinPage, options.file, options.config),
+      ...invitations.routes,
       ...sharing.routes,
       ...alertRoutes(alerting.alerts),
       ...settingsRoutes(settingsHost({ ...options, cluster: peer, history, webhook: alerting.webhook }))
     ]
     const apis = options.hasApis
       ? await openApis(
-        { peer, transport, connector, tracing, replication, rewards, joinPage, gateway, routes },
+        { peer, connector, tracing, replication, rewards, invitations, gateway, routes },
         options
       )
       : {}
@@ -340,7 +348,8 @@ async function openPeerTracing (
 async function openTransport (
   { identity, folder, logger }: RunOptions,
   config: Config,
-  inlet: WebSocketInlet
+  inlet: WebSocketInlet,
+  { issuer }: Invitations
 ): Promise<Libp2pTransport> {
   const { listenMultiaddress: listen, secret, mdnsInterval, enableRelayHop, tlsCertFile, tlsKeyFile } = config.cluster
   const tls = await readCertificate(folder, 'cluster.tls', tlsCertFile, tlsKeyFile)
@@ -355,21 +364,24 @@ async function openTransport (
     mdnsInterval,
     relayHop: enableRelayHop
   })
-  return await createLibp2pTransport({ privateKey: identity.privateKey, logger, ...network }, transportOptions(config))
+  return await createLibp2pTransport(
+    { privateKey: identity.privateKey, logger, invitations: issuer, ...network },
+    transportOptions(config)
+  )
 }
 
-interface ServedComponents extends Pick<RunningPeer, 'peer' | 'transport'>, Pick<Sharing, 'gateway'> {
+interface ServedComponents extends Pick<RunningPeer, 'peer'>, Pick<Sharing, 'gateway'> {
   readonly connector: IpfsConnector
   readonly replication: Replication | undefined
   readonly rewards: Rewards | undefined
   readonly tracing: PeerTracing | undefined
-  readonly joinPage: JoinPage
+  readonly invitations: Invitations
   readonly routes: readonly RestRoute[]
 }
 
 /** Creates the configured API servers without starting them. */
 async function openApis (
-  { peer, transport, connector, tracing, replication, rewards, joinPage, gateway, routes }: ServedComponents,
+  { peer, connector, tracing, replication, rewards, invitations, gateway, routes }: ServedComponents,
   { config, folder, logger }: RunOptions
 ): Promise<Pick<RunningPeer, 'rest' | 'pinsvc' | 'proxy'>> {
   const { api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config()
@@ -385,7 +397,7 @@ async function openApis (
       peer,
       restapi,
       host,
-      async () => joinPage.complete(await resolvedInvitation(config(), peer.peerId, transport.addresses())),
+      invitations.withSecret,
       [
         ...backupRoutes,
         ...editingRoutes,

@@ -1,5 +1,5 @@
 /**
- * Manages the two tokens that a peer keeps in its folder. `invite.token` authorizes only `GET /invite`, which reveals
+ * Manages the two tokens that a peer keeps in its folder. `invite.token` authorizes only invitations, which reveal
  * the cluster secret. `admin.token` authorizes everything, including changes of the settings. Storing them there is
  * safe, because anyone who can read the folder can already read the secret and the passwords.
  */

@@ -133,21 +133,26 @@ export interface SetupResult {
   readonly peers: number
 }
 
+/** Creates the folder and its identity, unless they exist. */
+export async function storeIdentity (folder: Folder, environment: Environment): Promise<Omit<SetupResult, 'peers'>> {
+  await createFolder(folder)
+  const stored = await exists(folder.identity) ? await loadIdentity(folder.identity, {}) : undefined
+  const identity = stored ?? await loadIdentity(folder.identity, environment) ?? await createIdentity()
+  if (stored === undefined) await saveIdentity(folder.identity, identity)
+  return { identity, newIdentity: stored === undefined }
+}
+
 /**
  * Writes the folder's files. The configuration is written last, so its presence means that setup is complete; an
  * interrupted setup starts over.
  */
 async function writeFolder (folder: Folder, document: JsonObject, options: SetupOptions): Promise<SetupResult> {
-  await createFolder(folder)
-  const environment = options.environment ?? {}
-  const stored = await exists(folder.identity) ? await loadIdentity(folder.identity, {}) : undefined
-  const identity = stored ?? await loadIdentity(folder.identity, environment) ?? await createIdentity()
-  if (stored === undefined) await saveIdentity(folder.identity, identity)
+  const stored = await storeIdentity(folder, options.environment ?? {})
   const peers = options.peers ?? []
   // Overwrite the peerstore, as the Go implementation does: the previous cluster's peers do not belong to the new one.
   await writeAtomic(folder.at('peerstore'), peers.map((peer) => `${peer.toString()}\n`).join(''), 0o644)
   await writeAtomic(folder.config, configText(document), 0o600)
-  return { identity, newIdentity: stored === undefined, peers: peers.length }
+  return { ...stored, peers: peers.length }
 }
 
 /** Writes a new configuration and peerstore, and an identity if there is none. */

@@ -22,7 +22,7 @@ export interface InvitingCluster {
   /** Identifies the cluster's name and secret. */
   readonly key: string
   /** Returns the reason why this peer cannot admit newcomers on these terms at present, if there is one. */
-  readonly whyNot: (terms: Terms) => string | undefined
+  readonly whyNot: (terms: Terms) => Promise<string | undefined>
   readonly isRevoked: (peer: string) => boolean
   /** Durably adds a peer to the member list, if this peer is a manager. Repeating the call has no effect. */
   readonly list: (peer: PeerId, name: string, role: JoinRole) => Promise<void>
@@ -84,7 +84,7 @@ export class Issuer implements InvitationListener, Startable {
 
   async create (terms: Terms): Promise<StoredInvitation> {
     const { cluster } = this.#components
-    const reason = cluster.whyNot(terms)
+    const reason = await cluster.whyNot(terms)
     if (reason !== undefined) throw new ApiError(409, reason)
     return await this.#lock.run(async () => {
       const valid = this.list()
@@ -151,7 +151,7 @@ export class Issuer implements InvitationListener, Startable {
     // A revoked peer still has its invitation, and could use it again under a new identity.
     if (cluster.isRevoked(id) || (!isRetry && joined.some(cluster.isRevoked))) return 'revoked'
     if (!isRetry && isUsedUp(invitation)) return 'used'
-    if (cluster.whyNot(invitation) !== undefined) return 'denied'
+    if (await cluster.whyNot(invitation) !== undefined) return 'denied'
     if (uses !== undefined) {
       if (!isRetry) {
         await this.#save(this.#stored.map((each) => each === invitation ? { ...each, joined: [...joined, id] } : each))

@@ -23,6 +23,8 @@ export interface Membership extends Offer {
   readonly payer?: string | undefined
   readonly secret: string
   readonly clusterName: string
+  /** The public key of the member list. Undefined if the cluster has none. */
+  readonly memberListKey?: string | undefined
   readonly trustedPeers: '*' | readonly PeerId[]
   /** Addresses of the peers to connect to at each start. */
   readonly addresses: readonly Multiaddr[]
@@ -77,26 +79,27 @@ const withReplication = (document: JsonObject, mode: ReplicationMode | 'off'): J
  */
 export function joined (
   document: JsonObject,
-  { secret, clusterName, trustedPeers, addresses, isReader, isRaft, allowLightPeers, replication, copies, ...offer }:
+  { secret, clusterName, trustedPeers, addresses, isReader, isRaft, allowLightPeers, replication, copies, ...others }:
     Membership,
   pinset?: string
 ): JsonObject {
-  const { payer, payTo, maxStorage } = offer
+  const { payer, payTo, maxStorage, memberListKey } = others
   const repairing = replication === undefined ? document : withReplication(document, replication)
   const offered = withPayer(maxStorage === undefined ? repairing : withStorage(repairing, maxStorage), payer, payTo)
   const cluster = replaced(offered, 'cluster', (section) => withKeys(section, {
     secret,
     previous_secrets: undefined,
+    member_list_key: memberListKey,
     peer_addresses: addresses.map(String),
     ...copies && { replication_factor_min: copies[0], replication_factor_max: copies[1] },
     ...isReader === undefined ? {} : { follower_mode: isReader ? true : undefined },
     ...allowLightPeers === undefined ? {} : { allow_light_peers: allowLightPeers ? true : undefined }
   }))
-  const consensus = replaced(cluster, 'consensus', ({ crdt, raft, ...others }) => {
-    if (isRaft === true) return { ...others, raft: raft ?? encodeSection(raftSchema, defaultsOf(raftSchema)) }
+  const consensus = replaced(cluster, 'consensus', ({ crdt, raft, ...rest }) => {
+    if (isRaft === true) return { ...rest, raft: raft ?? encodeSection(raftSchema, defaultsOf(raftSchema)) }
     const trusted = trustedPeers === '*' ? ['*'] : trustedPeers.map(String)
     return {
-      ...others,
+      ...rest,
       crdt: withKeys(isObject(crdt) ? crdt : {}, { cluster_name: clusterName, trusted_peers: trusted })
     }
   })

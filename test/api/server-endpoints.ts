@@ -40,6 +40,9 @@ export const serverEndpoints = [
   ['GET', '/sharing/gateway', 'gateway'] as const,
   ['POST', '/sharing/gateway', 'gatewayEnable'] as const,
   ['DELETE', '/sharing/gateway', 'gatewayDisable'] as const,
+  ['GET', '/invitations', 'invitations'] as const,
+  ['POST', '/invitations', 'invitationCreate'] as const,
+  ['DELETE', '/invitations/:id', 'invitationCancel'] as const,
   ['GET', '/join-page', 'joinPage'] as const,
   ['POST', '/join-page', 'joinPageEnable'] as const,
   ['DELETE', '/join-page', 'joinPageDisable'] as const

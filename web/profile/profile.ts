@@ -1,19 +1,19 @@
 /** The peer's profile in browser storage: its identity and the clusters that it has joined. */
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
-import { sha256 } from '@noble/hashes/sha2.js'
-import { base32 } from 'multiformats/bases/base32'
 import { equals } from 'multiformats/bytes'
 import { InvalidConfigError } from '../../src/errors.ts'
-import type { JoinLink } from '../../src/join/join-link.ts'
+import { clusterKey } from '../../src/join/cluster-key.ts'
+import type { InvitationKey, JoinLink } from '../../src/join/join-link.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../src/join/join-link.ts'
-import { InvalidJoinLinkError } from '../../src/join/join-link.ts'
+import { InvalidJoinLinkError, noTabsInRaft } from '../../src/join/join-link.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import type { Store } from '../../src/store/store.ts'
 import { NotJoinedError, SecretNeededError } from '../errors.ts'
 import { deleteDatabase } from '../store/database.ts'
 import { openIdbStore } from '../store/idb-store.ts'
 import type { WebPeerOptions } from '../web-peer.ts'
+import { redeemInPage } from './redeem.ts'
 
 /** A join link with the secret of its cluster. */
 export type FullLink = JoinLink & { readonly secret: string }
@@ -28,16 +28,28 @@ export interface Profile {
   readonly databases: string
   /** The peer name that the app set, either on this start or on an earlier start. */
   readonly name: string | undefined
+  /** The signed member list that was received in exchange for an invitation. */
+  readonly memberList?: string | undefined
 }
 
 export type ProfileOptions = Pick<WebPeerOptions, 'secret' | 'keepSecret' | 'name'> & {
   readonly join?: JoinLink | undefined
 }
 
-const keys = { identity: 'identity', joined: 'joined', known: 'databases', name: 'name' } as const
+const keys = {
+  identity: 'identity',
+  joined: 'joined',
+  known: 'databases',
+  name: 'name',
+  invitation: 'invitation',
+  members: 'members'
+} as const
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 const databaseOf = (store: string): string => `${store}-profile`
+
+const identityOf = async (stored: Uint8Array | undefined): Promise<PrivateKey> =>
+  stored === undefined ? await generateKeyPair('Ed25519') : privateKeyFromProtobuf(stored)
 
 async function isEmpty (profile: Store): Promise<boolean> {
   for await (const _ of profile.keys({ limit: 1 })) return false
@@ -64,9 +76,9 @@ export async function inProfile<T> (store: string, work: (profile: Store) => Pro
 /** Loads or creates the profile and saves the join link. Throws NotJoinedError or SecretNeededError. */
 export async function loadProfile (store: string, options: ProfileOptions): Promise<Profile> {
   return await inProfile(store, async (profile) => {
-    const [key, named] = await profile.getMany([keys.identity, keys.name])
+    const [key, named, members] = await profile.getMany([keys.identity, keys.name, keys.members])
     const link = withSecret(options, await linkOf(profile, keys.joined))
-    const privateKey = key === undefined ? await generateKeyPair('Ed25519') : privateKeyFromProtobuf(key)
+    const privateKey = await identityOf(key)
     const databases = `${store}-${clusterKey(link)}`
     const name = options.name ?? (named === undefined ? undefined : decoder.decode(named))
     await saveChanges(
@@ -79,7 +91,44 @@ export async function loadProfile (store: string, options: ProfileOptions): Prom
       },
       { isNeeded: key === undefined }
     )
-    return { privateKey, link, store, databases, name }
+    const [listKey, memberList] = decoder.decode(members).split('\n')
+    return { privateKey, link, store, databases, name, ...listKey === link.memberListKey && { memberList } }
+  })
+}
+
+/**
+ * Returns the complete link for an invitation. A profile that has already used the invitation has saved that link, so a
+ * reload works after the invitation has expired, and while its issuer is offline.
+ */
+export async function useInvitation (
+  store: string,
+  invitation: InvitationKey,
+  addresses: JoinLink['addresses'],
+  options: WebPeerOptions
+): Promise<JoinLink> {
+  return await inProfile(store, async (profile) => {
+    const [key, used] = await profile.getMany([keys.identity, keys.invitation])
+    const saved = await linkOf(profile)
+    // Only a prefix of the key is saved, because the whole key could be exchanged for the secret.
+    const prefix = invitation.key.slice(0, 16)
+    if (
+      saved?.secret !== undefined && decoder.decode(used) === prefix
+      && clusterKey({ ...saved, secret: saved.secret }) === invitation.clusterKey
+    ) return saved
+    const privateKey = await identityOf(key)
+    await saveChanges(profile, { [keys.identity]: privateKeyToProtobuf(privateKey) }, { isNeeded: true })
+    const { link, members } = await redeemInPage(privateKey, invitation.key, addresses, options)
+    if (link.isRaft === true) throw new InvalidJoinLinkError(noTabsInRaft)
+    await saveChanges(
+      profile,
+      {
+        [keys.joined]: encodeLink(link, options),
+        [keys.invitation]: encoder.encode(prefix),
+        [keys.members]: encoder.encode(`${link.memberListKey ?? ''}\n${members}`)
+      },
+      { isNeeded: true }
+    )
+    return link
   })
 }
 
@@ -139,7 +188,7 @@ export async function deleteCluster ({ store, databases, link }: Profile): Promi
       : joined?.clusterName === link.clusterName
           // A link that was stored without its secret (`keepSecret: false`) is matched by cluster name only.
           && (joined.secret ?? link.secret).toLowerCase() === link.secret.toLowerCase()
-      ? [keys.joined]
+      ? [keys.joined, keys.invitation, keys.members]
       : []
     await profile.batch(obsolete.map((key) => ({ type: 'del', key })))
     if (known.length > 0) {
@@ -172,10 +221,7 @@ export function withSecret ({ join, secret }: ProfileOptions, before: JoinLink |
   const saved = before?.clusterName === link.clusterName ? before.secret : undefined
   const found = secret ?? link.secret ?? saved
   if (found === undefined) throw new SecretNeededError(link.clusterName)
-  return { ...link, secret: found }
+  // A link from before the cluster had a member list must not make the peer ignore that list.
+  const memberListKey = link.memberListKey ?? (found === saved ? before?.memberListKey : undefined)
+  return { ...link, secret: found, ...memberListKey !== undefined && { memberListKey } }
 }
-
-/** Derives a cluster identifier from a domain-separated hash, which does not reveal the secret. */
-export const clusterKey = ({ clusterName, secret }: FullLink): string =>
-  base32.encode(sha256(encoder.encode(`pinswarm databases/1\n${clusterName}\n${secret.toLowerCase()}`)).subarray(0, 10))
-    .slice(1)

@@ -3,6 +3,7 @@
  * has its own profile. A page uses the profile of the cluster that was last joined from its URL path, so two apps on
  * one origin do not share a membership. Clusters joined with version 0.1.0 stay in that version's single profile.
  */
+import { clusterKey } from '../../src/join/cluster-key.ts'
 import type { JoinLink } from '../../src/join/join-link.ts'
 import { InvalidJoinLinkError, noTabsInRaft } from '../../src/join/join-link.ts'
 import { decodeJoinLink } from '../../src/join/join-link.ts'
@@ -12,7 +13,6 @@ import { NotJoinedError } from '../errors.ts'
 import type { WebPeerOptions } from '../web-peer.ts'
 import type { Profile, ProfileOptions } from './profile.ts'
 import {
-  clusterKey,
   deleteCluster,
   encodeLink,
   givenLink,
@@ -21,6 +21,7 @@ import {
   linkOf,
   loadProfile,
   saveChanges,
+  useInvitation,
   withSecret
 } from './profile.ts'
 
@@ -64,6 +65,13 @@ async function readKnown (first: Store): Promise<Known> {
   return { clusters, before: here === undefined ? await linkOf(first) : clusters.get(here) }
 }
 
+/** Returns the name of the store that holds the profile of the cluster with this `clusterKey`. */
+async function storeOf (first: Store, key: string): Promise<string> {
+  const own = `${firstStore}-${key}`
+  const hasOwn = await first.get(`${clusterPrefix}${own}-${key}`) !== undefined
+  return !hasOwn && (await knownDatabases(first)).includes(own) ? firstStore : own
+}
+
 /** Returns the profile's store name and the complete join link for these options. */
 async function find (options: ProfileOptions): Promise<{ readonly store: string, readonly join: JoinLink }> {
   return await inProfile(firstStore, async (first) => {
@@ -77,16 +85,18 @@ async function find (options: ProfileOptions): Promise<{ readonly store: string,
       { ...options, join },
       before?.clusterName === join.clusterName ? before : sameName.length === 1 ? sameName[0] : undefined
     )
-    const key = clusterKey(link)
-    const own = `${firstStore}-${key}`
-    const isFirst = !clusters.has(`${own}-${key}`) && (await knownDatabases(first)).includes(own)
-    return { store: isFirst ? firstStore : own, join: link }
+    return { store: await storeOf(first, clusterKey(link)), join: link }
   })
 }
 
 /** Opens the profile for these options and records the cluster as joined. */
 export async function openProfile ({ store, join, ...options }: WebPeerOptions): Promise<Profile> {
-  const link = givenLink(join)
+  let link = givenLink(join)
+  if (link?.invitation !== undefined) {
+    const { invitation, addresses } = link
+    const own = store ?? await inProfile(firstStore, async (first) => await storeOf(first, invitation.clusterKey))
+    link = await useInvitation(own, invitation, addresses, options)
+  }
   if (link?.isRaft === true) throw new InvalidJoinLinkError(noTabsInRaft)
   if (store !== undefined) return await loadProfile(store, { ...options, join: link })
   const found = await find({ ...options, join: link })

@@ -11,6 +11,7 @@ import { editingApi } from './editing.ts'
 import { gatewayApi } from './gateway.ts'
 import { healthApi } from './health.ts'
 import { historyApi } from './history.ts'
+import { invitationsApi } from './invitations.ts'
 import { joinPageApi } from './join-page.ts'
 import { linksApi } from './links.ts'
 import { nameContentApi } from './name-content.ts'
@@ -37,6 +38,7 @@ export const allRoutes = {
   ...gatewayApi,
   ...healthApi,
   ...historyApi,
+  ...invitationsApi,
   ...joinPageApi,
   ...linksApi,
   ...nameContentApi,

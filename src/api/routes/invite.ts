@@ -9,7 +9,9 @@ import type { RestRoute, RouteContext } from './route.ts'
  * Returns true if the caller may receive the cluster secret. A loopback address is not enough to qualify, because a
  * reverse proxy on this machine makes external requests appear to come from loopback too.
  */
-async function mayHaveSecret ({ request, isAuthenticated, grant, tokens, clock }: RouteContext): Promise<boolean> {
+export async function mayHaveSecret (
+  { request, isAuthenticated, grant, tokens, clock }: RouteContext
+): Promise<boolean> {
   if (isAuthenticated || request.isInProcess === true) return true
   // Check the bearer token here, because an API that has authentication disabled has not checked it yet.
   const [, token = ''] = /^bearer\s+(\S+)\s*$/i.exec(request.headers.get('authorization') ?? '') ?? []

@@ -43,7 +43,7 @@ async function startIssuer (kind: Kind = 'TCP', overrides: Partial<InvitingClust
   const listed: string[] = []
   const cluster: InvitingCluster = {
     key: 'a'.repeat(16),
-    whyNot: () => undefined,
+    whyNot: async () => undefined,
     isRevoked: () => false,
     list: async (peer, name, role) => void listed.push(`${peer.toString()} ${name} ${role}`),
     welcome: (role) => ({ link: { ...link, role }, members: '[]' }),
@@ -186,7 +186,7 @@ it('refuses a revoked peer, also under a new identity', async () => {
 
 it('records nobody for a public invitation, and refuses it once the cluster no longer allows it', async () => {
   let reason: string | undefined = undefined
-  const { issuer, use, listed } = await startIssuer('TCP', { whyNot: () => reason })
+  const { issuer, use, listed } = await startIssuer('TCP', { whyNot: async () => reason })
   const { key } = await issuer.create({ role: 'reader' })
   expect([await use(key), await use(key)]).toEqual([secret, secret])
   expect([listed, issuer.list()[0]?.joined]).toEqual([[], []])

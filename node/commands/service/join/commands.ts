@@ -4,23 +4,31 @@ import { command } from '../context.ts'
 
 export const inviteCommand = command({
   summary: 'Print an invitation for another peer or a browser',
-  description:
-    `Prints an invitation, which includes the cluster secret. On a terminal, it prints one command for another machine and
-one link for a browser. Piped or redirected, it also prints the other ways to join and a QR code.
+  description: `Prints one command for another machine, and one link for a browser. Anyone who has either can join.
 
-A join link opens the dashboard and makes that tab a member. Anyone who has the link can join: the secret is in the part
-after '#', which browsers do not send to servers. With --no-secret, the new member is asked for the secret instead.
+With --uses, --expires or --public, the invitation contains a key, which this peer exchanges for the cluster secret. This
+peer must be running and reachable at that time. If the cluster has a member list, this is the default of
+\`pinswarm invite\` on a terminal.
 
-The role \`member\` may change the pinset, if the other peers trust it. The role \`reader\` only follows the pinset. The
-role is not enforced: only \`consensus.crdt.trusted_peers\` of the other peers decides whose changes are accepted.`,
+Otherwise, the invitation contains the cluster secret itself, and never expires. Piped or redirected, the command then
+also prints the other ways to join and a QR code. A closed cluster has no such invitations.
+
+The role \`member\` may change the pinset, and \`reader\` only follows it. A restricted or closed cluster enforces the role.
+In an open one, only \`consensus.crdt.trusted_peers\` of the other peers decides whose changes are accepted.`,
   flags: {
     role: optional('member|reader', 'role of the invited browsers and peers (default: member; with rewards, reader)'),
+    uses: optional('number', 'how many peers and browsers can join with it (default: 1)'),
+    expires: optional('duration', 'how long it is valid, such as 1h or 30d (default: 7d)'),
+    public: toggle('admit any number of readers, without an expiry; this makes all content public'),
+    list: toggle("list this peer's invitations"),
+    cancel: optional('id', 'cancel an invitation'),
     noSecret: toggle('omit the cluster secret; the new member is asked for it'),
     phone: toggle('turn on the join page, and print a link and QR code for a phone or another computer'),
     url: optional('url', "address of a dashboard that is deployed elsewhere (default: this peer's dashboard)")
   },
   examples: [
-    ['invite', 'print an invitation that includes the cluster secret'],
+    ['invite', 'print an invitation'],
+    ['invite --uses 5 --expires 1h', 'admit five peers within the next hour'],
     ['invite --phone', 'invite a phone on the same network'],
     ['invite --role reader --no-secret', 'invite readers, and send them the secret separately'],
     ['invite --url https://dash.example/', 'link to another dashboard']
@@ -41,7 +49,10 @@ export const joinDefinition = {
 copies and repair settings to service.json, and keeps a backup of the previous file. The peer must be stopped.
 
 The argument is the output of \`invite\` on a member, or the address of a member. \`-\` reads it from stdin. Without an
-argument, the command prompts for it, which keeps it out of the process list and the shell history.
+argument, the command prompts for it, which keeps it out of the process list and the shell history. If the
+invitation has a key instead of the secret, the peer that created it must be running.
+
+Joining the same cluster again keeps this peer's identity and data, and replaces the key of the member list.
 
 The pinset of the previous cluster is not carried over. It is saved to a file, and its content stays pinned on this peer
 regardless of changes in the new cluster, until you use --keep-pins or --drop-pins. You can do that now, or later
@@ -56,7 +67,7 @@ without an invitation.`,
     payTo: optional('address', 'payout address for rewards: eth:0x…, iban:… or another scheme:address')
   },
   examples: [
-    ['join eyJ2Ijox…', 'use the output of `invite`'],
+    ['join eyJ2Ijoz…', 'use the output of `invite`'],
     ['join < invitation.txt', 'read the invitation from a file'],
     ['join /ip4/192.0.2.1/tcp/9096/p2p/12D3KooW…', 'join through a pinswarm or Go peer; prompts for the secret'],
     ['join --drop-pins', 'unpin the content that this peer kept from its previous cluster']

@@ -1,14 +1,15 @@
-/** `invite`: prints instructions, including the secret, for joining this cluster from another peer or a browser. */
+/** `invite`: prints instructions for joining this cluster from another peer or a browser. */
 import type { PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { networkInterfaces } from 'node:os'
 import type { Config } from '../../../../src/config/config.ts'
 import { replicationMode } from '../../../../src/config/replication.ts'
 import { noRaftFollowers } from '../../../../src/config/sections/raft.ts'
-import { reachRank } from '../../../../src/join/browser-addresses.ts'
 import { defaultRole, noTabsInRaft } from '../../../../src/join/join-link.ts'
 import { isLocal as isPrivate } from '../../../../src/transport/addresses.ts'
-import { invitationOf } from '../../../apis/invitation.ts'
+import type { Interfaces } from '../../../apis/invitation.ts'
+import { closedToSecret, invitationOf, invitedAddresses, joinAddresses } from '../../../apis/invitation.ts'
+import { loadMemberList } from '../../../folder/member-list.ts'
 import { inPlainWords } from '../../cli/vocabulary.ts'
 import { defaultColumns, wrap } from '../../cli/wrap.ts'
 import { invocation, quoted } from '../../invocation.ts'
@@ -16,36 +17,23 @@ import type { ServiceContext } from '../context.ts'
 import { CommandError } from '../context.ts'
 import { loadConfig } from '../folder-access.ts'
 import { invitationText } from './invitation-text.ts'
-import type { Interfaces, JoinLinks, LinkOptions } from './join-links.ts'
-import { configuredAddresses, expand, joinLinks } from './join-links.ts'
+import { cancelInvitation, createInvitation, listInvitations, termsText } from './invitations.ts'
+import type { JoinLinks, LinkOptions } from './join-links.ts'
+import { configuredAddresses, joinLinks } from './join-links.ts'
 import { enableJoinPage, queryRunningPeer } from './running-peer.ts'
 
 export interface InviteFlags {
   readonly role?: string | undefined
+  readonly uses?: string | undefined
+  readonly expires?: string | undefined
+  readonly public: boolean
+  readonly list: boolean
+  readonly cancel?: string | undefined
   readonly noSecret: boolean
   readonly phone: boolean
   readonly url?: string | undefined
 }
 
-/**
- * Returns the addresses for an invitation: the announced addresses, or else the listen addresses. Public addresses come
- * first, and TCP before WebSocket.
- */
-function joinAddresses (config: Config, peerId: string, interfaces: Interfaces): readonly string[] {
-  const { announceMultiaddress, listenMultiaddress } = config.cluster
-  const usable = (announceMultiaddress.length > 0
-    ? announceMultiaddress
-    : listenMultiaddress.flatMap((address) => expand(address, interfaces)).toSorted((a, b) =>
-      reachRank(a) - reachRank(b)
-    ))
-    .map(String).filter((address) => !address.includes('/udp/') && !/\/tcp\/0(\/|$)/.test(address))
-  return usable.toSorted((a, b) => Number(a.includes('/ws')) - Number(b.includes('/ws'))).map((address) =>
-    `${address.replace(/\/p2p\/[^/]+$/, '')}/p2p/${peerId}`
-  )
-}
-
-/** Maximum number of addresses in an invitation, to keep it short enough to copy. */
-const maxInvited = 4
 /**
  * Maximum length of an invitation that is printed for copying, in characters. A longer invitation must be passed in a
  * file, because shell arguments are limited to 128 KiB and terminals truncate pasted text much earlier.
@@ -56,6 +44,9 @@ const inviteError = (reason: string): CommandError => new CommandError('creating
 const rewardsHint = 'To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'
 const followerHint =
   'The new peer will be a follower, which stores content but cannot pin. For a peer that\npins or audits, use --role member, and add its ID to consensus.crdt.trusted_peers.'
+
+const unenforcedHint =
+  'In an open cluster, a reader can make itself a member. To prevent that, run `pinswarm peers mode restricted`.'
 
 /** Capacity of the largest QR code, in bytes. */
 const maxCode = 2953
@@ -83,7 +74,7 @@ export function peerInvitation (
   const { secret, ...link } = invitationOf(config, self, [])
   const whole = invitationText({
     ...link,
-    addresses: [address, ...others].slice(0, maxInvited).map((each) => multiaddr(each)),
+    addresses: invitedAddresses([address, ...others]),
     role,
     secret: withSecret ? secret : undefined
   })
@@ -176,12 +167,12 @@ const certificateNote = (fingerprint: string | undefined): readonly string[] =>
 /** Returns the instructions for `--phone`: one link with its QR code, and the links for other networks. */
 function forPhones (
   { urls: [first = '', ...others], fingerprint }: JoinLinks,
-  { withSecret }: LinkOptions,
+  { withSecret, issued }: LinkOptions,
   qrCode: (text: string) => string | undefined
 ): readonly string[] {
   return [
     'The join page is on. It serves only the dashboard files and the private cluster connection, not the API.',
-    withSecret
+    issued !== undefined ? termsText(issued) : withSecret
       ? 'This link contains the cluster secret. Share it like a password.'
       : 'This link has no cluster secret. Send the secret separately.',
     '',
@@ -243,8 +234,8 @@ function forBrowsers (
 /** Returns short instructions for joining as a peer, with a single command. Used on terminals instead of `forPeers`. */
 function commandSummary (
   config: Config,
-  { addresses, whole }: PeerInvitation,
-  { role, withSecret }: LinkOptions
+  { addresses, whole }: { readonly addresses: readonly string[], readonly whole: string },
+  { role, withSecret, issued }: LinkOptions
 ): readonly string[] {
   if (whole.length > maxCopied) {
     return [
@@ -255,7 +246,7 @@ function commandSummary (
     ]
   }
   return [
-    withSecret
+    issued !== undefined ? termsText(issued) : withSecret
       ? 'This invitation contains the cluster secret. Share it like a password.'
       : 'This invitation has no cluster secret. Send the secret separately.',
     '',
@@ -268,8 +259,10 @@ function commandSummary (
       && 'This machine has only private addresses. For machines outside its network, set\ncluster.announce_multiaddress to its public address, and invite again.',
       config.consensus.raft !== undefined
         ? 'The new machine will be a Raft voter. The cluster works only while more than half of its members are running.'
+        : issued?.isEnforced === true
+        ? false
         : role === 'reader'
-        ? followerHint
+        ? (config.consensus.crdt.trustedPeers === '*' && issued !== undefined ? unenforcedHint : followerHint)
         : config.consensus.crdt.trustedPeers !== '*'
           && 'To let the new machine add files, add its ID to consensus.crdt.trusted_peers.'
     ].flatMap((note) => note === false ? [] : ['', wrap(inPlainWords(note), defaultColumns)])
@@ -301,6 +294,27 @@ function linkSummary (
   ]
 }
 
+const isSet = (flag: string | boolean | undefined): boolean => flag !== undefined && flag !== false
+const hasTerms = (flags: InviteFlags): boolean => [flags.uses, flags.expires, flags.public].some(isSet)
+
+function checkCombination (flags: InviteFlags): void {
+  const creates = hasTerms(flags) || [flags.role, flags.noSecret, flags.phone, flags.url].some(isSet)
+  if ([creates, flags.list, flags.cancel].filter(isSet).length > 1) {
+    throw new CommandError('', '--list and --cancel cannot be combined with other options')
+  }
+  if (flags.cancel === '') throw new CommandError('', '--cancel needs an ID from --list')
+  if (flags.noSecret && hasTerms(flags)) {
+    throw inviteError('an invitation with --uses, --expires or --public never contains the secret. Omit --no-secret')
+  }
+  if (flags.uses !== undefined && !/^\d{1,9}$/.test(flags.uses)) throw inviteError('--uses must be a whole number')
+  if (flags.phone && flags.url !== undefined) throw inviteError('use either --phone or --url')
+}
+
+/** Scripts may use one invitation many times, so they get a key instead of the secret only if they ask for one. */
+const wantsKey = ({ program, outIsTerminal }: ServiceContext, { cluster }: Config, flags: InviteFlags): boolean =>
+  hasTerms(flags)
+  || (program === 'pinswarm' && outIsTerminal === true && cluster.memberListKey !== '' && !flags.noSecret)
+
 export async function invite (context: ServiceContext, flags: InviteFlags): Promise<void> {
   if (flags.role !== undefined && flags.role !== 'member' && flags.role !== 'reader') {
     throw inviteError(`invalid --role ${JSON.stringify(flags.role)}: expected member or reader`)
@@ -308,23 +322,44 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
   if (flags.url !== undefined && !/^https?:\/\/[^\s]+$/.test(flags.url)) {
     throw inviteError(`--url ${JSON.stringify(flags.url)} is not an HTTP(S) URL`)
   }
-  if (flags.phone && flags.url !== undefined) throw inviteError('use either --phone or --url')
+  checkCombination(flags)
   const { config, identity } = await loadConfig(context)
+  if (flags.list) return await listInvitations(context, config)
+  if (flags.cancel !== undefined) return await cancelInvitation(context, config, flags.cancel)
   if (config.cluster.secret === '') {
     throw inviteError('cluster.secret is empty, so anyone can join this peer. Set a secret first')
   }
-  const role = flags.role ?? defaultRole(config.rewards?.payer)
+  const role = flags.role ?? (flags.public ? 'reader' : defaultRole(config.rewards?.payer))
   const isRaft = config.consensus.raft !== undefined
   if (isRaft && role === 'reader') throw inviteError(noRaftFollowers)
-  const options: LinkOptions = { role, withSecret: !flags.noSecret, url: flags.url }
-  const interfaces = networkInterfaces()
-  const isBrief = context.outIsTerminal === true
-  const peers = (): readonly string[] =>
-    (isBrief ? commandSummary : forPeers)(config, peerInvitation(config, identity.peerId, interfaces, options), options)
   if (isRaft && flags.phone) throw inviteError(noTabsInRaft)
-  if (isRaft) return context.out([...peers(), ''].join('\n'))
+  const hasKey = wantsKey(context, config, flags)
+  if (!hasKey && (await loadMemberList(context.folder, config.cluster.memberListKey)).mode === 'closed') {
+    throw inviteError(closedToSecret)
+  }
   const enabled = flags.phone ? await enableJoinPage(context, config) : undefined
-  const running = await queryRunningPeer(context, config, identity.peerId)
+  const uses = flags.uses === undefined ? undefined : Number(flags.uses)
+  const issued = hasKey
+    ? await createInvitation(context, config, { role, uses, expires: flags.expires, public: flags.public })
+    : undefined
+  const options: LinkOptions = { role, withSecret: !flags.noSecret && !hasKey, issued, url: flags.url }
+  const interfaces = networkInterfaces()
+  const isBrief = context.outIsTerminal === true || hasKey
+  const peers = (): readonly string[] => {
+    if (issued === undefined) {
+      return (isBrief ? commandSummary : forPeers)(
+        config,
+        peerInvitation(config, identity.peerId, interfaces, options),
+        options
+      )
+    }
+    const addresses = joinAddresses(config, identity.peerId.toString(), interfaces)
+    return issued.text === undefined
+      ? [termsText(issued)]
+      : commandSummary(config, { addresses, whole: issued.text }, options)
+  }
+  if (isRaft) return context.out([...peers(), ''].join('\n'))
+  const running = await queryRunningPeer(context, config, identity.peerId, issued)
   const links = joinLinks(
     config,
     identity.peerId,

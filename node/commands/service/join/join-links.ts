@@ -2,40 +2,27 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { networkInterfaces } from 'node:os'
+import type { CreatedInvitation } from '../../../../src/api/definitions/invitations.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import type { JoinRole } from '../../../../src/join/join-link.ts'
-import { encodeJoinFragment } from '../../../../src/join/join-link.ts'
+import { decodeJoinLink, encodeJoinFragment } from '../../../../src/join/join-link.ts'
 import type { JoinPageState } from '../../../../src/join/join-page.ts'
 import { joinPageLink } from '../../../../src/join/join-page.ts'
 import { isLoopback } from '../../../../src/transport/addresses.ts'
 import type { NameResolver } from '../../../../src/transport/dial/dns-addresses.ts'
-import { invitationOf, resolvedInvitation } from '../../../apis/invitation.ts'
+import type { Interfaces } from '../../../apis/invitation.ts'
+import { expand, invitationOf, resolvedInvitation } from '../../../apis/invitation.ts'
 import { urlOf } from '../urls.ts'
-
-export type Interfaces = ReturnType<typeof networkInterfaces>
 
 export interface LinkOptions {
   readonly role: JoinRole
   readonly withSecret: boolean
+  /** An invitation whose key replaces the secret. */
+  readonly issued?: CreatedInvitation | undefined
   /** URL of a separately hosted dashboard. Defaults to the dashboard that this peer serves. */
   readonly url?: string | undefined
   /** The join page of the running peer. Its links are preferred, unless `url` is set. */
   readonly joinPage?: JoinPageState | undefined
-}
-
-/** Expands `0.0.0.0` or `::` to this machine's addresses, with loopback last. */
-export function expand (address: Multiaddr, interfaces: Interfaces): readonly Multiaddr[] {
-  const text = address.toString()
-  const unspecified = /^\/(ip4\/0\.0\.0\.0|ip6\/::)\//.exec(text)
-  if (unspecified === null) return [address]
-  const family = text.startsWith('/ip4') ? 'IPv4' : 'IPv6'
-  const own = Object.values(interfaces).flatMap((list) => list ?? []).filter((item) =>
-    item.family === family && !item.address.startsWith('fe80')
-  )
-  return own.toSorted((a, b) => Number(a.internal) - Number(b.internal)).map((item) =>
-    multiaddr(text.replace(unspecified[0], `/${family === 'IPv4' ? 'ip4' : 'ip6'}/${item.address}/`))
-  )
 }
 
 /**
@@ -88,10 +75,11 @@ export function joinLinks (
   self: PeerId,
   addresses: readonly Multiaddr[],
   interfaces: Interfaces,
-  { role, withSecret, url, joinPage }: LinkOptions
+  { role, withSecret, issued, url, joinPage }: LinkOptions
 ): JoinLinks {
   const { secret, ...link } = invitationOf(config, self, addresses)
-  const invited = { ...link, role, secret: withSecret ? secret : undefined }
+  const invitation = decodeJoinLink(issued?.fragment ?? '')?.invitation
+  const invited = { ...link, role, invitation, secret: withSecret ? secret : undefined }
   if (url === undefined && joinPage !== undefined && joinPage.sites.length > 0) {
     const urls = joinPage.sites.map((site) => joinPageLink(site, invited))
     return { urls, short: urls[0], isLocal: false, fingerprint: joinPage.fingerprint }

@@ -30,6 +30,7 @@ import { saveFormerPins } from './former-pins.ts'
 import type { Invited } from './invitation-text.ts'
 import { readInvitation } from './invitation-text.ts'
 import { changesText, decoded, isMemberAlready, membershipOf, overridingVariables } from './membership.ts'
+import { markUsed, redeemInvitation } from './redeem.ts'
 import { type OfferFlags, readOffer } from './reward-options.ts'
 
 export interface JoinFlags extends OfferFlags {
@@ -288,12 +289,18 @@ export async function join (
   const isNew = !await exists(folder.config)
   // Before prompting the user, fail if the peer is running or its configuration comes from a remote source.
   if (!isNew) await whileStopped(context, async () => await ownDocument(context))
-  const link = await promptInvitation(context, text)
+  const given = await promptInvitation(context, text)
+  // The options are checked first, so that a mistake in them does not use up the invitation.
+  const offer = await doing(joining, () => readOffer(flags, given.payer))
+  const { invitation } = given
+  const link = invitation === undefined
+    ? given
+    : await doing(joining, async () => await redeemInvitation(context, invitation, given.addresses))
   const hasOwnCopies = ['MIN', 'MAX'].some((end) => (environment[`CLUSTER_REPLICATIONFACTOR${end}`] ?? '') !== '')
   const invited = {
     ...link,
     copies: hasOwnCopies ? undefined : link.copies,
-    ...await doing(joining, () => readOffer(flags, link.payer))
+    ...offer
   }
   const secret = invited.secret ?? await promptSecret(context)
   if (isNew) await joinAsNewPeer(context, invited, secret, flags)
@@ -302,6 +309,7 @@ export async function join (
       await replace(context, invited, secret, flags)
     })
   }
+  if (invitation !== undefined) await doing(joining, async () => await markUsed(context, invitation))
   const names = overridingVariables(await readDocument(folder), environment)
   if (names.length > 0) {
     err(

@@ -36,6 +36,8 @@ export function membershipOf (
     allowLightPeers: invited.allowLightPeers,
     replication: invited.replication ?? (isSame(cluster.secret, secret) ? undefined : 'off'),
     copies: invited.copies,
+    memberListKey: invited.memberListKey
+      ?? (isSame(cluster.secret, secret) ? cluster.memberListKey || undefined : undefined),
     payer: invited.payer ?? (isSame(cluster.secret, secret) ? rewards?.payer : undefined),
     payTo: invited.payTo,
     maxStorage: invited.maxStorage
@@ -73,6 +75,7 @@ export function changesText (
     ...change('consensus', raft === undefined ? 'crdt' : 'raft', next.isRaft === true ? 'raft' : 'crdt'),
     ...change('consensus.crdt.cluster_name', crdt.clusterName, next.clusterName),
     ...change('consensus.crdt.trusted_peers', String(crdt.trustedPeers), String(next.trustedPeers)),
+    ...change('cluster.member_list_key', cluster.memberListKey || '(none)', next.memberListKey ?? '(none)'),
     ...change('cluster.peer_addresses', cluster.peerAddresses.join(' '), next.addresses.join(' ')),
     ...change('cluster.follower_mode', String(cluster.followerMode), String(next.isReader ?? cluster.followerMode)),
     ...replicationChanges,
@@ -97,6 +100,7 @@ export function changesText (
 const membershipVariables: ReadonlyArray<readonly [variable: string, value: (config: Config) => string]> = [
   ['CLUSTER_SECRET', ({ cluster }) => cluster.secret.toLowerCase()],
   ['CLUSTER_PREVIOUSSECRETS', ({ cluster }) => cluster.previousSecrets.join()],
+  ['CLUSTER_MEMBERLISTKEY', ({ cluster }) => cluster.memberListKey],
   ['CLUSTER_CRDT_CLUSTERNAME', ({ consensus }) => consensus.crdt.clusterName],
   ['CLUSTER_CRDT_TRUSTEDPEERS', ({ consensus }) => String(consensus.crdt.trustedPeers)],
   ['CLUSTER_FOLLOWERMODE', ({ cluster }) => String(cluster.followerMode)]

@@ -3,18 +3,19 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { ClusterClient } from '../../../../src/api/client.ts'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
+import type { CreatedInvitation } from '../../../../src/api/definitions/invitations.ts'
 import { joinPageApi } from '../../../../src/api/definitions/join-page.ts'
-import { errorText } from '../../../../src/component.ts'
 import type { Config } from '../../../../src/config/config.ts'
+import { decodeJoinLink } from '../../../../src/join/join-link.ts'
 import type { JoinPageState } from '../../../../src/join/join-page.ts'
 import { localApi } from '../../../apis/local-api.ts'
 import { readLocalToken } from '../../../folder/local-tokens.ts'
 import type { ServiceContext } from '../context.ts'
-import { CommandError } from '../context.ts'
+import { doing } from '../context.ts'
 
-/** Timeouts in ms. Enabling the join page writes two files and generates a certificate. */
+/** Timeouts in ms. A change writes files, and may generate a certificate. */
 const queryTimeout = 2000
-const enableTimeout = 30_000
+const changeTimeout = 30_000
 
 /** Returns undefined if the folder's peer is not running. */
 async function localClient (
@@ -37,6 +38,17 @@ async function localClient (
   })
 }
 
+/** Returns a client that has one of the folder's tokens. Throws if the folder's peer is not running. */
+export async function runningClient (
+  context: ServiceContext,
+  config: Config,
+  scope: 'invite' | 'admin'
+): Promise<ClusterClient> {
+  const client = await localClient(context, config, changeTimeout, await readLocalToken(context.folder, scope))
+  if (client === undefined) throw new Error('this peer is not running, or has no REST API. Start it first')
+  return client
+}
+
 export interface RunningPeer {
   /** The addresses that browsers can dial, including the webrtc-direct address with its certificate hash. */
   readonly addresses: readonly Multiaddr[]
@@ -47,12 +59,13 @@ export interface RunningPeer {
 export async function queryRunningPeer (
   context: ServiceContext,
   config: Config,
-  self: PeerId
+  self: PeerId,
+  issued: CreatedInvitation | undefined
 ): Promise<RunningPeer | undefined> {
   try {
     const client = await localClient(context, config, queryTimeout)
     if (client === undefined) return undefined
-    const { addresses } = await client.invite({ secret: false })
+    const { addresses } = decodeJoinLink(issued?.fragment ?? '') ?? await client.invite({ secret: false })
     if (!addresses.every((address) => address.toString().endsWith(`/p2p/${self.toString()}`))) return undefined
     // A peer of an earlier release has no join page.
     return { addresses, joinPage: await clientOf(joinPageApi, client.json).joinPage().catch(() => undefined) }
@@ -64,12 +77,9 @@ export async function queryRunningPeer (
 
 /** Enables the join page of the running peer. Throws CommandError unless another device can then open it. */
 export async function enableJoinPage (context: ServiceContext, config: Config): Promise<JoinPageState> {
-  const failure = (reason: string): CommandError => new CommandError('enabling the join page', reason)
-  const client = await localClient(context, config, enableTimeout, await readLocalToken(context.folder, 'admin'))
-  if (client === undefined) throw failure('this peer is not running, or has no REST API. Start it first')
-  const state = await clientOf(joinPageApi, client.json).joinPageEnable().catch((error: unknown) => {
-    throw failure(errorText(error))
+  return await doing('enabling the join page', async () => {
+    const state = await clientOf(joinPageApi, (await runningClient(context, config, 'admin')).json).joinPageEnable()
+    if (state.problem !== undefined) throw new Error(state.problem)
+    return state
   })
-  if (state.problem !== undefined) throw failure(state.problem)
-  return state
 }

@@ -1,0 +1,63 @@
+/** Exchanges an invitation key for the cluster's settings, before `join` changes any setting. */
+import { tcp } from '@libp2p/tcp'
+import { webSockets } from '@libp2p/websockets'
+import { createHash } from 'node:crypto'
+import type { Config } from '../../../../src/config/config.ts'
+import { applyEnvironment } from '../../../../src/config/environment.ts'
+import { clusterKey } from '../../../../src/join/cluster-key.ts'
+import type { InvitationKey } from '../../../../src/join/join-link.ts'
+import { redeem } from '../../../../src/join/redeem.ts'
+import { InvitationError } from '../../../../src/join/welcome.ts'
+import { invitationOf } from '../../../apis/invitation.ts'
+import { defaultPeerName, readDocument } from '../../../folder/folder.ts'
+import { loadIdentity } from '../../../folder/identity.ts'
+import { loadMemberList } from '../../../folder/member-list.ts'
+import { exists, storeIdentity } from '../../../folder/setup.ts'
+import { readIfExists, writeAtomic } from '../../../system/files.ts'
+import type { ServiceContext } from '../context.ts'
+import type { Invited } from './invitation-text.ts'
+import { decoded } from './membership.ts'
+
+/** This file holds the hash of the invitation key with which the peer last joined. */
+const usedFile = 'invitation.used'
+const hashOf = ({ key }: InvitationKey): string => `${createHash('sha256').update(key).digest('hex')}\n`
+
+const currentConfig = async ({ folder, environment }: ServiceContext): Promise<Config | undefined> =>
+  await exists(folder.config) ? decoded(applyEnvironment(await readDocument(folder), environment)) : undefined
+
+/** Stores the identity and the member list, and returns the settings. The list takes effect only with them. */
+export async function redeemInvitation (
+  context: ServiceContext,
+  invitation: InvitationKey,
+  addresses: Invited['addresses']
+): Promise<Invited> {
+  const { folder, environment } = context
+  const config = await currentConfig(context)
+  const { identity } = await storeIdentity(folder, environment)
+  const { privateKey, peerId } = await loadIdentity(folder.identity, environment) ?? identity
+  const name = config?.cluster.peername ?? (environment['CLUSTER_PEERNAME'] || defaultPeerName())
+  if (addresses.some((address) => address.toString().endsWith(`/p2p/${peerId.toString()}`))) {
+    throw new Error('this machine created the invitation. Use it on another machine, or with another --config folder')
+  }
+  try {
+    const { link, members } = await redeem(
+      { privateKey, transports: [tcp(), webSockets()] },
+      { key: invitation.key, addresses, name }
+    )
+    if (link.memberListKey !== undefined) await (await loadMemberList(folder, link.memberListKey)).import(members)
+    return link
+  } catch (error) {
+    // `pinswarm join` may be the command that starts the peer, so it must keep working after the invitation has ended.
+    if (!(error instanceof InvitationError) || config === undefined) throw error
+    const current = invitationOf(config, peerId, [])
+    const isUsed = await readIfExists(folder.at(usedFile)) === hashOf(invitation)
+    if (!isUsed || clusterKey(current) !== invitation.clusterKey) throw error
+    context.err('This machine has already joined with this invitation, and cannot use it now. It keeps its settings.\n')
+    return { ...current, addresses: config.cluster.peerAddresses, trustedPeers: config.consensus.crdt.trustedPeers }
+  }
+}
+
+/** Records that the peer has saved the settings that it received for an invitation. */
+export async function markUsed ({ folder }: ServiceContext, invitation: InvitationKey): Promise<void> {
+  await writeAtomic(folder.at(usedFile), hashOf(invitation), 0o600)
+}

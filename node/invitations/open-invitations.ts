@@ -1,0 +1,55 @@
+/** Assembles the parts of a server that invite other peers. */
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { networkInterfaces } from 'node:os'
+import { ApiError } from '../../src/api/errors.ts'
+import type { Invitation, RestRoute } from '../../src/api/routes/route.ts'
+import type { ComponentLogger } from '../../src/component.ts'
+import { systemClock } from '../../src/component.ts'
+import type { Config } from '../../src/config/config.ts'
+import type { ListSigner } from '../../src/membership/list-signer.ts'
+import { closedToSecret, invitedAddresses, joinAddresses } from '../apis/invitation.ts'
+import type { Folder } from '../folder/folder.ts'
+import type { Identity } from '../folder/identity.ts'
+import { invitingCluster } from './inviting-cluster.ts'
+import { Issuer } from './issuer.ts'
+import { invitationRoutes } from './routes.ts'
+
+export interface InvitationsOptions {
+  readonly folder: Folder
+  readonly identity: Identity
+  readonly logger: ComponentLogger
+  readonly config: () => Config
+}
+
+export interface Invitations {
+  readonly issuer: Issuer
+  readonly routes: readonly RestRoute[]
+  /** Returns the contents of a link with the cluster secret, for `GET /invite`. */
+  readonly withSecret: () => Promise<Invitation>
+}
+
+/** `settings` returns the cluster's settings, with the addresses that browsers can dial. */
+export function openInvitations (
+  { folder, identity: { privateKey, peerId }, logger, config }: InvitationsOptions,
+  signer: ListSigner,
+  settings: () => Promise<Invitation>
+): Invitations {
+  const { list } = signer
+  const issuer = new Issuer({
+    path: folder.at('invitations.json'),
+    privateKey,
+    cluster: invitingCluster(config, peerId, signer),
+    clock: systemClock,
+    log: logger.forComponent('cluster')
+  })
+  const serverAddresses = (): readonly Multiaddr[] =>
+    invitedAddresses(joinAddresses(config(), peerId.toString(), networkInterfaces()))
+  return {
+    issuer,
+    routes: invitationRoutes({ issuer, settings, serverAddresses, isEnforced: () => list.mode !== 'open' }),
+    withSecret: async () => {
+      if (list.mode === 'closed') throw new ApiError(409, closedToSecret)
+      return { ...await settings(), memberListKey: list.key }
+    }
+  }
+}

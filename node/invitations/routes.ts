@@ -1,0 +1,71 @@
+/** The REST routes that list, create and cancel invitations. */
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { InvitationRequest } from '../../src/api/definitions/invitations.ts'
+import { invitationsApi } from '../../src/api/definitions/invitations.ts'
+import { ApiError, badRequest, orBadRequest } from '../../src/api/errors.ts'
+import { handle } from '../../src/api/routes/handle.ts'
+import { mayHaveSecret } from '../../src/api/routes/invite.ts'
+import type { Invitation, RestRoute, RouteContext } from '../../src/api/routes/route.ts'
+import { parseDuration } from '../../src/encoding/go/duration.ts'
+import { defaultRole, encodeJoinFragment } from '../../src/join/join-link.ts'
+import type { Issuer, Terms } from './issuer.ts'
+
+export interface InvitationHost {
+  readonly issuer: Issuer
+  /** Returns the cluster's settings, with the addresses that browsers can dial. */
+  readonly settings: () => Promise<Invitation>
+  readonly serverAddresses: () => readonly Multiaddr[]
+  readonly isEnforced: () => boolean
+}
+
+const maxLifetime = 365 * 86_400_000
+
+async function requireInviter (context: RouteContext): Promise<void> {
+  if (await mayHaveSecret(context)) return
+  throw new ApiError(403, "forbidden: this needs a token with the scope invite, such as the peer's invite.token")
+}
+
+function termsOf (
+  { role, uses, expires, public: isPublic }: InvitationRequest,
+  payer: string | undefined,
+  now: number
+): Terms {
+  if (isPublic === true) {
+    if (role !== 'member' && uses === undefined && expires === undefined) return { role: 'reader' }
+    throw badRequest('a public invitation is for readers, and has neither a use limit nor an expiry')
+  }
+  const lifetime = orBadRequest(() => parseDuration(expires ?? '7d'), (reason) => `expires: ${reason}`)
+  if (lifetime < 1000 || lifetime > maxLifetime) throw badRequest('expires: must be between 1s and 365d')
+  return { role: role ?? defaultRole(payer), uses: uses ?? 1, expiresAt: Math.ceil((now + lifetime) / 1000) * 1000 }
+}
+
+export const invitationRoutes = (
+  { issuer, settings, serverAddresses, isEnforced }: InvitationHost
+): readonly RestRoute[] => [
+  handle(invitationsApi.invitations, () => issuer.list(), requireInviter),
+  handle(invitationsApi.invitationCreate, async ({ clock }, { body }) => {
+    const link = await settings()
+    const terms = termsOf(body, link.payer, clock.now())
+    const [forServers, forBrowsers] = [serverAddresses(), link.isRaft === true ? [] : link.addresses]
+    if (forServers.length + forBrowsers.length === 0) {
+      throw new ApiError(
+        409,
+        'this peer has no fixed address: set cluster.listen_multiaddress or cluster.announce_multiaddress'
+      )
+    }
+    const invitation = await issuer.create(terms)
+    const fragmentWith = (addresses: readonly Multiaddr[]): string =>
+      encodeJoinFragment({ ...link, role: terms.role, invitation, addresses })
+    return {
+      ...invitation,
+      text: forServers.length === 0 ? undefined : fragmentWith(forServers).slice('join='.length),
+      fragment: fragmentWith(forBrowsers),
+      isEnforced: isEnforced()
+    }
+  }, requireInviter),
+  handle(invitationsApi.invitationCancel, async (_, { id }) => {
+    if (!await issuer.cancel(id)) {
+      throw new ApiError(404, 'this peer has no such invitation. See `pinswarm invite --list`')
+    }
+  }, requireInviter)
+]

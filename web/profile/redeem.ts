@@ -1,0 +1,29 @@
+/** Exchanges an invitation key for the cluster's settings from a page. */
+import type { PrivateKey } from '@libp2p/interface'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { webSockets } from '@libp2p/websockets'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { redeem } from '../../src/join/redeem.ts'
+import type { Welcome } from '../../src/join/welcome.ts'
+import { InvitationError } from '../../src/join/welcome.ts'
+import { webRtcTransports } from '../../src/transport/webrtc/webrtc.ts'
+import { WebRtcDirectUnsupportedError } from '../errors.ts'
+import { browserDns } from '../transport/dns.ts'
+import { isBlockedByBrowser } from '../transport/webrtc-direct.ts'
+import type { WebPeerOptions } from '../web-peer.ts'
+
+export async function redeemInPage (
+  privateKey: PrivateKey,
+  key: string,
+  addresses: readonly Multiaddr[],
+  { name = `tab-${peerIdFromPrivateKey(privateKey).toString().slice(-6)}`, iceServers, dnsResolver }: WebPeerOptions
+): Promise<Welcome> {
+  const [, direct] = webRtcTransports({ iceServers })
+  const newcomer = { privateKey, transports: [webSockets(), direct], dns: browserDns(dnsResolver) }
+  try {
+    return await redeem(newcomer, { key, addresses, name })
+  } catch (error) {
+    const isUnreachable = error instanceof InvitationError && error.reason === 'unreachable'
+    throw isUnreachable && await isBlockedByBrowser(addresses) ? new WebRtcDirectUnsupportedError() : error
+  }
+}
