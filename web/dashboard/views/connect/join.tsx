@@ -7,7 +7,18 @@ import type { WebPeer } from '../../../web-peer.ts'
 import { problemText } from '../../problem.ts'
 import { rememberedTab } from '../../session/saved-settings.ts'
 import { missingFeatures, startTabPeer } from '../../session/tab.ts'
-import { Button, Checkbox, Facts, Field, formatBytes, MiddleText, Notice, Panel, plural } from '../../ui/index.ts'
+import {
+  Button,
+  Checkbox,
+  Facts,
+  Field,
+  formatBytes,
+  formatTime,
+  MiddleText,
+  Notice,
+  Panel,
+  plural
+} from '../../ui/index.ts'
 import { deviceName } from './device-name.ts'
 import { ConnectFrame } from './frame.tsx'
 
@@ -73,20 +84,25 @@ function Terms ({ link }: { readonly link: JoinLink }): JSX.Element {
 }
 
 function TechnicalDetails ({ link }: { readonly link: JoinLink }): JSX.Element {
+  const { invitation } = link
   return (
     <details class="more">
       <summary>Technical details</summary>
       <Facts
         items={[
           ['Role', link.role],
-          ['Trusted machines', <Trusted key="trusted" link={link} />],
+          invitation === undefined
+            ? ['Trusted machines', <Trusted key="trusted" link={link} />]
+            : ['Invitation expires', invitation.expiresAt === undefined ? 'Never' : formatTime(invitation.expiresAt)],
           ['Connects through', plural(link.addresses.length, 'address', 'addresses')],
           ['Browser copies', `${link.allowLightPeers ? 'Count' : 'Do not count'} toward a file’s number of copies`]
         ]}
       />
-      <p class="field-note">
-        The link does not enforce your role. Only <code>trusted_peers</code> on the other machines does.
-      </p>
+      {invitation === undefined && (
+        <p class="field-note">
+          The link does not enforce your role. Only <code>trusted_peers</code> on the other machines does.
+        </p>
+      )}
     </details>
   )
 }
@@ -108,8 +124,9 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
   const missing = missingFeatures()
   const tab = rememberedTab()
   const other = tab !== undefined && tab.name !== link.clusterName ? tab.name : undefined
+  const needsSecret = link.secret === undefined && link.invitation === undefined
   const join = async (): Promise<void> => {
-    if (link.secret === undefined && !isSecret(secret)) return setError('The secret must be 64 characters (0–9, a–f).')
+    if (needsSecret && !isSecret(secret)) return setError('The secret must be 64 characters (0–9, a–f).')
     setBusy(true)
     setError(undefined)
     try {
@@ -117,7 +134,7 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
         join: link,
         name: name.trim().slice(0, maxNameLength) || undefined,
         keepSecret,
-        ...link.secret === undefined ? { secret: secret.trim().toLowerCase() } : {}
+        ...needsSecret ? { secret: secret.trim().toLowerCase() } : {}
       })
       onJoined(peer, keepSecret)
     } catch (failure) {
@@ -156,7 +173,7 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
               </Notice>
             )}
             <Field label="Name of this device" value={name} onInput={setName} hint="The other members see this name." />
-            {link.secret === undefined && (
+            {needsSecret && (
               <Field
                 label="Cluster secret"
                 type="password"
@@ -171,15 +188,17 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
                 required
               />
             )}
-            <Checkbox
-              label="Stay logged in on this device"
-              checked={keepSecret}
-              onChange={setKeepSecret}
-              hint="Otherwise, you must enter the cluster’s secret each time."
-            />
+            {link.invitation === undefined && (
+              <Checkbox
+                label="Stay logged in on this device"
+                checked={keepSecret}
+                onChange={setKeepSecret}
+                hint="Otherwise, you must enter the cluster’s secret each time."
+              />
+            )}
             {error !== undefined && <Notice tone="error">{error}</Notice>}
             <div class="form-actions">
-              <Button type="submit" tone="primary" busy={busy} autofocus={link.secret !== undefined}>
+              <Button type="submit" tone="primary" busy={busy} autofocus={!needsSecret}>
                 {busy ? 'Joining…' : 'Join'}
               </Button>
               <Button onClick={onCancel} disabled={busy}>Cancel</Button>
