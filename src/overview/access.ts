@@ -83,7 +83,8 @@ function remainingNotes ({ read, write, peers, kubo }: NonNullable<MemberListCha
     {
       no: 'It cannot change files.',
       on_peers: 'It can change files on those whose trusted_peers has "*" or its ID. List only the managers there.',
-      everywhere: 'It can still change all files, because one of them is a member. Make them readers.'
+      everywhere:
+        'It can still change all files, because one of them is a member. Have them join again, or make them readers.'
     }[write],
     kubo && 'A machine uses kubo, which serves its files to anyone on its network who knows the CID.'
   )

@@ -43,7 +43,10 @@ three steps. Within each step, handle one peer at a time:
 
 1. On the first peer, run \`secret rotate\`, which prints the new secret. Restart the peer.
 2. On every other peer, run \`secret rotate -s\`, which prompts for the secret or reads it from a pipe. Restart the peer.
-3. Once no peer logs "uses a previous cluster secret", run \`secret finish\` on every peer. Restart the peer.
+3. Once every peer that stays has the new secret, run \`secret finish\` on each. Restart the peer.
+
+To lock out a peer, leave it out of these steps. It keeps its access until the last one. If the cluster has a member list,
+\`peers rm --revoke\` is faster.
 
 Go peers support only one secret: in step 2, put the new one in their service.json and restart them. A Go peer with the
 old secret cannot connect to a Go peer with the new one, but both can connect to pinswarm peers.

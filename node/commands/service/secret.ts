@@ -49,7 +49,7 @@ export async function rotate (context: ServiceContext, { customSecret }: RotateF
       customSecret === true
         ? ''
         : `, then give the new secret to every other member:\n  ${program} secret rotate -s`
-    }\nOnce all peers have it, run on each: ${program} secret finish\n`
+    }\nOnce all peers that stay have it, run on each: ${program} secret finish\n`
   )
 }
 
