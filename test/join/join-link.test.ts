@@ -42,6 +42,16 @@ describe('join links', () => {
     expect(plain(decodeJoinLink(encodeJoinFragment(bare)))).toEqual(plain(bare))
   })
 
+  it('omits the secret from a link with an invitation key, and rejects malformed keys', () => {
+    const invitation = { key: 'cd'.repeat(32), clusterKey: 'a'.repeat(16), expiresAt: 2e12 }
+    expect(decodeJoinLink(encodeJoinFragment({ ...link, invitation }))).toMatchObject({ invitation, secret: undefined })
+    const fields = { ...valid, v: 3, s: undefined, k: invitation.key, h: invitation.clusterKey }
+    expect(decodeJoinLink(fragmentOf(fields))?.invitation).toEqual({ ...invitation, expiresAt: undefined })
+    for (const change of [{ k: 'cd' }, { h: '../other' }, { x: '1' }, { x: 1e300 }, { s: secret }, { m: '../key' }]) {
+      expect(() => decodeJoinLink(fragmentOf({ ...fields, ...change }))).toThrow(InvalidJoinLinkError)
+    }
+  })
+
   it('returns undefined for fragments that are not join links', () => {
     for (const text of ['', '#', '#/pins', 'https://node.example/']) expect(decodeJoinLink(text)).toBeUndefined()
   })

@@ -115,7 +115,8 @@ export const peersApi = define({
     failures: {
       400: 'unknown role',
       404: 'this peer does not create join links',
-      409: 'browsers cannot join: the cluster has no secret, or this peer has no address that browsers can reach'
+      409:
+        'browsers cannot join: the cluster is closed or has no secret, or this peer has no address that browsers can reach'
     }
   })
 })

@@ -65,8 +65,8 @@ rm ~/peers`
 /** Values for the placeholders that a reader would fill in. */
 const placeholders: ReadonlyArray<readonly [RegExp, string]> = [
   [/\bCID\b/g, '$(cut -d " " -f 2 ~/add.txt)'],
-  [/^(?:ipfs-cluster-service|pinswarm) join eyJ2Ijox…/gm, 'IPFS_CLUSTER_PATH=$(mktemp -d -p ~) $&'],
-  [/eyJ2Ijox…/g, '$(grep -om 1 "eyJ[^ ]*" ~/invite.txt)'],
+  [/^(?:ipfs-cluster-service|pinswarm) join eyJ2Ijo[xz]…/gm, 'IPFS_CLUSTER_PATH=$(mktemp -d -p ~) $&'],
+  [/eyJ2Ijo[xz]…/g, '$(grep -om 1 "eyJ[^ ]*" ~/invite.txt)'],
   // Add --force in place of the confirmation that a reader would type.
   [/\bstate (?:import|cleanup)\b(?! -)/g, '$& --force'],
   [/5f0c…/g, '$(grep -Eom 1 "^[0-9a-f]{8,}" ~/token.txt)']

@@ -69,5 +69,8 @@ it('includes the invitation only on request, as a follower and with a warning', 
   expect(page).toContain(`join ${invitationText({ ...link, role: 'reader' })} `)
   expect(page).toMatch(/<\/html>\nWarning: .*cluster secret.*all content and all payout addresses become public/s)
   expect(await pageWith({ secret: undefined })).toMatch(/ and the cluster secret\..*<\/html>\n$/s)
+  const invitation = { key: 'cd'.repeat(32), clusterKey: 'a'.repeat(16) }
+  expect(await pageWith({ invitation })).toMatch(/join eyJ2Ijoz.*<\/html>\nWarning: /s)
+  expect(await pageWith({ invitation: { ...invitation, expiresAt: 2e12 } })).toMatch(/^exit code 1: .*invite --public/)
   expect(await pageWith({ clusterName: 'other' })).toMatch(/^exit code 1: .*not for this community/)
 })
