@@ -1,0 +1,21 @@
+/** The point at which a test delays, fails or stops the calls of a simulated process. */
+
+export interface Call {
+  /** The name of a method of `FileSystem` or `OpenFile`, `create`, or a name that starts with `index`. */
+  readonly name: string
+  readonly path: string
+}
+
+/** `short` transfers only a part of the bytes, and has no effect on other calls than `read` and `write`. */
+export type Fault = 'EIO' | 'ENOSPC' | 'EMFILE' | 'short'
+
+/** Runs `effect`, which is atomic, at some time before it resolves. For a killed process, it never runs it. */
+export type Dispatch = <T>(call: Call, effect: (fault?: Fault) => T | Promise<T>) => Promise<T>
+
+export const withoutFaults: Dispatch = async (_call, effect) => await effect()
+
+export const systemError = (code: string, path: string): Error => Object.assign(new Error(`${code}: ${path}`), { code })
+
+export function throwIfFailed (fault: Fault | undefined, path: string): void {
+  if (fault !== undefined && fault !== 'short') throw systemError(fault, path)
+}
