@@ -1,5 +1,6 @@
 /** Mounts small file systems for tests, for example to simulate a full disk. */
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { renameSync, rmSync } from 'node:fs'
 
 /**
  * Mounts a tmpfs of this size on an empty folder. Returns false if mounting fails, as it does without the necessary
@@ -24,5 +25,38 @@ export function mountWithoutLinks (folder: string, image: string): (() => void) 
     spawnSync('umount', [folder])
     const [device] = spawnSync('losetup', ['-j', image], { encoding: 'utf8' }).stdout.split(':')
     if (device !== undefined && device !== '') spawnSync('losetup', ['-d', device])
+  }
+}
+
+/** An ext4 file system on a loop device. */
+export interface LoopDisk {
+  /** Replaces the disk with a copy of its backing file, which lacks all that is only in the page cache. */
+  readonly cutPower: () => void
+  readonly remove: () => void
+}
+
+/** Moves the files of a folder to a new disk that is mounted on it. Returns undefined if this machine cannot do that. */
+export function mountExt4 (folder: string, mebibytes: number): LoopDisk | undefined {
+  const image = `${folder}.ext4`
+  // With these options, no background write of metadata overlaps the copy.
+  const mount = (): unknown => execFileSync('mount', ['-o', 'loop,commit=600,noinit_itable', image, folder])
+  try {
+    execFileSync('mkfs.ext4', ['-q', '-b', '4096', '-m', '0', '-d', folder, image, `${mebibytes}M`])
+    mount()
+  } catch {
+    rmSync(image, { force: true })
+    return undefined
+  }
+  return {
+    cutPower: () => {
+      execFileSync('cp', ['--sparse=always', image, `${image}.copy`])
+      execFileSync('umount', [folder])
+      renameSync(`${image}.copy`, image)
+      mount()
+    },
+    remove: () => {
+      spawnSync('umount', ['-l', folder])
+      rmSync(image)
+    }
   }
 }

@@ -5,14 +5,13 @@
  */
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { appendFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ClusterClient } from '../../../src/api/client.ts'
 import { createPeerProcess, type PeerProcess, run } from '../../processes.ts'
-import { cpuTime, untilIdle } from '../process/proc.ts'
+import { bytesRead, cpuTime, untilIdle } from '../process/proc.ts'
 import { addressOf } from '../servers/kinds.ts'
 
 const [files = 20_000, megabytes = 1000] = process.argv.slice(2).map(Number)
@@ -24,7 +23,7 @@ const peers: PeerProcess[] = []
 /** The counters of a daemon. Its reads include sockets and cached files, but not memory-mapped files. */
 const counters: Readonly<Record<string, (peer: PeerProcess) => number>> = {
   'growth on disk, kB': (peer) => Number.parseInt(execFileSync('du', ['-sB1', peer.folder]).toString()) / 1000,
-  'read, kB': (peer) => Number(/rchar: (\d+)/.exec(readFileSync(`/proc/${peer.pid()}/io`, 'utf8'))?.[1]) / 1000,
+  'read, kB': (peer) => bytesRead(peer.pid()) / 1000,
   'CPU, ms': (peer) => cpuTime(peer.pid()) * 1000
 }
 

@@ -28,6 +28,10 @@ export function cpuTime (pid: number): number {
   }
 }
 
+/** Returns the bytes that a process has read from sockets and files, including cached files but not mapped ones. */
+export const bytesRead = (pid: number): number =>
+  Number(/rchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])
+
 /** Resolves when a process has used at most 10 ms of CPU time in 300 ms. */
 export async function untilIdle (pid: number): Promise<void> {
   for (let before = -1; cpuTime(pid) - before > 0.015; await sleep(300)) before = cpuTime(pid)

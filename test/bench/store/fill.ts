@@ -20,9 +20,9 @@ import { fillStoreWith } from '../components/sync.ts'
 const leafSize = 11_000
 const leavesPerPin = 16
 /** The number of links in a full node of a UnixFS file. */
-const maxLinks = 174
+export const maxLinks = 174
 
-const cidOf = (codec: number, bytes: Uint8Array): CID =>
+export const cidOf = (codec: number, bytes: Uint8Array): CID =>
   CID.createV1(codec, create(0x12, hash('sha256', bytes, 'buffer')))
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 
@@ -83,9 +83,20 @@ export async function fill (folder: string, files: number): Promise<number> {
   for (let left = Math.floor(files / 2); left > 0; left -= leavesPerPin) {
     roots.push(writer.dag(`pin ${left}`, Math.min(left, leavesPerPin)))
   }
-  const store = await openLevelStore(pinsFolder(join(folder, 'helia')))
+  await writePins(folder, pinsFolder(join(folder, 'helia')), roots, writer.entries)
+  return writer.bytes
+}
+
+/** Pins the roots in the pinset of the peer's folder, and in the database of its store. */
+export async function writePins (
+  folder: string,
+  database: string,
+  roots: readonly CID[],
+  entries: readonly StoreOperation[] = []
+): Promise<void> {
+  const store = await openLevelStore(database)
   await store.batch([
-    ...writer.entries,
+    ...entries,
     ...roots.map((cid): StoreOperation => ({ type: 'put', key: `pin/${cid}`, value: text('-1') })),
     { type: 'put', key: 'check/after', value: text('done') }
   ])
@@ -96,5 +107,4 @@ export async function fill (folder: string, files: number): Promise<number> {
     1000,
     (index) => pinWith(roots[index] as CID, { replicationFactorMin: -1, replicationFactorMax: -1 })
   )
-  return writer.bytes
 }

@@ -10,14 +10,12 @@
 import { cp, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { readIfExists } from '../../../node/system/files.ts'
-import { newSecret } from '../../interop/programs.ts'
-import { createPeerProcess, editConfig, type PeerProcess } from '../../processes.ts'
+import { editConfig } from '../../processes.ts'
 import { median } from '../load/load.ts'
-import { cpuTime, privateMemory, residentMemory } from '../process/proc.ts'
 import { builtProgram } from '../servers/kinds.ts'
+import { announcedSize, createDaemon, measure, type Measured, startPeer, until } from './daemon.ts'
 import { BlockWriter, fill } from './fill.ts'
 
 const { values: flags } = parseArgs({
@@ -32,59 +30,17 @@ const sizes = flags.files.split(',').map(Number)
 const starts = 3
 const targetFiles = 8_000_000
 
-interface Run {
-  readonly peer: PeerProcess
+interface Run extends Measured {
   /** The folder of the store. */
   readonly folder: string
   readonly files: number
   /** Total size of the pinned blocks. */
   readonly bytes: number
-  readonly record: (figure: string, value: number) => void
-}
-
-async function until (peer: PeerProcess, isDone: () => boolean | Promise<boolean>): Promise<void> {
-  while (!await isDone()) {
-    if (residentMemory(peer.pid()) === undefined) throw new Error(`the daemon has exited: ${peer.log().slice(-2000)}`)
-    await sleep(100)
-  }
-}
-
-/** Returns the bytes in use that the peer announces, or undefined if it has not announced them yet. */
-async function announcedSize ({ base }: PeerProcess): Promise<number | undefined> {
-  const metrics = await (await fetch(`${base}/monitor/metrics/reposize`)).json() as Array<{ value: string }> | null
-  return metrics?.[0] === undefined ? undefined : Number(metrics[0].value)
-}
-
-/** Starts the daemon, and returns the time and CPU time in seconds until it has announced its used space. */
-async function startPeer (peer: PeerProcess): Promise<{ readonly time: number, readonly cpu: number }> {
-  const begin = performance.now()
-  await peer.start()
-  await until(peer, async () => await announcedSize(peer) !== undefined)
-  return { time: (performance.now() - begin) / 1000, cpu: cpuTime(peer.pid()) }
 }
 
 /** Puts the store in the state that a graceful shutdown leaves. */
 async function markClosed (folder: string, bytes: number): Promise<void> {
   await writeFile(join(folder, 'helia/blocks/size'), String(bytes))
-}
-
-/** Records the CPU time, the peak memory and the longest stall of the daemon during `work`. */
-async function measure ({ peer, record }: Run, name: string, work: () => Promise<void>): Promise<void> {
-  const [logged, cpu] = [peer.log().length, cpuTime(peer.pid())]
-  let [ownPeak, residentPeak] = [0, 0]
-  // Sample the memory, because the kernel's peak value includes startup, when LevelDB replays the new store's log.
-  const sampling = setInterval(() => {
-    ownPeak = Math.max(ownPeak, privateMemory(peer.pid()) ?? 0)
-    residentPeak = Math.max(residentPeak, residentMemory(peer.pid()) ?? 0)
-  }, 50)
-  await work().finally(() => clearInterval(sampling))
-  // Let the probe report a stall at the end of the work.
-  await sleep(200)
-  const stalls = [...peer.log().slice(logged).matchAll(/^stall (\d+) ms$/gm)]
-  record(`${name}: CPU time, s`, cpuTime(peer.pid()) - cpu)
-  record(`${name}: peak memory, MB`, ownPeak)
-  record(`${name}: peak memory with mapped files, MB`, residentPeak)
-  record(`${name}: longest stall, ms`, stalls.reduce((longest, [, ms]) => Math.max(longest, Number(ms)), 0))
 }
 
 async function start ({ peer, folder, bytes, record }: Run): Promise<void> {
@@ -146,17 +102,8 @@ async function measureStore (folder: string, files: number, record: Run['record'
   await writeFile(filled, String(bytes))
   for (const [name, phase] of Object.entries({ start, recount, gc, scrub })) {
     if (!flags.only.split(',').includes(name)) continue
-    const peer = await createPeerProcess({
-      name: 'store',
-      secret: newSecret(),
-      ipfs: 'helia',
-      program: flags.program,
-      env: { IPFS_CLUSTER_LOG_LEVEL: 'info', NODE_OPTIONS: `--import ${import.meta.resolve('./stall-probe.ts')}` }
-    })
+    const peer = await createDaemon('files', flags.program)
     try {
-      await editConfig(peer, 'ipfs_connector.helia', { storage_max: '4TB' })
-      await editConfig(peer, 'informer.disk', { metric_type: 'reposize', metric_ttl: '2s' })
-      await editConfig(peer, 'allocator.balanced', { allocate_by: ['reposize'] })
       await cp(join(folder, 'leveldb'), join(peer.folder, 'leveldb'), { recursive: true })
       await symlink(join(folder, 'helia'), join(peer.folder, 'helia'))
       await phase({ peer, folder, files, bytes, record })
