@@ -37,6 +37,7 @@ import type { InformerFactory } from '../src/informer/index.ts'
 import type { HeliaBackend } from '../src/ipfs/embedded/backend.ts'
 import { HeliaConnector } from '../src/ipfs/embedded/helia.ts'
 import type { IpfsConnector } from '../src/ipfs/ipfs.ts'
+import { ListEnforcer, withoutRefused } from '../src/membership/enforcer.ts'
 import type { ListSigner } from '../src/membership/list-signer.ts'
 import { pubsubMonitor } from '../src/monitor/pubsub-monitor.ts'
 import { newMeasures } from '../src/observations/measures.ts'
@@ -70,6 +71,7 @@ import { isExternal, reachesAllServers } from './ipfs/public/external-content.ts
 import { JoinPage } from './join-page/join-page.ts'
 import { joinPageRoutes } from './join-page/routes.ts'
 import { openListSigner } from './membership/open-signer.ts'
+import { serverMembership } from './membership/server-membership.ts'
 import { serverAlerting } from './observations/alerting.ts'
 import { prepareRaft } from './raft/prepare-raft.ts'
 import type { ConfigFile } from './settings/config-file.ts'
@@ -151,7 +153,12 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     )
     await stack.start(invitations.issuer, abort)
     const transport = await openTransport(options, config, inlet, invitations)
-    const monitor = pubsubMonitor({ transport, logger }, { checkInterval: config.monitor.pubsubmon.checkInterval })
+    const { list } = signer
+    const monitor = withoutRefused(
+      pubsubMonitor({ transport, logger }, { checkInterval: config.monitor.pubsubmon.checkInterval }),
+      list,
+      identity.peerId
+    )
     const contentBlocks = new ServedBlocks()
     const limits = new BandwidthLimits(systemClock, config.cluster)
     stack.defer(async () => await limits.stop())
@@ -188,8 +195,11 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // consensus.
     const shared = { transport, logger, tracer }
     const resetAt = await readStateReset(folder)
+    let headRelay: HeadRelay | undefined
+    // The constructor of the peer assigns this.
+    let enforcer!: ListEnforcer
     const relay = (host: RelayHost): HeadRelay =>
-      new HeadRelay(host, transport, {
+      headRelay = new HeadRelay(host, transport, {
         resetAt,
         isWriter: (): boolean => peer.consensus.trust.includesSelf?.() !== false
       })
@@ -203,7 +213,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         transport: limited,
         monitor,
         store,
-        services: [...services, exchange, ...lanes.services],
+        services: [(context) => enforcer = new ListEnforcer(context, list), ...services, exchange, ...lanes.services],
         connector: former?.connector ?? connector,
         contentStore: { kind: config.ipfsConnector.kind === 'helia' ? 'helia' : 'kubo' },
         consensus: ({ hooks }) =>
@@ -263,13 +273,22 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       { peer, history, limits, setStorageMax, createScrub, listeners: [joinPage, gateway] },
       config
     )
-    const alerting = serverAlerting(peer, history, gateway, options.config)
-    for (const service of [recorder, joinPage, live, alerting]) await stack.start(service, abort)
+    const membership = serverMembership(options, {
+      peer,
+      signer,
+      enforcer,
+      headsOf: async (id) => (await headRelay?.request(id))?.current,
+      hasPublicInvitation: () => invitations.issuer.hasPublic
+    }, () => rewards)
+    const alerting = serverAlerting(peer, history, gateway, options.config, membership.divergence)
+    for (const service of [recorder, joinPage, live, ...membership.services, alerting]) {
+      await stack.start(service, abort)
+    }
     if (former !== undefined) await stack.start(former.settling(peer), abort)
     const { replication } = peer
     if (config.rewards !== undefined) {
       const { openRewards } = await import('./rewards/open-rewards.ts')
-      rewards = openRewards({ ...options, peer, transport, store, exchange, served: stateBlocks }, config.rewards)
+      rewards = openRewards({ ...options, peer, transport, list, store, exchange, served: stateBlocks }, config.rewards)
       await stack.start(rewards, abort)
     }
     await stack.start(sharing, abort)
@@ -280,6 +299,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       ...historyRoutes(recorder),
       ...joinPageRoutes(joinPage, options.file, options.config),
       ...invitations.routes,
+      ...membership.routes,
       ...sharing.routes,
       ...alertRoutes(alerting.alerts),
       ...settingsRoutes(settingsHost({ ...options, cluster: peer, history, webhook: alerting.webhook }))

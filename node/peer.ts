@@ -285,7 +285,10 @@ class ServerPeer implements NodePeer {
   }
 
   #reloaded (next: Config): TakenOver {
-    return reloadConfig(this.config, this.#components.options.configure?.(next) ?? next)
+    // `peers manage` replaces the key of a running peer, so that change needs no restart.
+    const memberListKey = this.#running?.signer.list.key ?? this.config.cluster.memberListKey
+    const running = { ...this.config, cluster: { ...this.config.cluster, memberListKey } }
+    return reloadConfig(running, this.#components.options.configure?.(next) ?? next)
   }
 
   async start (abort?: AbortOptions): Promise<void> {

@@ -76,7 +76,8 @@ export type {
   RaftStatus,
   RaftVoter,
   Reconciliation,
-  TrustedPeers
+  TrustedPeers,
+  TrustPolicy
 } from './consensus/consensus.ts'
 export type { CrdtConsensus, CrdtConsensusComponents, CrdtConsensusOptions } from './consensus/crdt/crdt-consensus.ts'
 export type { Head } from './crdt/heads.ts'

@@ -18,6 +18,8 @@ import { ServedBlocks } from '../src/exchange/served-blocks.ts'
 import { Recorder } from '../src/history/recorder.ts'
 import { informers } from '../src/informer/index.ts'
 import { lostPinSearch } from '../src/ipfs/embedded/lost-pins.ts'
+import { ListEnforcer, withoutRefused } from '../src/membership/enforcer.ts'
+import { listsInStore, MemberList } from '../src/membership/member-list.ts'
 import { pubsubMonitor } from '../src/monitor/pubsub-monitor.ts'
 import { Bootstrap } from '../src/transport/dial/bootstrap.ts'
 import { resolverOf } from '../src/transport/dial/dns-addresses.ts'
@@ -101,7 +103,9 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       }
     )
     const self = transport.peerId
-    const monitor = pubsubMonitor({ transport, logger })
+    const list = await new MemberList(listsInStore(state)).load(link.memberListKey)
+    if (list.key !== undefined) await list.import(options.profile.memberList ?? '[]')
+    const monitor = withoutRefused(pubsubMonitor({ transport, logger }), list, self)
     const contentBlocks = new ServedBlocks()
     const members = new ContentExchange({ transport, logger, blocks: contentBlocks })
     const stateBlocks = new ServedBlocks()
@@ -138,7 +142,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       transport,
       monitor,
       store: state,
-      services: [exchange, members],
+      services: [(context) => new ListEnforcer(context, list), exchange, members],
       connector,
       contentStore: { kind: 'tab', persisted: async () => (await estimateQuota())?.persisted === true },
       consensus: ({ hooks }) =>

@@ -20,6 +20,7 @@ import type { Folder } from './folder.ts'
 import { createFolder, defaultPeerName } from './folder.ts'
 import type { Identity } from './identity.ts'
 import { createIdentity, loadIdentity, saveIdentity } from './identity.ts'
+import { createManagerKey } from './member-list.ts'
 import { withoutTakenPorts, withRandomPorts } from './ports.ts'
 
 export interface SetupOptions {
@@ -37,6 +38,8 @@ export interface SetupOptions {
    * @default false
    */
   readonly repair?: boolean | undefined
+  /** Makes this peer the manager of a member list, unless a secret shows that the cluster exists. @default false */
+  readonly manager?: boolean | undefined
   /** @default false */
   readonly randomPorts?: boolean | undefined
   /** Replace only the ports that are in use, as needed for a second peer on one machine. @default false */
@@ -157,7 +160,14 @@ async function writeFolder (folder: Folder, document: JsonObject, options: Setup
 
 /** Writes a new configuration and peerstore, and an identity if there is none. */
 export async function setUpFolder (folder: Folder, options: SetupOptions): Promise<SetupResult> {
-  return await writeFolder(folder, await newDocument(options), options)
+  const document = await newDocument(options)
+  const { CLUSTER_SECRET: secret = options.secret, CLUSTER_MEMBERLISTKEY: key = '' } = options.environment ?? {}
+  if (options.manager !== true || secret !== undefined || key !== '') {
+    return await writeFolder(folder, document, options)
+  }
+  await createFolder(folder)
+  const withKey = withSection(document, ['cluster'], { member_list_key: await createManagerKey(folder) })
+  return await writeFolder(folder, withKey, options)
 }
 
 /** Sets up a folder whose configuration only refers to a remote source. */

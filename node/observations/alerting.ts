@@ -31,12 +31,14 @@ export const serverAlerting = (
   peer: ClusterPeer,
   history: History,
   gateway: Required<Pick<ProblemSources, 'unservedSites'>>,
-  config: () => Config
+  config: () => Config,
+  divergence: ProblemSources['divergence']
 ): Alerting =>
   new Alerting({
     ...peer.context,
     history,
     events: peer,
+    divergence,
     members: () => peer.members(),
     ignoredChanges: () => peer.ignoredChanges,
     unservedSites: async (options) => await gateway.unservedSites(options),

@@ -8,6 +8,7 @@ import type { Config } from '../../src/config/config.ts'
 import type { RewardsConfig } from '../../src/config/sections/rewards.ts'
 import { openBitswapLink } from '../../src/exchange/bitswap-link.ts'
 import { ServedBlocks } from '../../src/exchange/served-blocks.ts'
+import type { MemberList } from '../../src/membership/member-list.ts'
 import { Rewards, type RewardsComponents } from '../../src/rewards/rewards.ts'
 import type { Libp2pTransport } from '../../src/transport/libp2p/libp2p.ts'
 import type { Folder } from '../folder/folder.ts'
@@ -17,6 +18,7 @@ import { payerFiles } from './payer-files.ts'
 export interface RewardsServiceComponents extends Pick<RewardsComponents, 'store' | 'exchange' | 'served'> {
   readonly peer: ClusterPeer
   readonly transport: Libp2pTransport
+  readonly list: MemberList
   readonly folder: Folder
   readonly identity: Identity
   readonly logger: ComponentLogger
@@ -24,7 +26,7 @@ export interface RewardsServiceComponents extends Pick<RewardsComponents, 'store
 }
 
 export function openRewards (
-  { peer, transport, store, exchange, served, folder, identity, logger, config }: RewardsServiceComponents,
+  { peer, transport, list, store, exchange, served, folder, identity, logger, config }: RewardsServiceComponents,
   section: RewardsConfig
 ): Rewards {
   if (peer.replication === undefined) throw new Error('rewards need a peer with the replication service')
@@ -50,6 +52,9 @@ export function openRewards (
     ...section,
     clusterName: config().consensus.crdt.clusterName,
     offered: config().pinTracker.stateless.maxStorage,
-    trustedPeers: () => [config().consensus.crdt.trustedPeers].flat().map(String)
+    trustedPeers: () =>
+      list.mode === 'open'
+        ? [config().consensus.crdt.trustedPeers].flat().map(String)
+        : list.peers().map(({ id }) => id).filter((id) => list.isMember(id))
   })
 }

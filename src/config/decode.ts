@@ -90,6 +90,9 @@ function read (document: Json, peername: string, findings: Findings): Config {
   if (Object.values(config.informer).every((informer) => informer === undefined)) {
     findings.error('informer', 'no informers are passed')
   }
+  if (config.consensus.raft !== undefined && config.cluster.memberListKey !== '') {
+    findings.error('cluster.member_list_key', 'a Raft cluster has no member list. Remove this key')
+  }
   warnAboutOpenApis(config.api, findings)
   warnAboutSiteHosts(config, findings)
   warnAboutUnknownSections(document, findings)

@@ -88,6 +88,24 @@ export interface Peerset {
 /** A list of trusted peers, or `*` to trust all peers. */
 export type TrustedPeers = '*' | readonly PeerId[]
 
+/** The rules of the member list. */
+export interface TrustPolicy {
+  /** The key and the hash of the list, for pings. Undefined if the peer has no list. */
+  readonly version: string | undefined
+  /** True on a manager. Go peers may trust only the managers, so these repeat the heads of all other members. */
+  readonly announcesAllHeads: boolean
+  /** Returns undefined in open mode, in which the configuration decides which peers are trusted. */
+  isMember: (peer: PeerId) => boolean | undefined
+  /** Returns true if the peer may not connect. */
+  refuses: (peer: PeerId) => boolean
+  /** Returns true while the changes of a peer must wait, because this peer may have missed its revocation. */
+  holds: (peer: PeerId) => boolean
+  /** Resolves when `holds` returns false. */
+  released: (peer: PeerId, options: AbortOptions) => Promise<void>
+  /** Throws if the list does not allow this peer to make changes. */
+  requireMember: () => void
+}
+
 export interface Trust {
   isTrusted: (peer: PeerId) => boolean
   /**
@@ -103,6 +121,10 @@ export interface Trust {
   /** Trusts the peer until the process exits. */
   trust: (peer: PeerId) => void
   distrust: (peer: PeerId) => void
+  /** The rules that override the configured and the added peers, if the peer supports a member list. */
+  readonly policy?: TrustPolicy | undefined
+  /** Sets the policy. It is called again after each change of the list, and with `hasReleased` when a hold ends. */
+  setPolicy?: (policy: TrustPolicy, hasReleased?: boolean) => void
 }
 
 /** The components of the local peer that a consensus implementation may use. */

@@ -39,6 +39,10 @@ export interface CrdtMapComponents {
   readonly pubsub: PubSub
   /** Returns true if announcements from this peer are accepted. */
   readonly isTrusted: (peer: PeerId) => boolean
+  /** Throws if this peer may not change the map. */
+  readonly checkWrite?: (() => void) | undefined
+  /** Returns true if this peer also rebroadcasts the heads that other peers have announced. */
+  readonly announcesAll?: (() => boolean) | undefined
   readonly clock: Clock
   readonly logger: Logger
   /** Optional recorder of commit metrics. Without it, no commit metrics are reported. */
@@ -224,6 +228,7 @@ export class CrdtMap<T extends object> implements Startable {
    * soon as the change is queued. Throws ChangeRefusedError if the change is invalid.
    */
   async write (change: Change<T>): Promise<void> {
+    this.#components.checkWrite?.()
     const { key, value } = change
     if (value !== undefined && value.length > maxValueBytes) {
       throw new ChangeRefusedError(`the value is too large for one change: ${value.length} bytes`)
@@ -338,7 +343,19 @@ export class CrdtMap<T extends object> implements Startable {
    */
   fetchIgnored (): void {
     if (this.#running === undefined) return
-    for (const { heads, from } of this.#ignored.take(this.#components.isTrusted)) this.#sync.announce(heads, from)
+    for (const { heads, from } of this.#ignored.take(this.#components.isTrusted)) {
+      this.#lastContact = this.#components.clock.now()
+      this.#sync.announce(heads, from)
+    }
+  }
+
+  /** Repeats the requests that follow a new connection. Call this after a time in which no peer was trusted. */
+  resumeSync (): void {
+    if (this.#running === undefined) return
+    for (const peer of this.#components.streams?.connectedPeers() ?? []) {
+      this.#sync.onPeerReady(peer)
+      this.#relay?.onPeerReady(peer)
+    }
   }
 
   /** Fetches missing blocks now instead of at the next repair interval. */
@@ -385,7 +402,8 @@ export class CrdtMap<T extends object> implements Startable {
     const { from, data } = message
     const heads = decodeBroadcast(data)
     this.#lastContact = this.#components.clock.now()
-    for (const cid of heads) this.#broadcaster.saw(cid)
+    const repeats = this.#components.announcesAll?.() === true
+    for (const cid of repeats ? [] : heads) this.#broadcaster.saw(cid)
     this.#sync.announce(heads, from)
   }
 

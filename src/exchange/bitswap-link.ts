@@ -68,6 +68,9 @@ export async function bitswapLink (
     offer: (cid) => {
       exchange.offer(cid)
     },
+    hangUp: (peer) => {
+      for (const connection of node.getConnections(peer)) connection.abort(new Error('the remote peer is refused'))
+    },
     reconsider: (peer) => {
       exchange.reconsider(peer)
     },

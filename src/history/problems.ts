@@ -23,6 +23,8 @@ export interface ProblemSources
   readonly members: () => readonly Member[]
   /** Returns a text while no trusted peer takes this peer's changes. */
   readonly ignoredChanges?: (() => string | undefined) | undefined
+  /** Returns a text while this reader has changes that no member has. */
+  readonly divergence?: (() => string | undefined) | undefined
   /** Returns a text while this peer's gateway does not serve a configured website. */
   readonly unservedSites?: (options: AbortOptions) => Promise<string | undefined>
   /** Returns the replication report. Unless `isFresh` is set, it may be several minutes old. */
@@ -44,6 +46,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   history_gap: () => 'No change of the pinset is missing any longer',
   no_reconciler: () => 'Repair is active again, or was turned off',
   untrusted: (peer) => `The changes of ${peer} are accepted now`,
+  diverged: (peer) => `${peer} no longer reports changes that the members lack`,
   site: (peer) => `${peer} serves all of its configured websites again`
 }
 
@@ -91,12 +94,14 @@ export class ProblemFinder {
     const failures = ofServers.filter(({ name }) => name !== 'storage_low')
     const report = followerMode ? undefined : await raceSignal(this.#report(failures), options.signal)
     const ignored = this.#sources.ignoredChanges?.()
+    const diverged = this.#sources.divergence?.()
     const unserved = await this.#sources.unservedSites?.(options)
     return {
       problems: [
         ...ofServers,
         ...this.#misconfigured(byId),
         ...ignored === undefined ? [] : [{ name: 'untrusted', peer: self.toString(), text: ignored } as const],
+        ...diverged === undefined ? [] : [{ name: 'diverged', peer: self.toString(), text: diverged } as const],
         ...unserved === undefined ? [] : [{ name: 'site', peer: self.toString(), text: unserved } as const],
         ...report === undefined ? [] : [...ofPins(report, failures), ...ofRepair(report)]
       ],

@@ -28,6 +28,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `history_gap`: no peer has supplied a change of the pinset for the grace period.
  * - `no_reconciler`: repair is enabled, but no peer repairs.
  * - `untrusted`: no trusted peer takes the changes that this peer made while it was offline.
+ * - `diverged`: this reader has changes that no member has.
  * - `site`: this peer's gateway does not serve a configured website.
  */
 export const alertNames = [
@@ -42,6 +43,7 @@ export const alertNames = [
   'history_gap',
   'no_reconciler',
   'untrusted',
+  'diverged',
   'site'
 ] as const
 export type AlertName = typeof alertNames[number]

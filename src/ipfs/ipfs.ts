@@ -201,6 +201,8 @@ export interface IpfsConnector extends Startable {
    */
   expectNoPin?: ((root: CID) => void) | undefined
   swarmConnect: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
+  /** Closes the connections to the IPFS node of a revoked peer. This method is optional. */
+  swarmDisconnect?: ((node: PeerId, options?: AbortOptions) => Promise<void>) | undefined
   swarmPeers: (options?: AbortOptions) => Promise<readonly PeerId[]>
   /**
    * Allows exactly these IPFS nodes to fetch local content, and keeps connections to them. Calling it again with the

@@ -43,7 +43,7 @@ export class ListSigner {
   async requireKey (): Promise<PrivateKey> {
     const key = await this.#key()
     if (key !== undefined) return key
-    const managers = this.list.peers().filter(({ value }) => value === 'manager').map(({ id, name }) => name || id)
+    const managers = this.list.managers().map(({ id, name }) => name || id)
     const message = this.list.key === undefined
       ? 'this cluster has no member list. Create one with `pinswarm peers manage`'
       : `this peer is not a manager. Make the change on ${managers.join(' or ') || 'a manager'}, or copy manager.key `

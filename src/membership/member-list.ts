@@ -23,11 +23,16 @@ export const listsInStore = (store: Store): ListStorage => ({
   }
 })
 
+const digestOf = (parts: readonly string[]): string =>
+  base64.baseEncode(sha256(new TextEncoder().encode(parts.toSorted().join(''))).subarray(0, 18))
+
 export class MemberList {
   readonly #storage: ListStorage
   readonly #lock = new Mutex()
   readonly #listeners = new Set<() => void>()
   #records = new Map<string, MemberRecord>()
+  /** The records grouped by the last character of their ID, with the digest of each group as its key. */
+  #groups = new Map<string, readonly MemberRecord[]>()
   #key: string | undefined
   #hash = ''
   #isSaved = true
@@ -40,12 +45,17 @@ export class MemberList {
   get key (): string | undefined {
     return this.#key
   }
-  /** Identifies the stored records. Two peers with the same key and hash have the same list. */
-  get hash (): string {
-    return this.#hash
+  /** The key and the hash of the records. It has a mark until they are stored, so that they do not count as confirmed. */
+  get version (): string | undefined {
+    return this.#key && `${this.#key} ${this.#hash}${this.#isSaved ? '' : '?'}`
   }
   get mode (): Mode {
     return this.#records.get(modeId)?.value as Mode | undefined ?? 'open'
+  }
+
+  /** Returns true if another peer's `version` has the key of this list. */
+  sharesKeyWith (version: string | undefined): boolean {
+    return this.#key !== undefined && version?.startsWith(`${this.#key} `) === true
   }
 
   get (id: string): MemberRecord | undefined {
@@ -54,6 +64,9 @@ export class MemberList {
   /** Returns the records of all listed peers. */
   peers (): readonly MemberRecord[] {
     return [...this.#records.values()].filter(({ id }) => id !== modeId)
+  }
+  managers (): readonly MemberRecord[] {
+    return this.peers().filter(({ value }) => value === 'manager')
   }
   roleOf (peer: string): Role | undefined {
     return this.#records.get(peer)?.value as Role | undefined
@@ -69,9 +82,14 @@ export class MemberList {
     return role === undefined ? this.mode === 'closed' : role === 'revoked' && this.mode !== 'open'
   }
 
-  /** Returns the signed records as JSON, in the form that `import` takes. */
-  export (): string {
-    return JSON.stringify([...this.#records.keys()].sort().map((id) => this.#records.get(id)))
+  /** Returns a hash for each group of records, so that two peers send each other only the groups that differ. */
+  digests (): readonly string[] {
+    return [...this.#groups.keys()]
+  }
+
+  /** Returns the signed records as JSON for `import`, without the groups whose digests are `known`. */
+  export (known: readonly string[] = []): string {
+    return JSON.stringify([...this.#groups].flatMap(([digest, records]) => known.includes(digest) ? [] : records))
   }
 
   /** Switches to the stored list of a key. An empty or missing key changes nothing. */
@@ -82,7 +100,8 @@ export class MemberList {
       for (const record of records) await verifyRecord(key, record)
       this.#key = key
       this.#records = new Map(records.map((record) => [record.id, record]))
-      this.#hash = this.#currentHash()
+      this.#isSaved = true
+      this.#rehash()
       this.#notify()
     })
     return this
@@ -106,11 +125,11 @@ export class MemberList {
       }
       if (newer.size === 0 && this.#isSaved) return
       for (const [id, record] of newer) this.#records.set(id, record)
+      this.#rehash()
       this.#isSaved = false
       try {
         await this.#storage.write(key, this.export())
         this.#isSaved = true
-        this.#hash = this.#currentHash()
       } finally {
         if (newer.size > 0) this.#notify()
       }
@@ -123,9 +142,10 @@ export class MemberList {
     return () => void this.#listeners.delete(listener)
   }
 
-  #currentHash (): string {
-    const signatures = Array.from(this.#records.values(), ({ signature }) => signature).sort().join('')
-    return base64.baseEncode(sha256(new TextEncoder().encode(signatures)).subarray(0, 18))
+  #rehash (): void {
+    const groups = Map.groupBy(this.#records.values(), ({ id }) => id.at(-1)).values()
+    this.#groups = new Map(Array.from(groups, (group) => [digestOf(group.map(({ signature }) => signature)), group]))
+    this.#hash = digestOf(this.digests())
   }
 
   #notify (): void {

@@ -27,7 +27,8 @@ export const problemAlertNames: ReadonlySet<string> = new Set([
   'replication',
   'audit',
   'rewards',
-  'untrusted'
+  'untrusted',
+  'diverged'
 ])
 
 /** An alert for a metric that expired without a new value, or for a problem in `problemAlertNames`. */
@@ -61,6 +62,8 @@ export interface PingValue {
   readonly storageFailed?: boolean | undefined
   /** Whether the peer checks its blocks on request, and serves its replication report. @default false */
   readonly verifies?: boolean | undefined
+  /** The public key and the hash of the peer's member list, separated by a space. */
+  readonly memberList?: string | undefined
   /** The hashed ID of the peer's machine. */
   readonly host?: string | undefined
 }

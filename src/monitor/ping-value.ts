@@ -14,8 +14,20 @@ export const maxInstance = 64
 
 /** Encodes a ping value as JSON, omitting empty fields. */
 export const encodePingValue = (
-  { peerName, ipfsId, ipfsAddresses, light, instance, life, reconciler, partial, storageFailed, verifies, host }:
-    PingValue
+  {
+    peerName,
+    ipfsId,
+    ipfsAddresses,
+    light,
+    instance,
+    life,
+    reconciler,
+    partial,
+    storageFailed,
+    verifies,
+    host,
+    memberList
+  }: PingValue
 ): string =>
   stringifyGo({
     ...(peerName === '' ? {} : { peer_name: peerName }),
@@ -28,6 +40,7 @@ export const encodePingValue = (
     ...(partial === true ? { partial } : {}),
     ...(storageFailed === true ? { storage_failed: true } : {}),
     ...(verifies === true ? { verifies } : {}),
+    ...(memberList === undefined ? {} : { member_list: memberList }),
     ...(host === undefined ? {} : { host })
   })
 
@@ -40,7 +53,7 @@ export function decodePingValue (text: string): PingValue {
   const value = parse(text)
   if (!isObject(value)) throw new DecodeError('ping value is not a JSON object')
   const { peer_name: peerName, ipfs_id: ipfsId, ipfs_addresses: addresses, light, instance, life, reconciler } = value
-  const { host } = value
+  const { host, member_list: memberList } = value
   return {
     peerName: typeof peerName === 'string' ? peerName : '',
     ipfsId: typeof ipfsId === 'string' ? parsePeerId(ipfsId) : undefined,
@@ -52,6 +65,7 @@ export function decodePingValue (text: string): PingValue {
     ...value['partial'] === true ? { partial: true } : {},
     ...value['storage_failed'] === true ? { storageFailed: true } : {},
     ...value['verifies'] === true ? { verifies: true } : {},
+    ...typeof memberList === 'string' ? { memberList } : {},
     ...typeof host === 'string' && host !== '' && host.length <= maxInstance ? { host } : {}
   }
 }

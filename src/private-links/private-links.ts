@@ -132,6 +132,7 @@ export class PrivateLinks implements Startable {
     const { options, clock } = this.#peer.context
     const own = this.#protocol.openness()
     if (options.followerMode) throw new FollowerModeError()
+    this.#peer.context.consensus.trust.policy?.requireMember()
     if (own.servesAll) throw servesAllError('this machine')
     this.#makeRoom()
     const token = newToken()
@@ -157,6 +158,7 @@ export class PrivateLinks implements Startable {
    */
   async revoke (short: string): Promise<readonly string[] | undefined> {
     if (this.#peer.context.options.followerMode) throw new FollowerModeError()
+    this.#peer.context.consensus.trust.policy?.requireMember()
     const records = this.#links.all().filter(({ id }) => shortId(id) === short)
     if (records.length === 0) return undefined
     for (const { id } of records) this.#links.merge({ id })

@@ -104,8 +104,9 @@ export async function receiveLinks (
   options: AbortOptions
 ): Promise<void> {
   const { consensus, links, openness } = components
-  const isTrusted = consensus.trust.isTrusted(stream.remotePeer)
   await converse(components, () => stream, options, async (channel) => {
+    await consensus.trust.policy?.released(stream.remotePeer, channel)
+    const isTrusted = consensus.trust.isTrusted(stream.remotePeer)
     await channel.write(greeting, { ...openness(), isTrusted, digests: isTrusted ? links.digests() : [] })
     if (!isTrusted && await channel.read(position) !== undefined) throw new Error('the sender is not trusted')
     const hasLinks = isTrusted && await mergeRecords(components, channel)

@@ -199,6 +199,13 @@ export type ClosedMethodName =
 
 export type Access = 'open' | 'trusted' | 'closed'
 
+/** The trusted methods that only report on content or add to it. Uploads and health checks depend on them. */
+const harmless = /^(PinTracker\.|Replication\.(?!Drains)|IPFSConnector\.(BlockStream|HasContent|RepoStat)$)/
+
+/** Returns true if a call must wait while this peer may have missed the revocation of the caller. */
+export const isHeld = (method: keyof typeof rpcPolicy): boolean =>
+  rpcPolicy[method] === 'trusted' && !harmless.test(method)
+
 /** The access level of every RPC method. A missing entry is a compile error, and unknown methods are refused. */
 export const rpcPolicy = {
   'Cluster.ID': 'open',

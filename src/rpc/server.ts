@@ -4,7 +4,14 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { onAbort } from '../async/signals.ts'
-import { type Clock, type ComponentLogger, errorText, type Logger, systemClock } from '../component.ts'
+import {
+  type AbortOptions,
+  type Clock,
+  type ComponentLogger,
+  errorText,
+  type Logger,
+  systemClock
+} from '../component.ts'
 import { decode, encode, encodeAfter } from '../encoding/msgpack/msgpack.ts'
 import { ValueReader } from '../encoding/msgpack/value-reader.ts'
 import { errorCodeOf } from '../error-codes.ts'
@@ -18,6 +25,7 @@ import { finish, resetOnStall } from './finish.ts'
 import { isRpcMethod, isStream, isUnary, type MethodSchema, methodSchemas } from './method-schemas.ts'
 import {
   type Access,
+  isHeld,
   type RpcMethodName,
   type RpcMethods,
   rpcPolicy,
@@ -40,7 +48,11 @@ const nil = Uint8Array.of(0xc0)
 export interface RpcServerComponents {
   readonly transport: Pick<Transport, 'handle' | 'unhandle' | 'penalize'>
   readonly handlers: RpcHandlers
-  readonly trust: { readonly isTrusted: (peer: PeerId) => boolean }
+  readonly trust: {
+    readonly isTrusted: (peer: PeerId) => boolean,
+    /** Delays the calls of a peer whose revocation this peer may have missed. */
+    readonly policy?: { readonly released: (peer: PeerId, options: AbortOptions) => Promise<void> } | undefined
+  }
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
   /** @default tracing is disabled */
@@ -218,6 +230,9 @@ class Server {
     const method = this.#authorized(call)
     return async () => {
       await this.#callers.runMethod(caller, permit, method, call.signal, async (lent) => {
+        if (isHeld(method)) await this.#trust.policy?.released(call.caller, call)
+        // The caller may have lost its rights while the call waited.
+        this.#authorized(call)
         if (isUnary(method)) await this.#unary(call, method)
         else if (isStream(method)) await this.#stream(call, method, lent)
       })
@@ -254,6 +269,7 @@ class Server {
     const bytes = await this.#read(call, schema.maxArgument)
     if (bytes === undefined) throw serverError('rpc: the argument is missing')
     const argument = decoded(() => decode(schema.argument, bytes))
+    this.#authorized(call)
     const reply = await traced(this.#tracer, method, spanOf(call), async () => await handler(argument, call))
     await call.stream.write(encodeAfter(call.ok(), schema.reply, reply), { signal: call.signal })
   }

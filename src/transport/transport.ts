@@ -98,6 +98,11 @@ export interface Transport extends Startable {
    * optional.
    */
   forget?: (peer: PeerId) => void
+  /**
+   * Closes the connections to the peers for which `isRefused` returns true, and from then on rejects their connections
+   * and their pubsub messages. This method is optional.
+   */
+  refuse?: (isRefused: (peer: PeerId) => boolean) => void
   /** Returns traffic statistics by protocol, if the transport collects them. */
   bandwidth: () => ReadonlyMap<string, Bandwidth>
 }

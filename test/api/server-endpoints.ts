@@ -5,6 +5,7 @@ import { drainRoutes } from '../../src/api/routes/drain.ts'
 import { editingRoutes } from '../../src/api/routes/editing.ts'
 import { alertRoutes, historyRoutes } from '../../src/api/routes/history.ts'
 import { linkRoutes } from '../../src/api/routes/links.ts'
+import { memberListRoutes } from '../../src/api/routes/member-list.ts'
 import { nameRoutes } from '../../src/api/routes/names.ts'
 import { raftRoutes } from '../../src/api/routes/raft.ts'
 import { replicationRoutes } from '../../src/api/routes/replication.ts'
@@ -22,6 +23,7 @@ export const serverEndpoints = [
     ...backupRoutes,
     ...editingRoutes,
     ...nameRoutes,
+    ...memberListRoutes(undefined as never),
     ...sharingRoutes(undefined as never),
     ...linkRoutes({} as never),
     ...raftRoutes(undefined as never),

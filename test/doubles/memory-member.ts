@@ -162,6 +162,11 @@ export class Member implements Transport {
     this.misconduct.report(peer, offence, points)
   }
 
+  refuse (isRefused: (peer: PeerId) => boolean): void {
+    this.misconduct.isExcluded = isRefused
+    for (const other of this.#network.neighbours(this)) if (isRefused(other.peerId)) this.#network.unlink(this, other)
+  }
+
   bandwidth (): ReturnType<BandwidthCounter['snapshot']> {
     return this.counters.snapshot()
   }

@@ -72,6 +72,7 @@ import { unixFsNode } from '../../src/ipfs/dag/unixfs-node.ts'
 import * as kubo from '../../src/ipfs/kubo/responses.ts'
 import { decodeBinKey } from '../../src/ipfs/space/bin.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../src/join/join-link.ts'
+import { decodeRecords as decodeMemberRecords } from '../../src/membership/records.ts'
 import { decodeMetric, encodeMetric } from '../../src/monitor/metric-codec.ts'
 import { decodePingValue, encodePingValue } from '../../src/monitor/ping-value.ts'
 import { encodeRecord as encodeVersion, isVersion } from '../../src/names/record.ts'
@@ -265,6 +266,15 @@ const wire: readonly Decoder[] = [
     seeds: () => crdt.concurrent.blocks_in_order.map((block) => fromHex(block.block_hex)),
     decode: readBlock,
     encode: ({ delta, links }: ReturnType<typeof readBlock>) => encodeBlock(delta, links).bytes
+  },
+  {
+    name: 'member list',
+    errors: decodeError,
+    seeds: () => [new TextEncoder().encode(JSON.stringify([
+      { id: 'mode', name: '', number: 1, value: 'closed', signature: 'A'.repeat(86) },
+      { id: address.split('/').at(-1), name: 'ana', number: 0, value: 'member', signature: 'A'.repeat(86) }
+    ]))],
+    decode: (bytes) => decodeMemberRecords(new TextDecoder().decode(bytes))
   },
   {
     name: 'broadcast',

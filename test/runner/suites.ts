@@ -36,7 +36,7 @@ export type Suite = TestSuite | Check
 const core = [
   'component',
   '{adder,allocator,api,async,cluster,collections,config,consensus,crdt,crdt-map,encoding,exchange,history}/**/*',
-  '{informer,input,ipfs,join,monitor,names,observations,pin,pinset,public-api,raft,replication}/**/*',
+  '{informer,input,ipfs,join,membership,monitor,names,observations,pin,pinset,public-api,raft,replication}/**/*',
   '{rewards,rpc,sharing,store,tracker,transport}/**/*',
   'chaos/*'
 ]
@@ -80,7 +80,7 @@ const slow = [
   'node/gateway-memory',
   'node/{commands/service,transport}/invitations',
   'node/project/{bench,container,docs-shell,raft-builds,replication-builds}',
-  'node/{private-links,raft,rewards/cheats,rewards/rewards}',
+  'node/{member-list,private-links,raft,rewards/cheats,rewards/rewards}',
   'e2e/servers/{faults,full-disk,repair,safety,space,store-disk}',
   'interop/{kubo/removals,website}',
   'chaos/processes/*'
@@ -88,6 +88,7 @@ const slow = [
 
 /** The scenarios of the content simulation for which `npm test` has no time. */
 const moreContent = ['chaos/content/{more-seeds,name*,links,removal}']
+const revocation = ['chaos/content/revocation']
 
 const mainFlows = ['e2e/dashboard/{remote,tab}', 'e2e/tabs/{tab-and-node,tab-and-tab}', 'e2e/origins/*']
 /** Playwright tests that keep all cores busy. */
@@ -116,7 +117,8 @@ export const suites: readonly Suite[] = [
     sharesModules: true
   },
   // This simulation replaces the global timers, so it cannot share a process with other tests.
-  { ...vitest, name: 'content', tier: 'quick', include: ['chaos/content/*'], exclude: moreContent },
+  { ...vitest, name: 'content', tier: 'quick', include: ['chaos/content/*'], exclude: [...moreContent, ...revocation] },
+  { ...vitest, name: 'revocation', tier: 'all', include: revocation },
   { ...vitest, name: 'more-content', tier: 'ci', include: moreContent },
   {
     ...vitest,

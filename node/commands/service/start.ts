@@ -130,6 +130,7 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
         await setUpFolder(folder, {
           ipfs: 'helia',
           repair: true,
+          manager: bootstrap.length === 0,
           environment,
           randomPorts: flags.randomports
         })

@@ -132,6 +132,7 @@ export async function publicNetwork (
     id: async () => ({ id: libp2p.peerId, addresses: libp2p.getMultiaddrs(), error: '' }),
     connect: async (addresses) => await cluster.connect(addresses),
     peers: () => link.peers(),
+    disconnect: (node) => cluster.disconnect?.(node),
     feed: (nodes) => cluster.feed?.(nodes),
     offer: (cid) => cluster.offer?.(cid),
     stop: async () => {

@@ -14,6 +14,7 @@ import { historyApi } from './history.ts'
 import { invitationsApi } from './invitations.ts'
 import { joinPageApi } from './join-page.ts'
 import { linksApi } from './links.ts'
+import { memberListApi } from './member-list.ts'
 import { nameContentApi } from './name-content.ts'
 import { namesApi } from './names.ts'
 import { peersApi } from './peers.ts'
@@ -42,6 +43,7 @@ export const allRoutes = {
   ...joinPageApi,
   ...linksApi,
   ...nameContentApi,
+  ...memberListApi,
   ...namesApi,
   ...peersApi,
   ...raftApi,

@@ -227,7 +227,7 @@ function createContext (
   const monitor = peersetMonitor(allMetrics, consensus.peerset)
   const calls = createRpcClient({ transport, local, clock })
   const rpc = tracing?.rpc(calls) ?? calls
-  const metrics = new MetricsPublisher({ self, options, connector, monitor, clock, log })
+  const metrics = new MetricsPublisher({ self, options, connector, consensus, monitor, clock, log })
   const identity = (): PingValue => metrics.identity
   const holders = new Holders({ monitor, rpc, clock, random, log })
   const tracker = track(

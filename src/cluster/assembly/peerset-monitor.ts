@@ -6,7 +6,7 @@ import { replacing } from '../../collections/override-methods.ts'
 import type { Peerset } from '../../consensus/consensus.ts'
 import type { Monitor } from '../../monitor/monitor.ts'
 
-export const peersetMonitor = (monitor: Monitor, { has }: Peerset): Monitor =>
+export const peersetMonitor = (monitor: Monitor, { has }: Pick<Peerset, 'has'>): Monitor =>
   has === undefined ? monitor : replacing(monitor, {
     latestValid: (name) => monitor.latestValid(name).filter(({ peer }) => has(peer)),
     alerts: () => monitor.alerts().filter(({ peer }) => has(peer)),

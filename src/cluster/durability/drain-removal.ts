@@ -33,7 +33,9 @@ const maxNamed = 3
 const maxRounds = 5
 export const enableRepair = 'run "ipfs-cluster-service replication enable"'
 
-async function firstCids (pins: AsyncIterable<Pick<BlockedPin, 'cid'>> | readonly BlockedPin[]): Promise<string> {
+export async function firstCids (
+  pins: AsyncIterable<Pick<BlockedPin, 'cid'>> | readonly BlockedPin[]
+): Promise<string> {
   const cids: string[] = []
   for await (const { cid } of pins) {
     if (cids.length === maxNamed) return `${cids.join(', ')} and more pins`

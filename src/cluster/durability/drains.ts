@@ -22,6 +22,7 @@ import {
   DrainRefusedError,
   type DrainRemovalComponents,
   enableRepair,
+  firstCids,
   removeSafely,
   requireOtherReplicas
 } from './drain-removal.ts'
@@ -64,7 +65,7 @@ export class Drains implements Startable {
   #removing: string | undefined
 
   constructor (components: DrainsComponents) {
-    const { options, reconciler } = components
+    const { options, reconciler, consensus: { trust } } = components
     this.#records = new DrainRecords({
       ...components,
       onChange: () => {
@@ -75,7 +76,7 @@ export class Drains implements Startable {
     this.#exchange = new RecordExchange(components, {
       name: 'drain records',
       version: () => this.#records.version,
-      isFor: (peer) => components.consensus.trust.isTrusted(peer),
+      isFor: (peer) => trust.isTrusted(peer) && trust.policy?.holds(peer) !== true,
       send: async (peer, abort) =>
         await this.#records.merge(await timedCall(components, peer, 'Replication.Drains', this.#records.all(), abort))
     })
@@ -193,6 +194,19 @@ export class Drains implements Startable {
   }
 
   /**
+   * Names a few pins whose last replica a peer may hold, even if it is offline. The check relies on statuses, because a
+   * revocation cannot wait until all copies are hashed.
+   */
+  async lastReplicasOn (peer: PeerId, options: AbortOptions): Promise<string> {
+    return await firstCids(new DrainSurvey(this.#components, peer, options).lastReplicas())
+  }
+
+  /** Starts to replace the replicas of a peer that was revoked. */
+  async recordRemoval (peer: PeerId): Promise<void> {
+    await this.#record(peer, 'removed')
+  }
+
+  /**
    * Runs `remove` when this peer leaves by itself. It cannot drain first or force the removal, so that is refused only
    * for a last replica. The check relies on statuses and has a time limit, because a shutdown waits for it.
    */
@@ -270,6 +284,7 @@ export class Drains implements Startable {
   }
 
   async #record (peer: PeerId, state: DrainState): Promise<void> {
+    this.#components.consensus.trust.policy?.requireMember()
     await this.#records.set(peer, state)
     const verb = state === 'gone' ? 'removed' : state === 'ended' ? 'stopped draining' : 'started draining'
     this.#components.log.info(`${verb} peer ${peer.toString()}`)

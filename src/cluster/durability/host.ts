@@ -257,6 +257,7 @@ export class PeerHost implements ReconcilerHost {
     const { consensus, options, isReady, admission, acceptance } = this.#components
     return options.replicationRepair && !options.followerMode && consensus.log.reconciliation !== undefined && isReady()
       && admission?.()?.isAuditor !== false
+      && consensus.trust.policy?.isMember(this.#components.self) !== false
       && (acceptance.known === 'accepted' || consensus.trust.includesSelf?.() !== false)
   }
 

@@ -12,7 +12,7 @@ import { isAuthorizationError } from '../errors.ts'
 const pollInterval = 250
 const maxPolls = 12
 
-const isCrdt = (consensus: Consensus): consensus is CrdtConsensus => 'stats' in consensus
+export const isCrdt = (consensus: Consensus): consensus is CrdtConsensus => 'stats' in consensus
 
 /** Serves `Replication.Heads`. The heads include the changes that wait in a batch. */
 export async function currentHeads ({ consensus }: Pick<PeerContext, 'consensus'>): Promise<readonly CID[]> {

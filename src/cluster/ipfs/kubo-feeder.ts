@@ -166,8 +166,11 @@ export class KuboFeeder {
   }
 
   #feed (): void {
+    const { policy } = this.#components.consensus.trust
     this.#components.feed(
-      [...this.#members.values()].flatMap(({ kubo, isHolder }) => isHolder && typeof kubo === 'object' ? [kubo] : [])
+      [...this.#members.values()].flatMap(({ peer, kubo, isHolder }) =>
+        isHolder && typeof kubo === 'object' && policy?.refuses(peer) !== true ? [kubo] : []
+      )
     )
   }
 }

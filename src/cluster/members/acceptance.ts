@@ -46,6 +46,7 @@ export class Acceptance {
   async check (): Promise<Verdict> {
     const { self, transport, monitor, consensus: { trust }, rpc, clock } = this.#components
     if (trust.includesSelf?.() !== false) return 'accepted'
+    if (trust.policy?.isMember(self) === false) return 'refused'
     const reachable = [...transport.connectedPeers(), ...monitor.latestValid('ping').map(({ peer }) => peer)]
     const listed = new Map(
       reachable.filter((peer) => !peer.equals(self) && trust.isTrusted(peer)).map((peer) => [peer.toString(), peer])
@@ -71,7 +72,8 @@ export class Acceptance {
 
   /** Must be called before each change of the pinset. Rejects if nobody trusts this peer. */
   async require ({ signal }: AbortOptions = {}): Promise<void> {
-    const { self, store } = this.#components
+    const { self, store, consensus } = this.#components
+    consensus.trust.policy?.requireMember()
     const verdict = await this.check()
     if (verdict === 'refused') {
       throw new PinRefusedError(
@@ -88,7 +90,9 @@ export class Acceptance {
 
   /** Raises an alert if the changes that this peer made offline turn out to be ignored. Must be called periodically. */
   async review (): Promise<void> {
-    const { self, store, monitor, log } = this.#components
+    const { self, store, monitor, consensus, log } = this.#components
+    // `trusted_peers` is no remedy for a reader of the member list, which has the alert `diverged` instead.
+    if (consensus.trust.policy?.isMember(self) === false) return void (this.problem = undefined)
     const isStored = this.#hasUnconfirmed === undefined && await store?.has(key) === true
     if (!(this.#hasUnconfirmed ??= isStored)) return
     const verdict = await this.check()

@@ -193,7 +193,7 @@ export class Members {
 
   async #miss (key: string, member: KnownMember, options: AbortOptions): Promise<void> {
     const { self, clock, consensus: { peerset: { has } }, options: { monitorPingInterval } } = this.#components
-    if (has?.(self) === true && !has(member.id)) {
+    if ((has?.(self) === true && !has(member.id)) || this.#isRefused(member.id)) {
       this.#components.transport.forget?.(member.id)
       return this.#drop(key, member)
     }
@@ -210,6 +210,10 @@ export class Members {
     if (this.#known.get(key)?.isHolder === false) this.#drop(key, member)
   }
 
+  #isRefused (peer: PeerId): boolean {
+    return this.#components.consensus.trust.policy?.refuses(peer) === true
+  }
+
   #missed (key: string, member: KnownMember): void {
     if (member.kind === 'tab') this.#drop(key, member)
     else this.#put(key, { ...member, state: 'silent' })
@@ -220,6 +224,7 @@ export class Members {
     const key = peer.toString()
     const member = this.#known.get(key)
     if (member?.isHolder === true || peer.equals(this.#components.self) || this.#removed.has(key)) return
+    if (this.#isRefused(peer)) return
     this.#put(
       key,
       member === undefined

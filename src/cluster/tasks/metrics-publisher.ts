@@ -24,7 +24,9 @@ const ipfsIdTimeout = 5_000
 /** Time in ms after which a storage that does not respond counts as failed. It is shorter than the TTL of a ping. */
 const storageTimeout = 10_000
 
-type Components = Pick<PeerContext, 'self' | 'options' | 'connector' | 'monitor' | 'clock' | 'log'>
+type Components =
+  & Pick<PeerContext, 'self' | 'options' | 'connector' | 'monitor' | 'clock' | 'log'>
+  & Partial<Pick<PeerContext, 'consensus'>>
 
 /** Publishes metrics, and caches the last known IPFS identity. */
 export class MetricsPublisher {
@@ -191,6 +193,7 @@ export class MetricsPublisher {
       reconciler: this.isReconciler,
       storageFailed: !this.#isIpfsUp,
       verifies: this.verifies,
+      memberList: this.#components.consensus?.trust.policy?.version,
       host: this.#components.options.hostId || undefined,
       partial: this.#components.options.tracker?.share !== undefined
     }

@@ -147,14 +147,21 @@ class MerkleCrdtConsensus implements CrdtConsensus {
     const { monitor, peerId, hooks, logger, tracer, onTrusted } = components
     const trust = createTrust(peerId, options.trustedPeers ?? '*', {
       onTrusted,
-      onMore: () => {
+      onMore: (hasReleased) => {
         this.#map.fetchIgnored()
+        if (hasReleased === true) this.#map.resumeSync()
       }
     })
     this.trust = trust
     this.#tracer = tracer
     this.#map = new CrdtMap(
-      { ...components, isTrusted: trust.isTrusted, logger: logger.forComponent('crdt') },
+      {
+        ...components,
+        isTrusted: (peer) => trust.isTrusted(peer) && trust.policy?.holds(peer) !== true,
+        checkWrite: () => trust.policy?.requireMember(),
+        announcesAll: () => trust.policy?.announcesAllHeads === true,
+        logger: logger.forComponent('crdt')
+      },
       {
         ...options,
         topic: topicOf(options.clusterName ?? 'ipfs-cluster'),

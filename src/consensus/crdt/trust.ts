@@ -3,13 +3,13 @@
  * restricted RPC methods.
  */
 import type { PeerId } from '@libp2p/interface'
-import type { Trust, TrustedPeers } from '../consensus.ts'
+import type { Trust, TrustedPeers, TrustPolicy } from '../consensus.ts'
 
 export interface TrustListeners {
   /** Called for each explicitly trusted peer, so that connections to it are kept. */
   readonly onTrusted?: ((peer: PeerId) => void) | undefined
   /** Called when the set of trusted peers may have grown. */
-  readonly onMore: () => void
+  readonly onMore: (hasReleased?: boolean) => void
 }
 
 export function createTrust (
@@ -17,6 +17,7 @@ export function createTrust (
   configured: TrustedPeers,
   { onTrusted = () => {}, onMore }: TrustListeners
 ): Trust {
+  let policy: TrustPolicy | undefined
   let trustsAll = false
   let named = new Set<string>()
   /** Peers trusted at runtime. They stay trusted until the process exits, regardless of the configuration. */
@@ -28,8 +29,17 @@ export function createTrust (
   }
   configure(configured)
   return {
-    isTrusted: (peer) => trustsAll || peer.equals(self) || named.has(peer.toString()) || added.has(peer.toString()),
-    includesSelf: () => named.size === 0 || named.has(self.toString()),
+    isTrusted: (peer) =>
+      (policy?.isMember(peer) ?? (trustsAll || named.has(peer.toString()) || added.has(peer.toString())))
+      || peer.equals(self),
+    includesSelf: () => policy?.isMember(self) ?? (named.size === 0 || named.has(self.toString())),
+    get policy () {
+      return policy
+    },
+    setPolicy: (next, hasReleased) => {
+      policy = next
+      onMore(hasReleased)
+    },
     configure: (peers) => {
       configure(peers)
       onMore()

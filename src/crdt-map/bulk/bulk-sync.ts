@@ -226,6 +226,7 @@ export class BulkSync {
         this.#received += body.length
         const response = decodeSyncResponse(body)
         if (response.kind === 'refusal') return undefined
+        if (!this.#components.isTrusted(peer)) throw new Error('the peer is no longer trusted')
         if (response.kind !== 'end') await incoming.take(response)
         else return await incoming.end()
       }

@@ -347,6 +347,10 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     await this.#network.connect(addresses, options)
   }
 
+  async swarmDisconnect (node: PeerId): Promise<void> {
+    this.#network.disconnect?.(node)
+  }
+
   feed (nodes: readonly IpfsId[]): void {
     this.#network.feed?.(nodes)
   }

@@ -31,6 +31,8 @@ export interface ContentNetwork {
   /** Waits until a node provides the block or the signal aborts. */
   readonly fetch: (cid: CID, options: NetworkFetchOptions) => Promise<Uint8Array>
   readonly connect: (addresses: readonly Multiaddr[], options?: AbortOptions) => Promise<void>
+  /** Forgets a node, and closes the connections to it. This method is optional. */
+  readonly disconnect?: ((node: PeerId) => void) | undefined
   readonly peers: () => readonly PeerId[]
   /**
    * Sets the IPFS nodes that may fetch local content (see `IpfsConnector.feed`). A node that serves either everyone or

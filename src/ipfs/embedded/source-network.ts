@@ -35,6 +35,8 @@ export interface ContentLink {
    * this method.
    */
   readonly reconsider?: ((peer: PeerId) => void) | undefined
+  /** Closes the connections to a peer. This method is optional. */
+  readonly hangUp?: ((peer: PeerId) => void) | undefined
   readonly stop: () => Promise<void>
 }
 
@@ -81,7 +83,7 @@ export class SourceNetwork implements ContentNetwork {
   readonly #remembered = new LruMap<string, Multiaddr>(maxRemembered)
   /** Time of the last failed dial, by peer. */
   readonly #failed = new Map<string, number>()
-  #fed: ReadonlyMap<string, PeerId> = new Map()
+  #fed = new Map<string, PeerId>()
   /** IDs of the IPFS nodes for which an "unreachable" warning has already been logged. */
   readonly #unreachable = new Set<string>()
   #starting: Promise<ContentLink> | undefined
@@ -193,6 +195,14 @@ export class SourceNetwork implements ContentNetwork {
   /** Remembers the addresses for future fetches. */
   async connect (addresses: readonly Multiaddr[]): Promise<void> {
     for (const address of addresses) this.#remembered.set(address.toString(), address)
+  }
+
+  disconnect (node: PeerId): void {
+    this.#fed.delete(node.toString())
+    for (const address of this.#remembered.values()) {
+      if (peerOf(address) === node.toString()) this.#remembered.delete(address.toString())
+    }
+    this.#started?.hangUp?.(node)
   }
 
   /** Sets the IPFS nodes that may fetch blocks from this node, and dials those that are not connected. */

@@ -337,6 +337,10 @@ export class KuboConnector implements IpfsConnector {
     )
   }
 
+  async swarmDisconnect (node: PeerId, options?: AbortOptions): Promise<void> {
+    await this.#http.value(`swarm/disconnect?arg=/p2p/${node.toString()}`, this.#call(options))
+  }
+
   async swarmPeers (options?: AbortOptions): Promise<readonly PeerId[]> {
     return decodeSwarmPeers(await this.#http.value('swarm/peers', this.#call(options)))
   }

@@ -79,6 +79,16 @@ export class Membership {
     })
   }
 
+  /** Stops paying a peer that was revoked. Rejects if a step is left that this peer cannot take. */
+  async revoked (peer: string, options: AbortOptions): Promise<void> {
+    const { ledger } = this.#components
+    const [owner] = await ownersOf(ledger, peer)
+    if (owner?.admission !== undefined && owner.removal === undefined) await this.remove(peer, 'revoked', options)
+    if (ledger.policy?.auditors.includes(peer) === true) {
+      throw new RewardsError(`${peer} is still an auditor. Remove it from the policy`)
+    }
+  }
+
   /** Asks the payer to drain this peer, and then to remove it. The peer is paid until then. */
   async leave (options: AbortOptions): Promise<{ readonly peer: string, readonly left: boolean }> {
     const { self, ledger, reader, intake } = this.#components

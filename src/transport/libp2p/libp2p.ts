@@ -170,7 +170,9 @@ class NodeTransport implements Libp2pTransport {
         this.#dialDiscovered(detail)
       })
     }
-    node.addEventListener('connection:open', () => {
+    node.addEventListener('connection:open', ({ detail }) => {
+      // The peer may have been refused after the connection passed the gater.
+      this.#closeIfRefused(detail)
       this.#streams.touch()
     })
     node.services.pubsub.addEventListener('gossipsub:heartbeat', () => {
@@ -262,6 +264,15 @@ class NodeTransport implements Libp2pTransport {
 
   forget (peer: PeerId): void {
     if (this.#connections.to(peer) === undefined) this.#forgotten.set(peer.toString(), true)
+  }
+
+  refuse (isRefused: (peer: PeerId) => boolean): void {
+    this.#bans.isExcluded = isRefused
+    for (const connection of this.node.getConnections()) this.#closeIfRefused(connection)
+  }
+
+  #closeIfRefused (connection: Connection): void {
+    if (this.#bans.isRefused(connection.remotePeer)) connection.abort(new Error('the remote peer is refused'))
   }
 
   async refusals (): Promise<readonly PeerId[]> {

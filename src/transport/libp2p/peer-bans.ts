@@ -42,6 +42,8 @@ export class PeerBans {
   readonly #now: () => number
   readonly #records = new LruMap<string, Record>(maxPeers)
   readonly #lines: TokenBucket
+  /** Returns true for the peers that are refused whatever their points are. */
+  isExcluded: (peer: PeerId) => boolean = () => false
   #suppressed = 0
   #onBanned: ((peer: PeerId) => void) | undefined
 
@@ -57,7 +59,7 @@ export class PeerBans {
   }
 
   isRefused (peer: PeerId): boolean {
-    return (this.#records.get(peerKey(peer))?.refusedUntil ?? -Infinity) > this.#now()
+    return this.isExcluded(peer) || (this.#records.get(peerKey(peer))?.refusedUntil ?? -Infinity) > this.#now()
   }
 
   /** Sets the listener that is called when a peer is banned. */

@@ -175,7 +175,7 @@ export class Actions {
       const { online } = await drains.status(leaving.id)
       await peer.peerRemove(leaving.id)
       life.check()
-      await this.#discard(leaving, online ? 'deleted' : 'damaged')
+      await this.discard(leaving, online ? 'deleted' : 'damaged')
     })
   }
 
@@ -202,7 +202,7 @@ export class Actions {
       await this.#cluster.within(async () => this.members.some(isFetching), 2 * minute, 10)
       await clock.advance(dice.below(300))
     }
-    await this.#discard(member, 'damaged')
+    await this.discard(member, 'damaged')
     if (!dice.chance(0.5)) return
     this.run(dice.of(this.members), `remove ${member.name}`, async ({ peer }) => {
       await clock.sleep(2 * minute)
@@ -272,7 +272,8 @@ export class Actions {
     this.#cluster.note(`the clock of ${member.name} is ${member.clock.skew / minute} min ahead`)
   }
 
-  async #discard (member: Member, cause: 'deleted' | 'damaged'): Promise<void> {
+  /** Ends a peer for good. `beforeEnd` runs when the peer no longer counts as a member, but still runs. */
+  async discard (member: Member, cause: 'deleted' | 'damaged', beforeEnd?: () => Promise<void>): Promise<void> {
     if (!this.members.includes(member) || this.members.length === 1) return
     this.#cluster.note(`${member.name} is gone for good`)
     this.members.splice(this.members.indexOf(member), 1)
@@ -282,6 +283,7 @@ export class Actions {
       const isKnown = await Promise.all(this.members.map(async (other) => await hasPin(other, file)))
       if (cause === 'damaged' && isKnown.includes(false)) this.#oracle.beginRemoval(file)()
     }
+    if (beforeEnd !== undefined) await beforeEnd()
     await member.crash(false)
     member.ipfs.blocks.empty(cause)
   }

@@ -19,6 +19,7 @@ import { silentNetwork } from '../../doubles/silent-network.ts'
 import { Disk, FragileStore } from '../simulation/fragile-store.ts'
 import type { SimIpfs, SimProcess } from '../simulation/sim-member.ts'
 import { BlockDisk, largeDisk } from './block-disk.ts'
+import { SimMembership } from './sim-membership.ts'
 
 /** Shorter than the defaults of an hour and a month, so that a seed covers several of each. In ms. */
 export const gracePeriod = 10 * 60_000
@@ -32,6 +33,8 @@ export class EmbeddedIpfs implements SimIpfs {
   readonly settings = { repair: true, budget: 0 }
   /** Whether the next start resumes pending unpins as a tab does, without the pin editor. */
   unpinsLikeTab = false
+  /** Whether the next start has a member list, and whether the peer has its private key. */
+  listRole: 'manager' | 'member' | undefined
   /** Called with the peer of each start, before it starts. */
   onCreated: (peer: ClusterPeer) => void = () => {}
   /** Called when the peer unpins a CID from its store, or stops protecting an upload that others hold. */
@@ -45,6 +48,7 @@ export class EmbeddedIpfs implements SimIpfs {
   /** The bytes of content that this peer has fetched from others. */
   fetchedBytes = 0
   #peer: ClusterPeer | undefined
+  #membership: SimMembership | undefined
   #links: PrivateLinks | undefined
 
   constructor (clock: Clock, random: () => number) {
@@ -62,13 +66,20 @@ export class EmbeddedIpfs implements SimIpfs {
     return this.#links
   }
 
+  get membership (): SimMembership {
+    if (this.#membership === undefined) throw new Error('the peer has no member list')
+    return this.#membership
+  }
+
   get replication (): Replication {
     const { replication } = this.peer
     if (replication === undefined) throw new Error('the peer has no replication service')
     return replication
   }
 
-  createPeer ({ components, options, store, life }: SimProcess): ReturnType<SimIpfs['createPeer']> {
+  createPeer (process: SimProcess): ReturnType<SimIpfs['createPeer']> {
+    const { components, options, store, life } = process
+    const membership = this.#membership = this.listRole && new SimMembership(process, () => this.listRole === 'manager')
     const { transport, clock } = components
     const { repair, budget } = this.settings
     const shared = { clock, logger: silentLogger }
@@ -95,7 +106,8 @@ export class EmbeddedIpfs implements SimIpfs {
         ...components,
         connector,
         store,
-        services: [...components.services ?? [], members],
+        monitor: membership?.components.monitor,
+        services: [...membership?.components.services ?? [], ...components.services ?? [], members],
         pinEditor: this.unpinsLikeTab ? undefined : pinEditor({ keepsVersion: (cid) => this.links.isLinked(cid) })
       },
       {
@@ -112,7 +124,15 @@ export class EmbeddedIpfs implements SimIpfs {
     const ready = async (): Promise<void> => await peer.ready()
     const scrub = new Scrub({ ...peer.context, store, measures: newMeasures(), ready }, scrubInterval)
     this.#links = new PrivateLinks({ peer, store, openness: () => ({ servesAll: false, kubo: false }) })
-    return { peer, services: [scrub, this.#links, ...this.unpinsLikeTab ? [tabUnpins(peer.context)] : []] }
+    return {
+      peer,
+      services: [
+        scrub,
+        this.#links,
+        ...membership?.servicesOf(peer) ?? [],
+        ...this.unpinsLikeTab ? [tabUnpins(peer.context)] : []
+      ]
+    }
   }
 
   #count<Bytes extends Uint8Array | undefined> (bytes: Bytes): Bytes {

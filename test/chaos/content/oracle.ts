@@ -16,6 +16,7 @@ export type Rule =
   | 'bin'
   | 'names'
   | 'traffic'
+  | 'revocation'
 export type Violate = (rule: Rule, text: string) => void
 
 interface Promised {

@@ -11,6 +11,7 @@ import type { Member } from './actions.ts'
 import { EmbeddedIpfs } from './embedded-ipfs.ts'
 import { addArguments, type SimFile } from './files.ts'
 import { withSimulatedGlobals } from './globals.ts'
+import { inviteAll, useMemberList } from './revocation.ts'
 
 export const minute = 60_000
 
@@ -19,6 +20,8 @@ export interface ScriptOptions {
   readonly peers?: number | undefined
   /** @default true */
   readonly repair?: boolean | undefined
+  /** Lists all peers as members, with the first as the manager. @default false */
+  readonly memberList?: boolean | undefined
   readonly crdt?: CrdtConsensusOptions | undefined
 }
 
@@ -102,7 +105,9 @@ export async function scripted (
   if (a === undefined || b === undefined || c === undefined) throw new Error('a script needs two peers')
   await withSimulatedGlobals(cluster.clock, seededRandom(1), async () => {
     try {
+      if (options.memberList === true) useMemberList(cluster)
       await cluster.start()
+      if (options.memberList === true) await script.run(inviteAll(cluster))
       await script.wait(minute)
       await steps(script, a, b, c)
     } finally {

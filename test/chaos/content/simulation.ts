@@ -16,6 +16,7 @@ import { HealthCheck } from './health-check.ts'
 import { LinkActions } from './links.ts'
 import { NameActions } from './names.ts'
 import { Oracle, type Rule, type Violate } from './oracle.ts'
+import { inviteAll, Revocations, useMemberList } from './revocation.ts'
 import { Rotation } from './rotation.ts'
 
 /**
@@ -49,7 +50,8 @@ export const features = [
   'erase',
   'backup',
   'names',
-  'links'
+  'links',
+  'revocation'
 ] as const
 export type Feature = typeof features[number]
 
@@ -62,7 +64,8 @@ function stepsOf (
   cluster: SimCluster<EmbeddedIpfs>,
   actions: Actions,
   names: NameActions,
-  links: LinkActions
+  links: LinkActions,
+  revocations: Revocations
 ): Partial<Record<Feature, readonly Step[]>> {
   const { dice } = cluster
   const shared = (...acts: ReadonlyArray<Parameters<typeof cluster.act>[0]>): Step[] =>
@@ -76,6 +79,7 @@ function stepsOf (
       (member) => names.restore(member)
     ],
     links: [(member) => links.create(member), (member) => links.create(member), (member) => links.revoke(member)],
+    revocation: [async (member) => await revocations.revoke(member)],
     set: [(member) => actions.set(member)],
     remove: [(member) => actions.remove(member), (member) => actions.restore(member)],
     erase: [(member) => actions.erase(member), (member) => actions.dropOrphans(member)],
@@ -112,7 +116,8 @@ function stepsOf (
 /** Runs one seed. `chosen` replaces the features that the seed would draw. */
 export async function simulateContent (seed: number, chosen?: readonly Feature[]): Promise<Outcome> {
   const dice = new RandomSource(seed)
-  const drawn = features.filter(() => dice.chance(0.25))
+  // Revocation takes no random number, so that the other seeds keep their events.
+  const drawn = features.filter((name) => name === 'revocation' ? seed % 4 === 0 : dice.chance(0.25))
   const used = chosen ?? drawn
   const [members, steps] = [dice.between(3, 6), dice.between(15, 40)]
   const batching = used.includes('batching') ? { maxBatchSize: 100, maxBatchAge: 5_000 } : undefined
@@ -139,9 +144,12 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
   const actions = new Actions(cluster, oracle, files)
   const names = new NameActions(cluster, oracle, actions, violate)
   const links = new LinkActions(cluster, actions, files)
+  const revocations = new Revocations(cluster, actions, violate)
+  const revokes = used.includes('revocation')
+  if (revokes) useMemberList(cluster)
   const health = new HealthCheck(cluster, oracle, actions, violate)
   const add: Step = (member) => actions.add(member, used.includes('expiry'))
-  const optional = stepsOf(cluster, actions, names, links)
+  const optional = stepsOf(cluster, actions, names, links, revocations)
   const others = used.flatMap((name) => optional[name] ?? [])
   const step = async (): Promise<void> =>
     await (others.length === 0 || dice.chance(0.3) ? add : dice.of(others))(dice.of(actions.members))
@@ -157,6 +165,7 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
     try {
       const delays = [0, 10, 200, 1_000, 5_000, 20_000, 60_000, 180_000]
       await cluster.start()
+      if (revokes) await cluster.complete('invitations', inviteAll(cluster))
       // Most faults matter only once there is content, and an allocation needs the metrics of the other peers.
       await clock.advance(40_000)
       for (const _ of files) await add(dice.of(actions.members))
@@ -170,6 +179,7 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
       await health.expectRepair()
       agreedAfter = clock.now() - healedAt
       await health.expectQuiet()
+      if (revokes) await revocations.expectEnforced()
       await names.expectKept()
       await links.expectAgreement(used.some((name) => removesPins.includes(name)))
       // Whatever is unpinned by mistake is lost at the next collection.

@@ -75,6 +75,9 @@ export class FragileTransport implements Transport, AddressBook {
   penalize (peer: PeerId, offence: string, points: number): void {
     this.#inner.penalize(peer, offence, points)
   }
+  refuse (isRefused: (peer: PeerId) => boolean): void {
+    if (!this.#life.isDead) this.#inner.refuse?.(isRefused)
+  }
   bandwidth (): ReturnType<Transport['bandwidth']> {
     return this.#inner.bandwidth()
   }

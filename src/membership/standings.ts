@@ -1,0 +1,55 @@
+/** Describes the rights of the known and the listed peers, and whether they enforce the member list. */
+import type { PeerContext } from '../cluster/components.ts'
+import type { Member } from '../cluster/types.ts'
+import { peerIdFromText } from '../encoding/peer-ids.ts'
+import type { ListSync } from './list-sync.ts'
+import type { MemberList } from './member-list.ts'
+import type { PeerStanding, RemainingAccess } from './types.ts'
+
+export function standingsOf (
+  { self, monitor, consensus: { trust } }: PeerContext,
+  members: readonly Member[],
+  list: MemberList,
+  sync: ListSync
+): readonly PeerStanding[] {
+  const known = new Map(members.map((member) => [member.id.toString(), member]))
+  // A peer that has just joined has a ping before it is among the members.
+  const pinging = new Set(monitor.latestValid('ping').map(({ peer }) => peer.toString()))
+  return Array.from(new Set([...known.keys(), ...pinging, ...list.peers().map(({ id }) => id)]), (id) => {
+    const member = known.get(id)
+    const peer = member?.id ?? peerIdFromText(id)
+    const ping = monitor.latestPing(peer)
+    const version = peer.equals(self) ? list.version : sync.versionOf(peer)
+    const withKey = version === list.version ? 'current' : 'outdated'
+    const writes = trust.policy?.isMember(peer) ?? trust.isTrusted(peer)
+    return {
+      id,
+      name: member?.name || list.get(id)?.name || (ping?.peerName ?? ''),
+      role: list.roleOf(id),
+      access: list.refuses(id) ? 'none' : writes ? 'write' : 'read',
+      kind: member?.kind,
+      online: member === undefined ? pinging.has(id) : member.state === 'present',
+      list: list.sharesKeyWith(version) ? withKey : (version ?? ping) === undefined ? 'unknown' : 'none'
+    }
+  })
+}
+
+export function remainingAccess (
+  { monitor, connector }: PeerContext,
+  { mode }: MemberList,
+  standings: readonly PeerStanding[]
+): RemainingAccess {
+  const admitted = standings.filter(({ access }) => access !== 'none')
+  const peers = admitted.filter(({ list }) => list === 'none')
+  // The ping of a Go peer has no instance ID, and that of a private embedded store has no IPFS addresses.
+  const kubo = connector.feed === undefined || admitted.some(({ id }) => {
+    const ping = monitor.latestPing(peerIdFromText(id))
+    return ping !== undefined && (ping.instance === undefined || ping.ipfsAddresses.length > 0)
+  })
+  return {
+    read: mode !== 'closed' ? 'yes' : peers.length > 0 ? 'through_peers' : 'no',
+    write: peers.some(({ access }) => access === 'write') ? 'everywhere' : peers.length > 0 ? 'on_peers' : 'no',
+    peers,
+    kubo
+  }
+}

@@ -1,0 +1,42 @@
+/** The requests and results of the commands that change the member list. */
+import type { Mode, Role } from './records.ts'
+
+export type Access = 'write' | 'read' | 'none'
+
+export interface PeerStanding {
+  readonly id: string
+  readonly name: string
+  readonly role?: Role | undefined
+  readonly access: Access
+  readonly kind?: 'server' | 'tab' | undefined
+  readonly online: boolean
+  /** The state of the peer's own copy of the list. */
+  readonly list: 'current' | 'outdated' | 'none' | 'unknown'
+}
+
+/** The peer IDs give the roles of unlisted peers, and apply only if the mode changes. */
+export interface Decisions {
+  readonly members?: readonly string[] | undefined
+  readonly readers?: readonly string[] | undefined
+  readonly unlisted?: readonly string[] | undefined
+  readonly force?: boolean | undefined
+  readonly dryRun?: boolean | undefined
+}
+
+/** What a revoked peer can still do. `peers` are those that lack the list. */
+export interface RemainingAccess {
+  readonly read: 'no' | 'through_peers' | 'yes'
+  readonly write: 'no' | 'on_peers' | 'everywhere'
+  readonly peers: readonly PeerStanding[]
+  readonly kubo: boolean
+}
+
+export interface ChangeResult {
+  readonly mode: Mode
+  readonly previousMode: Mode
+  readonly undecided: readonly PeerStanding[]
+  readonly demoted: readonly PeerStanding[]
+  readonly unconfirmed: readonly PeerStanding[]
+  readonly remaining?: RemainingAccess | undefined
+  readonly warnings: readonly string[]
+}
