@@ -10,6 +10,7 @@ import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import { decodeIndex } from '../../node/backup/car-index.ts'
 import { readInvitation } from '../../node/commands/service/join/invitation-text.ts'
+import { decodeInvitations, encodeInvitations } from '../../node/invitations/invitations-file.ts'
 import { readManifest } from '../../node/store/level-manifest.ts'
 import { readTable as readLevelTable } from '../../node/store/level-table.ts'
 import { uncompress } from '../../node/store/snappy.ts'
@@ -72,6 +73,7 @@ import { unixFsNode } from '../../src/ipfs/dag/unixfs-node.ts'
 import * as kubo from '../../src/ipfs/kubo/responses.ts'
 import { decodeBinKey } from '../../src/ipfs/space/bin.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../src/join/join-link.ts'
+import { decodeWelcome, encodeWelcome } from '../../src/join/welcome.ts'
 import { decodeRecords as decodeMemberRecords } from '../../src/membership/records.ts'
 import { decodeMetric, encodeMetric } from '../../src/monitor/metric-codec.ts'
 import { decodePingValue, encodePingValue } from '../../src/monitor/ping-value.ts'
@@ -120,6 +122,7 @@ const bodyOf = (frame: Uint8Array): Uint8Array => frame.subarray(4)
 const node = CID.createV1(dagPb.code, cid.multihash)
 const address = `/ip4/127.0.0.1/tcp/9098/ws/p2p/${peer.toString()}`
 
+const invitation = { key: 'cd'.repeat(32), clusterKey: 'a'.repeat(16), expiresAt: 2e12 }
 const link = {
   clusterName: 'ipfs-cluster',
   secret: 'a'.repeat(64),
@@ -612,8 +615,20 @@ const files: readonly Decoder[] = [
   ofText(
     'invitation',
     ['InvalidJoinLinkError', 'InvalidConfigError'],
-    () => [encodeJoinFragment(link).slice('join='.length), address],
+    () => [encodeJoinFragment(link).slice('join='.length), encodeJoinFragment({ ...link, invitation }), address],
     readInvitation
+  ),
+  {
+    name: 'welcome',
+    errors: ['InvalidJoinLinkError', 'InvitationError'],
+    seeds: () => [encodeWelcome({ link: { ...link, secret: invitation.key }, members: '[]' })],
+    decode: decodeWelcome
+  },
+  ofText(
+    'invitations.json',
+    ['InvalidValueError', 'DecodeError'],
+    () => [encodeInvitations([{ ...invitation, id: '01', role: 'member', uses: 1, joined: [] }])],
+    decodeInvitations
   ),
   {
     name: 'config',
