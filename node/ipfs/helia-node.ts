@@ -16,26 +16,22 @@ import type { Measures } from '../../src/observations/measures.ts'
 import { contentNode, type ContentNodeComponents } from './content-node.ts'
 import { ipfsIdentity } from './ipfs-identity.ts'
 import type { PublicNode, PublicNodeComponents } from './public/public-node.ts'
-import { StoreDisk } from './store-disk.ts'
+import { StoreDisk, type StoreDiskOptions } from './store/store-disk.ts'
 
 export interface HeliaNodeComponents {
   readonly logger: ComponentLogger
   readonly members?: MemberBlocks | undefined
   readonly limits?: BandwidthLimits | undefined
   readonly measures?: Measures | undefined
-  /** Receives the block storage, whose limit can be changed while it is in use. */
-  readonly onOpen?: ((storage: { storageMax: bigint }) => void) | undefined
+  /** Receives the block storage, whose limit can be changed while it is in use, and a function that lists its problems. */
+  readonly onOpen?: ((storage: { storageMax: bigint }, problems: () => readonly string[]) => void) | undefined
   /** Receives the started node on the public IPFS network. */
   readonly onPublicNode?: ((node: PublicNode) => void) | undefined
 }
 
-export interface HeliaNodeOptions extends ServerStoreOptions {
+export interface HeliaNodeOptions extends ServerStoreOptions, StoreDiskOptions {
   /** The folder that remembers the store's ID. @default the store's own folder */
   readonly peerFolder?: string | undefined
-  /** Storage limit in bytes. @default 10 GB */
-  readonly storageMax?: bigint | undefined
-  /** Whether acknowledged data must survive a power loss, and not only a killed process. @default true */
-  readonly sync?: boolean | undefined
   /** The settings of the node on the public IPFS network. @default content is exchanged only within the cluster */
   readonly publicNetwork?: HeliaConfig | undefined
   /** With `publicNetwork`, the blocks that anyone may fetch. @default no block is public */
@@ -110,8 +106,8 @@ export async function openHelia (
   const { storage, store } = disk
   try {
     // Without its disk, the node uses a temporary identity until the peer restarts.
-    const key = disk.isOpen ? await ipfsIdentity(join(folder, 'identity.json')) : await generateKeyPair('Ed25519')
-    onOpen?.(storage)
+    const key = disk.hasDisk ? await ipfsIdentity(join(folder, 'identity.json')) : await generateKeyPair('Ed25519')
+    onOpen?.(storage, () => disk.problems())
     const publicNode = options.publicNetwork
       && await startPublicNode(
         folder,

@@ -46,7 +46,7 @@ export async function openConnector (
   ipfs: Config['ipfsConnector']
 ): Promise<OpenedConnector> {
   if (ipfs.kind === 'helia') {
-    const { storageMax, network, pinTimeout, gcInterval, sync } = ipfs.helia
+    const { storageMax, network, pinTimeout, gcInterval, sync, format } = ipfs.helia
     const publicNetwork = network === 'public' ? ipfs.helia : undefined
     const options = {
       storageMax: BigInt(storageMax),
@@ -54,6 +54,7 @@ export async function openConnector (
       pinTimeout,
       gcInterval,
       sync,
+      format,
       sources,
       publicBlocks
     }

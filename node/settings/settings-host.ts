@@ -15,7 +15,7 @@ import { storageUseOf } from '../../src/settings/storage-use.ts'
 import type { SettingName, Settings } from '../../src/settings/types.ts'
 import type { Folder } from '../folder/folder.ts'
 import { addToken, readTokens, removeToken } from '../folder/tokens.ts'
-import { blocksFolder } from '../ipfs/pins-folder.ts'
+import { blocksFolder } from '../ipfs/store/layout.ts'
 import { diskFree } from '../system/disk-free.ts'
 import type { ConfigFile } from './config-file.ts'
 

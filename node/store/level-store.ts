@@ -3,6 +3,7 @@ import { ClassicLevel } from 'classic-level'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { TaskGroup } from '../../src/async/task-group.ts'
 import type { AbortOptions } from '../../src/component.ts'
+import { StoreError } from '../../src/store/errors.ts'
 import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../src/store/store.ts'
 import { prefixRange, rangeAfter } from '../../src/store/store.ts'
 import { chownToFolder, makeFolder } from '../system/chown.ts'
@@ -20,6 +21,8 @@ export interface LevelStoreOptions {
   readonly cacheSize?: number | undefined
   /** Bytes of writes collected before they go to a sorted file. @default 16 MiB */
   readonly writeBufferSize?: number | undefined
+  /** Frees space when the disk is full. The failed open or write is then tried once more. @default it fails */
+  readonly onFull?: (() => Promise<void>) | undefined
 }
 
 type Database = ClassicLevel<string, Uint8Array>
@@ -36,6 +39,20 @@ const maxOpenFiles = 100
 
 /** Opens or creates the store in `folder`. Throws StoreError if it is locked or damaged, or the disk is full. */
 export async function openLevelStore (folder: string, options: LevelStoreOptions = {}): Promise<Store> {
+  return await retryIfFull(options, async () => await openOnce(folder, options))
+}
+
+async function retryIfFull<T> ({ onFull }: LevelStoreOptions, write: () => Promise<T>): Promise<T> {
+  try {
+    return await write()
+  } catch (error) {
+    if (onFull === undefined || !(error instanceof StoreError && error.reason === 'full')) throw error
+    await onFull()
+    return await write()
+  }
+}
+
+async function openOnce (folder: string, options: LevelStoreOptions): Promise<Store> {
   let inDoubt = false
   try {
     await finishReplacing(folder)
@@ -57,7 +74,7 @@ export async function openLevelStore (folder: string, options: LevelStoreOptions
     await chownStore(folder)
     const mayHaveGaps = await hasDropped(folder) || inDoubt
     await markOpen(folder, mayHaveGaps)
-    return new LevelStore(folder, database, options.sync ?? false, mayHaveGaps)
+    return new LevelStore(folder, database, options, mayHaveGaps)
   } catch (error) {
     await database.close()
     throw openError(folder, error)
@@ -74,7 +91,7 @@ class LevelStore implements Store {
   readonly #folder: string
   readonly #database: Database
   readonly #gets: GroupedGets<string, Uint8Array | undefined>
-  readonly #sync: boolean
+  readonly #options: LevelStoreOptions
   /** Each promise resolves when its iterator has closed. */
   readonly #openIterators = new Set<Promise<void>>()
   /** `#written` counts the batches written so far. `#synced` counts how many of them are known to be on disk. */
@@ -91,11 +108,11 @@ class LevelStore implements Store {
   readonly #tasks = new TaskGroup()
   #closed = false
 
-  constructor (folder: string, database: Database, sync: boolean, mayHaveGaps: boolean) {
+  constructor (folder: string, database: Database, options: LevelStoreOptions, mayHaveGaps: boolean) {
     this.#folder = folder
     this.#database = database
     this.#gets = new GroupedGets((key) => database.getSync(key), (keys) => database.getMany(keys))
-    this.#sync = sync
+    this.#options = options
     this.mayHaveGaps = mayHaveGaps
   }
 
@@ -122,7 +139,11 @@ class LevelStore implements Store {
   async batch (operations: readonly StoreOperation[], options: BatchOptions = {}): Promise<void> {
     options.signal?.throwIfAborted()
     if (operations.length === 0) return
-    const sync = options.sync ?? this.#sync
+    const sync = options.sync ?? this.#options.sync ?? false
+    await retryIfFull(this.#options, async () => await this.#write(operations, sync))
+  }
+
+  async #write (operations: readonly StoreOperation[], sync: boolean): Promise<void> {
     await this.mend()
     await this.#run(async () => {
       try {
@@ -145,7 +166,10 @@ class LevelStore implements Store {
    */
   async mend (): Promise<void> {
     if (!this.#broken || this.#closed) return
-    await this.#tasks.singleFlight('reopen', async () => await this.#reopen())
+    await this.#tasks.singleFlight(
+      'reopen',
+      async () => await retryIfFull(this.#options, async () => await this.#reopen())
+    )
   }
 
   async compact (prefix: string): Promise<void> {

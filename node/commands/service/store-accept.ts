@@ -1,5 +1,5 @@
 /** `ipfs-cluster-service store accept`: makes the peer use the folders that are now in the place of its store. */
-import { acceptStore } from '../../ipfs/store-id.ts'
+import { acceptStore } from '../../ipfs/store/store-id.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 import { loadConfig } from './folder-access.ts'

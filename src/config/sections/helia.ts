@@ -16,6 +16,8 @@ export const defaultPublicListen: readonly Multiaddr[] = ['/ip4/0.0.0.0', '/ip6/
   multiaddr(`${host}/tcp/${defaultPublicPort}`)
 )
 
+export const defaultStoreFormat: 'files' | 'packs' = 'files'
+
 const defaultBootstrap: readonly Multiaddr[] = [
   '/dnsaddr/bootstrap.libp2p.io/p2p/QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezGAJN',
   '/dnsaddr/bootstrap.libp2p.io/p2p/QmbLHAnMoJPWSCR5Zhtx6BHJX9KiKNN6tpvbUcqanj75Nb',
@@ -91,6 +93,11 @@ export const heliaSchema = schema({
   relayServer: flag(false, publicSetting),
   /** The folder for blocks and pins. */
   folder: text('helia', { extension, zeroIsDefault: true }),
+  /**
+   * The [format](../storage.md#packs-and-block-files) of a new store: `packs`, or `files` for one file per block. An
+   * existing store changes only with `store convert`.
+   */
+  format: field(oneOf('files', 'packs'), defaultStoreFormat, { extension, hide: 'at default' }),
   /**
    * Whether to call fsync, so that added and pinned content survives a power loss. If false, it survives only a killed
    * process.

@@ -4,7 +4,7 @@ import type { DeltaBlock } from '../../../../src/crdt/block.ts'
 import type { StoreError } from '../../../../src/store/errors.ts'
 import { refuseForeign } from '../../../folder/foreign-store.ts'
 import { repairState, repairStore } from '../../../folder/repair-state.ts'
-import { pinsFolder } from '../../../ipfs/pins-folder.ts'
+import { repairEmbeddedStore } from '../../../ipfs/store/repair.ts'
 import type { ServiceContext } from '../context.ts'
 import { doing } from '../context.ts'
 import { writeOut } from '../output.ts'
@@ -79,7 +79,7 @@ export async function crdtRepair (context: ServiceContext): Promise<void> {
     if (raft === undefined) await doing('opening the datastore', async () => await refuseForeign(folder, config))
     if (ipfs.kind === 'helia') {
       await doing('repairing the pins of the embedded store', async () => {
-        await repairStore(pinsFolder(folder.at(ipfs.helia.folder)), { onDamage })
+        await repairEmbeddedStore(folder.at(ipfs.helia.folder), { onDamage })
       })
     }
     return await doing('repairing the datastore', async () => {

@@ -1,0 +1,66 @@
+/**
+ * The disks of a pack store. The `store disk` commands edit the list. The process that has the store open applies it
+ * within seconds, and responds with a report.
+ */
+import { join, resolve } from 'node:path'
+import { errorText } from '../../../src/component.ts'
+import { checked, type Infer, listOf, mark, optional, struct, text } from '../../../src/encoding/json-codec.ts'
+import { readIfExists } from '../../system/files.ts'
+import { writeDurably } from './layout.ts'
+
+export const maxDisks = 256
+/** Relative to the store, so that the store can be moved. */
+export const firstDisk = 'blocks/packs'
+
+const listedDisk = struct({
+  folder: checked(text, (folder) => folder !== '', 'must not be empty'),
+  /** The real path of the store that added the disk. It keeps a copy of that store from using the disk too. */
+  addedBy: optional(text),
+  emptying: mark
+})
+const diskList = checked(
+  listOf(listedDisk),
+  ({ length }) => length > 0 && length <= maxDisks,
+  `must list 1 to ${maxDisks} disks`
+)
+const diskReport = struct({
+  /** The `fileVersion` of the list that is in effect. */
+  version: text,
+  problems: listOf(text)
+})
+
+export type ListedDisk = Infer<typeof listedDisk>
+export type DiskReport = Infer<typeof diskReport>
+
+export const decodeDiskList = (json: string): readonly ListedDisk[] => diskList.decode(JSON.parse(json), 'disks')
+export const decodeDiskReport = (json: string): DiskReport => diskReport.decode(JSON.parse(json), 'report')
+
+export const diskListFile = (store: string): string => join(store, 'disks.json')
+export const diskReportFile = (store: string): string => join(store, 'disks-report.json')
+export const pathOfDisk = (store: string, { folder }: ListedDisk): string => resolve(store, folder)
+export const hasAddedDisks = (disks: readonly ListedDisk[]): boolean => disks.some(({ folder }) => folder !== firstDisk)
+
+export async function readDisks (store: string): Promise<readonly ListedDisk[]> {
+  const json = await readIfExists(diskListFile(store))
+  try {
+    const disks = json === undefined ? [{ folder: firstDisk }] : decodeDiskList(json)
+    if (new Set(disks.map((disk) => pathOfDisk(store, disk))).size === disks.length) return disks
+    throw new Error('it lists a folder twice')
+  } catch (cause) {
+    const remedy = 'Correct it, or delete it and add the disks again'
+    throw new Error(`${diskListFile(store)} is damaged: ${errorText(cause)}. ${remedy}`, { cause })
+  }
+}
+
+export async function writeDisks (store: string, disks: readonly ListedDisk[]): Promise<void> {
+  await writeDurably(diskListFile(store), JSON.stringify(diskList.encode(disks), undefined, 2))
+}
+
+/** Returns undefined if there is no readable report. */
+export const readReport = async (store: string): Promise<DiskReport | undefined> =>
+  await readIfExists(diskReportFile(store)).then((json = '') => decodeDiskReport(json)).catch(() => undefined)
+
+export async function writeReport (store: string, report: DiskReport): Promise<void> {
+  const json = JSON.stringify(report)
+  if (json !== JSON.stringify(await readReport(store))) await writeDurably(diskReportFile(store), json)
+}

@@ -1,0 +1,71 @@
+/** The paths inside `ipfs_connector.helia.folder`, and the format that they reveal. */
+import type { Stats } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { HeliaConfig } from '../../../src/config/sections/helia.ts'
+import { namesIn } from '../../store/level-folder.ts'
+import { makeFolder } from '../../system/chown.ts'
+import { codeOf, writeAtomic } from '../../system/files.ts'
+import { syncFolder } from '../../system/fsync-directory.ts'
+
+export type StoreFormat = HeliaConfig['format']
+
+export interface StoreFolders {
+  readonly peer: string
+  /** The resolved `ipfs_connector.helia.folder`. */
+  readonly store: string
+}
+
+export const blocksFolder = (store: string): string => join(store, 'blocks')
+/** The first disk of a pack store. */
+export const packsFolder = (store: string): string => join(store, 'blocks', 'packs')
+export const indexFolder = (store: string): string => join(store, 'index')
+/** The pin database of a store with block files. A pack store has a plain file in its place. */
+export const pinsFolder = (store: string): string => join(store, 'pins')
+export const recordsFolder = (store: string, format: StoreFormat): string =>
+  format === 'packs' ? join(store, 'records') : pinsFolder(store)
+/** Exists from the start of a conversion until its end. */
+export const conversionMarker = (store: string): string => join(store, 'converting')
+
+/** Returns the start of a `store` command for this peer, for use in messages. */
+export const storeCommand = (peer: string): string => `ipfs-cluster-service -c "${peer}" store`
+
+export const statIfExists = async (path: string): Promise<Stats | undefined> =>
+  await stat(path).catch((error: unknown) => {
+    if (codeOf(error) !== 'ENOENT') throw error
+    return undefined
+  })
+
+/** Returns undefined for a new store. Any remaining part reveals the format, because the others may have been lost. */
+export async function formatOf (store: string): Promise<StoreFormat | undefined> {
+  if (await statIfExists(recordsFolder(store, 'packs')) !== undefined) return 'packs'
+  const pins = await statIfExists(pinsFolder(store))
+  if (pins !== undefined) return pins.isDirectory() ? 'files' : 'packs'
+  const names = await namesIn(blocksFolder(store))
+  return names.includes('packs') ? 'packs' : names.some(({ length }) => length === 2) ? 'files' : undefined
+}
+
+export async function refuseHalfConverted ({ peer, store }: StoreFolders): Promise<void> {
+  if (await statIfExists(conversionMarker(store)) === undefined) return
+  throw new Error(
+    `the conversion of ${store} is not finished. Run \`${storeCommand(peer)} convert packs\`, or \`convert files\``
+  )
+}
+
+/** Replaces a small file of the store, so that the change survives a power loss. */
+export async function writeDurably (path: string, text: string): Promise<void> {
+  await writeAtomic(path, `${text}\n`, 0o644)
+  await syncFolder(join(path, '..'))
+}
+
+/** Creates the plain file that stops the releases up to 0.3.0, which cannot read packs. */
+export async function stopEarlierReleases (store: string): Promise<void> {
+  const path = pinsFolder(store)
+  const found = await statIfExists(path)
+  if (found?.isDirectory() === true) {
+    throw new Error(`${store} has two pin databases: "records" for packs, and "pins" for block files. Move one away`)
+  }
+  if (found !== undefined) return
+  await makeFolder(store)
+  await writeDurably(path, 'This store uses packs. Keep this file: it stops pinswarm 0.3.0 and earlier.')
+}

@@ -1,0 +1,71 @@
+/** Opens the packs of a store together with their index, and replaces an index that is damaged. */
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { errorText } from '../../../src/component.ts'
+import { StoreError } from '../../../src/store/errors.ts'
+import { namesIn } from '../../store/level-folder.ts'
+import { openLevelStore } from '../../store/level-store.ts'
+import { isStoreFile } from '../../store/replace-store.ts'
+import { PackBlocks, type PackComponents, type PackOptions } from '../packs/pack-blocks.ts'
+import { IndexDamagedError } from '../packs/pack-index.ts'
+import { indexFolder } from './layout.ts'
+import type { Reserves } from './reserves.ts'
+
+export interface OpenPacksComponents extends Omit<PackComponents, 'index'> {
+  readonly reserves: Reserves
+}
+
+export interface OpenPacks {
+  readonly blocks: PackBlocks
+  readonly close: () => Promise<void>
+}
+
+/** The keys are hashes, so a larger cache would rarely have the next one. */
+const indexOptions = { cacheSize: 2 << 20, writeBufferSize: 4 << 20 } as const
+
+/** Keeps the folder, which may be a link or a mount point. Without `CURRENT`, a half-deleted index counts as damaged. */
+export async function deleteIndex (store: string): Promise<void> {
+  const folder = indexFolder(store)
+  for (const name of ['CURRENT', ...(await namesIn(folder)).filter(isStoreFile)]) {
+    await rm(join(folder, name), { force: true })
+  }
+}
+
+/** The caller must have the pin database open, whose lock keeps other processes out. */
+export async function openPacks (
+  store: string,
+  components: OpenPacksComponents,
+  options: PackOptions
+): Promise<OpenPacks> {
+  try {
+    return await openOnce(store, components, options)
+  } catch (error) {
+    if (!(error instanceof IndexDamagedError || (error instanceof StoreError && error.reason === 'damaged'))) {
+      throw error
+    }
+    components.log.warn('%s is damaged, and is rebuilt from the packs', indexFolder(store))
+    components.log.debug('the damage of the index: %s', errorText(error))
+    await deleteIndex(store)
+    return await openOnce(store, components, options)
+  }
+}
+
+async function openOnce (
+  store: string,
+  { reserves, ...components }: OpenPacksComponents,
+  options: PackOptions
+): Promise<OpenPacks> {
+  const index = await reserves.withRoom(async () => await openLevelStore(indexFolder(store), indexOptions))
+  try {
+    const { databaseFolders } = reserves
+    const blocks = reserves.blocks = await PackBlocks.open({ ...components, index }, { ...options, databaseFolders })
+    const close = async (): Promise<void> => {
+      reserves.blocks = undefined
+      await blocks.close().finally(async () => await index.close())
+    }
+    return { blocks, close }
+  } catch (error) {
+    await index.close()
+    throw error
+  }
+}

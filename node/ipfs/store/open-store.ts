@@ -1,0 +1,196 @@
+/** Opens the pin records and the blocks of the embedded store, in the format that its folder has. */
+import { TaskGroup } from '../../../src/async/task-group.ts'
+import { errorText, type Logger } from '../../../src/component.ts'
+import { defaultStoreFormat } from '../../../src/config/sections/helia.ts'
+import type { BlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
+import { schedulePinCheck } from '../../../src/ipfs/embedded/pin-check.ts'
+import type { Store } from '../../../src/store/store.ts'
+import { openLevelStore } from '../../store/level-store.ts'
+import { makeFolder } from '../../system/chown.ts'
+import { fileVersion, lacksDescriptors } from '../../system/files.ts'
+import { FileBlocks } from '../file-blocks.ts'
+import type { DiskSettings } from '../packs/disk.ts'
+import type { PackBlocks, PackOptions } from '../packs/pack-blocks.ts'
+import { IndexDamagedError } from '../packs/pack-index.ts'
+import { passesSpotCheck } from '../spot-check.ts'
+import { forgetSize } from '../used-space.ts'
+import { diskListFile, hasAddedDisks, type ListedDisk, pathOfDisk, readDisks, writeReport } from './disk-list.ts'
+import type { StoreFolders, StoreFormat } from './layout.ts'
+import {
+  blocksFolder,
+  formatOf,
+  packsFolder,
+  recordsFolder,
+  refuseHalfConverted,
+  stopEarlierReleases
+} from './layout.ts'
+import { deleteIndex, openPacks } from './open-packs.ts'
+import type { Reserves } from './reserves.ts'
+import { assignId, essentialParts, identify, requireDisk, requireId, writeId } from './store-id.ts'
+
+export interface OpenStoreComponents {
+  readonly folders: StoreFolders
+  readonly reserves: Reserves
+  readonly log: Logger
+  /** Called when the store can no longer be used. Returns the error for its callers. */
+  readonly lose: (cause: unknown) => Error
+}
+
+export interface OpenStoreOptions extends Omit<PackOptions, 'databaseFolders'> {
+  /** The format of a new store. @default that of `ipfs_connector.helia.format` */
+  readonly format?: StoreFormat | undefined
+}
+
+/** The store from the time that it is opened until its disk is lost. */
+export interface OpenStore {
+  readonly records: Store
+  readonly blocks: BlockStorage & (FileBlocks | PackBlocks)
+  /** Checks the disks, and starts the background work that is due. Call it every few seconds. */
+  readonly poll: () => Promise<void>
+  readonly problems: () => readonly string[]
+  readonly close: () => Promise<void>
+}
+
+interface Context extends OpenStoreComponents {
+  readonly records: Store
+  readonly id: string | undefined
+}
+
+type OpenBlocks = Omit<OpenStore, 'records'>
+
+/** Creates the store if the peer never had one. Throws WrongDiskError if its disk is missing or different. */
+export async function openStore (components: OpenStoreComponents, options: OpenStoreOptions): Promise<OpenStore> {
+  const { folders, folders: { peer, store }, reserves, log } = components
+  await refuseHalfConverted(folders)
+  const format = await formatOf(store) ?? options.format ?? defaultStoreFormat
+  const parts = essentialParts(store, format, await readDisks(store))
+  const { state, id: found } = await identify(peer, parts)
+  if (format === 'packs') {
+    // This comes first, because it also decides the format of a store whose creation was interrupted.
+    await stopEarlierReleases(store)
+    if (found === undefined) await makeFolder(packsFolder(store))
+  }
+  const records = await openLevelStore(recordsFolder(store, format), { onFull: reserves.release })
+  try {
+    const blocks = blocksFolder(store)
+    if (
+      state === 'accepted' || (state === 'unknown' && format === 'files' && !await passesSpotCheck(records, blocks))
+    ) {
+      log.warn('%s may lack blocks: checking all pins, and fetching what is missing', blocks)
+      await schedulePinCheck(records)
+      await forgetSize(blocks)
+    }
+    const context = { ...components, records, id: state === 'known' ? found : await saveId(components, parts, found) }
+    const opened =
+      await (format === 'packs' ? openPackBlocks(context, options) : openFileBlocks(context, parts, options))
+    return { ...opened, records, close: async () => await opened.close().finally(async () => await records.close()) }
+  } catch (error) {
+    await records.close()
+    throw error
+  }
+}
+
+/** Returns the store's ID. A store that cannot get one now, for example on a full disk, is used without it. */
+async function saveId (
+  { folders: { peer }, log }: OpenStoreComponents,
+  parts: readonly string[],
+  id: string | undefined
+): Promise<string | undefined> {
+  try {
+    id ??= await assignId(peer, parts)
+    await writeId(peer, id)
+  } catch (error) {
+    log.warn('failed to save the ID of the store, will retry at the next start: %s', errorText(error))
+  }
+  return id
+}
+
+/**
+ * Returns the check of one opened store. Concurrent calls share one read. A failure is final, so that a write that
+ * began before the disk was lost is never acknowledged.
+ */
+function checker ({ folders, id, lose }: Context, parts: () => readonly string[]): () => Promise<void> {
+  let checking: Promise<void> | undefined
+  const check = async (expected: string): Promise<void> => {
+    try {
+      await requireId(folders.peer, parts(), expected)
+    } catch (error) {
+      if (!lacksDescriptors(error)) throw lose(error)
+      checking = undefined
+      throw error
+    }
+    checking = undefined
+  }
+  return async () => {
+    if (id !== undefined) await (checking ??= check(id))
+  }
+}
+
+async function openFileBlocks (
+  context: Context,
+  parts: readonly string[],
+  { storageMax, sync }: OpenStoreOptions
+): Promise<OpenBlocks> {
+  const { folders, records, log } = context
+  const check = checker(context, () => parts)
+  const blocks = await FileBlocks.open(blocksFolder(folders.store), storageMax, log, { sync, store: records, check })
+  return { blocks, poll: check, problems: () => [], close: async () => await blocks.close() }
+}
+
+async function openPackBlocks (context: Context, options: OpenStoreOptions): Promise<OpenBlocks> {
+  const { folders, folders: { store }, records, reserves, id, log, lose } = context
+  let version = await fileVersion(diskListFile(store))
+  let disks = await readDisks(store)
+  const check = checker(context, () => essentialParts(store, 'packs', disks))
+  const settingsOf = (disk: ListedDisk): DiskSettings => ({
+    folder: pathOfDisk(store, disk),
+    isDraining: disk.emptying,
+    check: async () => {
+      await check()
+      if (id !== undefined && hasAddedDisks([disk, ...disks])) await requireDisk(folders, disk, id)
+    }
+  })
+  const onDamage = async (remove: () => Promise<void>): Promise<void> => {
+    await schedulePinCheck(records)
+    await remove()
+  }
+  const { blocks, close } = await openPacks(store, { disks: disks.map(settingsOf), reserves, log, onDamage }, options)
+
+  const tasks = new TaskGroup({ log }, 'debug')
+  let listProblems: readonly string[] = []
+  let isIndexDamaged = false
+  const problems = (): readonly string[] => [...listProblems, ...blocks.problems()]
+  const applyDiskList = async (): Promise<void> => {
+    try {
+      const current = await fileVersion(diskListFile(store))
+      if (current !== version) {
+        disks = await readDisks(store)
+        await blocks.setDisks(disks.map(settingsOf))
+        version = current
+      }
+      listProblems = []
+    } catch (error) {
+      listProblems = [errorText(error)]
+    }
+    if (version === 'ENOENT') return
+    await check()
+    await reserves.withRoom(async () => await writeReport(store, { version, problems: problems() }))
+  }
+  return {
+    blocks,
+    problems,
+    poll: async () => {
+      await blocks.check().catch((error: unknown) => {
+        isIndexDamaged ||= error instanceof IndexDamagedError
+        throw lacksDescriptors(error) ? error : lose(error)
+      })
+      tasks.spawn('applying the list of disks', async () => await tasks.singleFlight('disks', applyDiskList))
+      tasks.spawn('maintaining the packs', async () => await blocks.maintain())
+    },
+    close: async () => {
+      tasks.abort()
+      await close().finally(async () => await tasks.idle())
+      if (isIndexDamaged) await deleteIndex(store)
+    }
+  }
+}

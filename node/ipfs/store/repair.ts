@@ -1,0 +1,18 @@
+/** Repairs the databases of the embedded store of a stopped peer. */
+import { StoreError } from '../../../src/store/errors.ts'
+import { repairStore, type RepairStoreOptions } from '../../folder/repair-state.ts'
+import { checkTables } from '../../store/level-repair.ts'
+import { formatOf, indexFolder, recordsFolder } from './layout.ts'
+import { deleteIndex } from './open-packs.ts'
+import { Reserves } from './reserves.ts'
+
+/** A damaged index is deleted, because the next start rebuilds it from the packs. */
+export async function repairEmbeddedStore (store: string, options: RepairStoreOptions): Promise<void> {
+  const format = await formatOf(store)
+  if (format === undefined) return
+  await new Reserves(store).withRoom(async () => await repairStore(recordsFolder(store, format), options))
+  await checkTables(indexFolder(store)).catch(async (error: unknown) => {
+    if (error instanceof StoreError) options.onDamage?.(error)
+    await deleteIndex(store)
+  })
+}

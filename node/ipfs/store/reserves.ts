@@ -1,0 +1,44 @@
+/** Frees space for the databases of a peer, by deleting the reserves that its pack store keeps on their disks. */
+import { rm, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { isDiskFull } from '../disk-full.ts'
+import { reserveName } from '../packs/disk.ts'
+import type { PackBlocks } from '../packs/pack-blocks.ts'
+import { pathOfDisk, readDisks } from './disk-list.ts'
+import { indexFolder, recordsFolder } from './layout.ts'
+
+const deviceOf = async (folder: string): Promise<number> => await stat(folder).then(({ dev }) => dev, () => NaN)
+
+export class Reserves {
+  readonly databaseFolders: readonly string[]
+  /** Set while the store is open. It must then delete the reserves itself, or new blocks would take their space. */
+  blocks: Pick<PackBlocks, 'releaseReserves'> | undefined
+  readonly #store: string
+
+  /** `otherDatabases` are the folders of the databases outside the store. */
+  constructor (store: string, otherDatabases: readonly string[] = []) {
+    this.#store = store
+    this.databaseFolders = [recordsFolder(store, 'packs'), indexFolder(store), ...otherDatabases]
+  }
+
+  /** Never rejects. */
+  readonly release = async (): Promise<void> => {
+    if (this.blocks !== undefined) return await this.blocks.releaseReserves()
+    const disks = (await readDisks(this.#store).catch(() => [])).map((disk) => pathOfDisk(this.#store, disk))
+    const devices = await Promise.all(this.databaseFolders.map(deviceOf))
+    for (const folder of [...disks, ...this.databaseFolders]) {
+      if (devices.includes(await deviceOf(folder))) await rm(join(folder, reserveName)).catch(() => {})
+    }
+  }
+
+  /** Runs `write`. If the disk is full, deletes the reserves and runs it again. */
+  async withRoom<T> (write: () => Promise<T>): Promise<T> {
+    try {
+      return await write()
+    } catch (error) {
+      if (!isDiskFull(error) && !(error instanceof Error && isDiskFull(error.cause))) throw error
+      await this.release()
+      return await write()
+    }
+  }
+}

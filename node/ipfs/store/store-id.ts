@@ -1,0 +1,150 @@
+/**
+ * The ID that ties the block folders, the pin records and the peer's folder together. Each of them has a file
+ * `store-id`, so that an unmounted or replaced disk is noticed before anything is created on it.
+ */
+import { randomBytes } from 'node:crypto'
+import { realpath } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { defaultStoreFormat } from '../../../src/config/sections/helia.ts'
+import { makeFolder } from '../../system/chown.ts'
+import { codeOf, lacksDescriptors } from '../../system/files.ts'
+import { syncFolder } from '../../system/fsync-directory.ts'
+import { readFile } from '../file-io.ts'
+import { hasAddedDisks, type ListedDisk, pathOfDisk, readDisks } from './disk-list.ts'
+import type { StoreFolders, StoreFormat } from './layout.ts'
+import {
+  blocksFolder,
+  formatOf,
+  packsFolder,
+  recordsFolder,
+  refuseHalfConverted,
+  stopEarlierReleases,
+  storeCommand,
+  writeDurably
+} from './layout.ts'
+
+export const idFileName = 'store-id'
+/** The text of the peer's file while the store gets its first ID. After a crash, that step is repeated. */
+const pending = 'pending'
+/** Follows the ID in the peer's file from `store accept` until the peer has scheduled the check of its pins. */
+const accepted = 'accepted'
+/** Number of bytes that are decoded from a file. */
+const maxLength = 100
+
+export class WrongDiskError extends Error {
+  override name = 'WrongDiskError'
+}
+
+const wrongId = (folder: string, found: string | undefined, remedy: string): WrongDiskError =>
+  new WrongDiskError(
+    `${folder} ${
+      found === undefined ? 'has no store ID' : 'belongs to another store'
+    }. Mount the right disk, or run ${remedy}`
+  )
+
+export async function readId (folder: string): Promise<string | undefined> {
+  try {
+    return new TextDecoder().decode((await readFile(join(folder, idFileName))).subarray(0, maxLength)).trim()
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return undefined
+    throw error
+  }
+}
+
+/** Creates the folder if it is missing. */
+export async function writeId (folder: string, text: string): Promise<void> {
+  await makeFolder(folder)
+  await syncFolder(dirname(folder))
+  await writeDurably(join(folder, idFileName), text)
+}
+
+/** Returns the folders without which the store cannot be used. With added disks, no single disk is essential. */
+export function essentialParts (store: string, format: StoreFormat, disks: readonly ListedDisk[]): readonly string[] {
+  const blocks = format === 'files' ? [blocksFolder(store)] : hasAddedDisks(disks) ? [] : [packsFolder(store)]
+  return [...blocks, recordsFolder(store, format)]
+}
+
+/** Throws WrongDiskError unless all parts have this ID. */
+export async function requireId (peer: string, parts: readonly string[], id: string): Promise<void> {
+  const ids = await Promise.all(parts.map(async (folder) => ({ folder, found: await readId(folder) })))
+  const wrong = ids.find(({ found }) => found !== id)
+  if (wrong === undefined) return
+  throw wrongId(
+    wrong.folder,
+    wrong.found,
+    `\`${storeCommand(peer)} accept\` to use this folder and fetch what is missing`
+  )
+}
+
+/** Throws WrongDiskError unless a disk of a pack store is present, and belongs to that store. */
+export async function requireDisk ({ peer, store }: StoreFolders, disk: ListedDisk, id: string): Promise<void> {
+  const folder = pathOfDisk(store, disk)
+  const remedy = `\`${storeCommand(peer)} disk forget "${folder}"\` to give it up`
+  const found = await readId(folder).catch((cause: unknown) => {
+    if (lacksDescriptors(cause)) throw cause
+    throw new WrongDiskError(`cannot read ${folder} (${codeOf(cause)}). Check the disk, or run ${remedy}`, { cause })
+  })
+  if (found !== id) throw wrongId(folder, found, remedy)
+  const { addedBy = store } = disk
+  if (addedBy === store || await readId(recordsFolder(addedBy, 'packs')).catch(() => undefined) !== id) return
+  if (await realpath(addedBy) === await realpath(store)) return
+  throw new WrongDiskError(
+    `${folder} belongs to ${addedBy}, of which this store is a copy. Rename that folder, or run ${remedy}`
+  )
+}
+
+export interface Identified {
+  /** Undefined for a new store, and for one that an earlier version wrote. */
+  readonly id?: string
+  /** `accepted` means that blocks may be missing. `unknown` means that the peer's folder does not have the ID yet. */
+  readonly state: 'known' | 'accepted' | 'unknown'
+}
+
+/** Reads the IDs, and changes nothing. Throws WrongDiskError if the peer must not use the store. */
+export async function identify (peer: string, parts: readonly string[]): Promise<Identified> {
+  const [remembered, mark] = (await readId(peer))?.split(' ') ?? []
+  let id = remembered
+  for (const folder of parts.toReversed()) id ??= await readId(folder)
+  if (id === undefined || id === pending) return { state: 'unknown' }
+  await requireId(peer, parts, id)
+  return { id, state: remembered === undefined ? 'unknown' : mark === accepted ? 'accepted' : 'known' }
+}
+
+async function writeIds (parts: readonly string[], id = randomBytes(16).toString('hex')): Promise<string> {
+  for (const folder of parts) await writeId(folder, id)
+  return id
+}
+
+/** Gives a store its first ID. The caller completes the step by writing the ID to the peer's folder. */
+export async function assignId (peer: string, parts: readonly string[]): Promise<string> {
+  await writeId(peer, pending)
+  return await writeIds(parts)
+}
+
+/**
+ * Makes the present folders the peer's store, and creates missing ones. Returns false if they already were. `newFormat`
+ * applies if nothing is left of the store.
+ */
+export async function acceptStore (
+  folders: StoreFolders,
+  newFormat: StoreFormat = defaultStoreFormat
+): Promise<boolean> {
+  const { peer, store } = folders
+  const [format, disks] = [await formatOf(store) ?? newFormat, await readDisks(store)]
+  const parts = essentialParts(store, format, disks)
+  try {
+    await identify(peer, parts)
+    return false
+  } catch (error) {
+    if (!(error instanceof WrongDiskError)) throw error
+  }
+  await refuseHalfConverted(folders)
+  if (format === 'packs') await stopEarlierReleases(store)
+  // A new ID reveals a former disk if it returns. A store with added disks keeps its ID, because they have it too.
+  const kept = hasAddedDisks(disks)
+    ? await readId(recordsFolder(store, format)) ?? (await readId(peer))?.split(' ')[0]
+    : undefined
+  // The peer's file changes last, so that the former disk stays valid if the new folders cannot be written.
+  await writeId(peer, `${await writeIds(parts, kept)} ${accepted}`)
+  return true
+}
