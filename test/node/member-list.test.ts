@@ -92,7 +92,7 @@ it(
     const relayed = multiaddr(`${String(a.addresses()[0])}/p2p-circuit/p2p/${back.id}`)
     for (const outsider of [b, stranger]) {
       for (const address of [...a.addresses(), ...back.addresses(), relayed]) {
-        await expect(outsider.cluster.join(address)).rejects.toThrow(/./)
+        await expect(outsider.cluster.join(address)).rejects.toBeInstanceOf(Error)
       }
       expect(await namesOn(outsider)).not.toContain('new')
     }

@@ -26,9 +26,9 @@ it('the simulation finds a returning server that does not wait for the list', as
   expect(failures.join()).toContain("took a revoked peer's change")
 })
 
-it.for([1, 2])('a revoked holder is replaced before the grace period ends, and raises no alert (%i)', async (at) => {
+it.for([2, 3])('a revoked holder is replaced at once, and raises no alert (peer %i)', async (at) => {
   await scripted(listed, async (script, a, b, c) => {
-    const [victim, spare] = at === 1 ? [b, c] : [c, b]
+    const [victim, spare] = at === 2 ? [b, c] : [c, b]
     await script.add(a, file, factor(2, a, victim))
     await script.wait(10 * minute)
     expect(await script.run(a.ipfs.membership.manager.revoke(victim.id))).toMatchObject({
@@ -88,6 +88,34 @@ it.for(['restart', 'partition'])('after a %s, a server takes no call, drain or l
       expect(ipfs.peer.draining().has(a.id.toString())).toBe(false)
       expect(ipfs.links.list()).toEqual([])
     }
+  })
+})
+
+it('a reader without the list passes no change of a revoked peer on to the members', async () => {
+  await scripted(listed, async (script, a, b, c) => {
+    await script.restart(c, () => c.ipfs.listRole = undefined)
+    await script.wait(minute)
+    const { remaining } = await script.run(a.ipfs.membership.manager.revoke(b.id, { readers: [c.id.toString()] }))
+    expect(remaining).toMatchObject({ read: 'through_peers', write: 'on_peers', peers: [{ name: c.name }] })
+    await script.run(writeAnyway(b, other.root))
+    await script.restart(a, () => {})
+    await script.wait(5 * minute)
+    expect([a, c].map(({ consensus }) => consensus.log.pinset.count())).toEqual([0, 1])
+  })
+})
+
+it('a server that wakes up with its old connections waits for the list', async () => {
+  await scripted(listed, async (script, a, b, c) => {
+    c.life.pause()
+    script.cluster.network.partition([a.id])
+    await script.run(a.ipfs.membership.manager.revoke(b.id))
+    await script.wait(5 * minute)
+    c.life.resume()
+    await script.run(writeAnyway(b, other.root))
+    await script.wait(10_000)
+    script.cluster.network.heal()
+    await script.wait(minute)
+    expect(c.consensus.log.pinset.count()).toBe(0)
   })
 })
 

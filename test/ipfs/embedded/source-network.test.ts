@@ -1,5 +1,5 @@
 import { multiaddr } from '@multiformats/multiaddr'
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
 import { SourceNetwork } from '../../../src/ipfs/embedded/source-network.ts'
 import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
@@ -38,6 +38,36 @@ it('dials the only source again before a download times out, even if the clock i
   expect(dials).toBe(3)
   stop.abort(new Error('enough'))
   await expect(fetching).rejects.toThrow('enough')
+  await network.stop()
+})
+
+it('disconnects the node of a revoked peer, and neither serves nor asks it afterwards', async () => {
+  const node = testPeer(2)
+  const addresses = [multiaddr(`/ip4/127.0.0.1/tcp/4001/p2p/${node}`)]
+  const hangUp = vi.fn<() => void>()
+  const rights: unknown[] = []
+  const network = new SourceNetwork({
+    id: testPeer(1),
+    logger: silentLogger,
+    isDialable: () => true,
+    open: async (serves) => ({
+      hangUp,
+      peers: () => [node],
+      stop: async () => {},
+      dial: async () => {},
+      get: async (_cid, { only }) => {
+        rights.push([serves(node), only?.(node.toString())])
+        return new Uint8Array()
+      }
+    })
+  })
+  await network.connect(addresses)
+  network.feed([{ id: node, addresses, error: '' }])
+  await network.fetch(testCid(1), { origins: [] })
+  network.disconnect(node)
+  await network.fetch(testCid(1), { origins: [] })
+  expect(rights).toEqual([[true, true], [false, false]])
+  expect(hangUp).toHaveBeenCalledWith(node)
   await network.stop()
 })
 
