@@ -1,7 +1,6 @@
 /** One folder of the pack store: whether its disk is present, its free space, and its reserve. */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { Mutex } from '../../../src/async/mutex.ts'
 import { type Clock, errorText, monotonicTime } from '../../../src/component.ts'
 import { codeOf } from '../../system/files.ts'
@@ -189,7 +188,7 @@ export class Disk {
         await withFile(this.#fs.open(this.#reservePath, 'create'), async (file) => {
           for (let at = 0; at < size; at += 1 << 20) {
             signal.throwIfAborted()
-            await writeAll(file, [await promisify(randomBytes)(Math.min(1 << 20, size - at))], at)
+            await writeAll(file, [randomBytes(Math.min(1 << 20, size - at))], at)
           }
         })
       } catch (error) {

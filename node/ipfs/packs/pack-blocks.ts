@@ -1,29 +1,24 @@
 /** Stores blocks in append-only packs on one or more disks. See docs/contributors/pack-store.md. */
 import type { CID } from 'multiformats/cid'
-import { KeyedLock } from '../../../src/async/keyed-lock.ts'
 import { raceSignal } from '../../../src/async/signals.ts'
 import { TaskGroup } from '../../../src/async/task-group.ts'
 import type { AbortOptions, Clock, Logger } from '../../../src/component.ts'
-import { errorText, monotonicTime, systemClock } from '../../../src/component.ts'
-import { blockKey, inlineBlock, matchesCid } from '../../../src/ipfs/block.ts'
+import { monotonicTime, systemClock } from '../../../src/component.ts'
 import type { BlockInfo, BlockStorage, DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
-import { LimitReachedError } from '../../../src/ipfs/space/errors.ts'
 import type { Store } from '../../../src/store/store.ts'
-import { lacksDescriptors } from '../../system/files.ts'
-import { cidOfKey } from '../block-key.ts'
-import { DiskFullError, isDiskFull } from '../disk-full.ts'
+import { isDiskFull } from '../disk-full.ts'
+import { Admission } from './admission.ts'
 import type { ScanProgress } from './audit.ts'
 import type { CompactionContext } from './compaction.ts'
-import type { Disk, DiskSettings } from './disk.ts'
+import type { DiskSettings } from './disk.ts'
 import { Disks } from './disks.ts'
 import { type FileSystem, nodeFileSystem } from './file-system.ts'
-import { type Entry, isSameLocation } from './index-values.ts'
 import { deadBy, Maintenance } from './maintenance.ts'
 import { PackIndex } from './pack-index.ts'
 import type { Pack } from './pack.ts'
 import { PackReader } from './reader.ts'
-import { fitsInRecord, maxPrefixLength } from './records.ts'
+import { StoredBlocks } from './stored-blocks.ts'
 import { PackWriter } from './writer.ts'
 
 export interface PackComponents {
@@ -33,6 +28,8 @@ export interface PackComponents {
   readonly log: Logger
   readonly fs?: FileSystem | undefined
   readonly clock?: Clock | undefined
+  /** Returns the 16 hexadecimal digits that name a new pack. @default random ones */
+  readonly newPackId?: (() => string) | undefined
   /** Handles the damage that `open` finds, and later damage until `onDamage` is called. */
   readonly onDamage?: DamageHandler | undefined
 }
@@ -64,13 +61,10 @@ export class PackBlocks implements BlockStorage {
   storageMax: bigint
   readonly #context: CompactionContext
   readonly #maintenance: Maintenance
+  readonly #admission: Admission
+  readonly #blocks: StoredBlocks
   readonly #tasks = new TaskGroup()
-  readonly #locks = new KeyedLock()
   readonly #waitsForSync: boolean
-  /** Blocks that had a read error. They count as missing, but keep their entries, because it may be temporary. */
-  readonly #unreadable = new Set<string>()
-  /** Blocks whose deletion failed. They count as missing, because LevelDB may still apply a failed batch. */
-  readonly #halfDeleted = new Set<string>()
   #onDamage: DamageHandler
   #needsAudit = true
   /** True if a block was deleted since the last `maintain`. Compaction then waits, as more will probably follow. */
@@ -94,9 +88,11 @@ export class PackBlocks implements BlockStorage {
     const index = new PackIndex(components.index, async () => await disks.releaseReserves())
     const now = (): number => monotonicTime(clock)
     const shared = { fs, index, disks, log, now, signal: this.#tasks.signal, onDamage, requestAudit }
-    const writer: PackWriter = new PackWriter(shared, () => Number(this.storageMax) / 64)
+    const writer: PackWriter = new PackWriter(shared, () => Number(this.storageMax) / 64, components.newPackId)
     this.#context = { ...shared, writer, reader: new PackReader(shared) }
     this.#maintenance = new Maintenance(this.#context)
+    this.#admission = new Admission(this.#context, this.#maintenance, () => this.storageMax)
+    this.#blocks = new StoredBlocks(this.#context, this.#admission)
   }
 
   /** Opens the store, and indexes what the index lacks. Rejects if all disks are missing, or with IndexDamagedError. */
@@ -127,118 +123,15 @@ export class PackBlocks implements BlockStorage {
   }
 
   async peek (cid: CID): Promise<BlockInfo | undefined> {
-    const key = blockKey(cid)
-    if (this.#unreadable.has(key) || this.#halfDeleted.has(key)) return undefined
-    return await this.#locate(key)
-  }
-
-  /** Returns the valid entry of a block. */
-  async #locate (key: string, invalid?: Entry): Promise<Entry | undefined> {
-    const { index, reader, writer } = this.#context
-    const entry = writer.pending.get(key) ?? await index.get(key)
-    if (entry === undefined || isSameLocation(invalid, entry)) return undefined
-    // Compaction may have moved the block since the index was read.
-    return await reader.isValid(entry) ? entry : await this.#locate(key, entry)
+    return await this.#blocks.peek(cid)
   }
 
   async get (cid: CID): Promise<Uint8Array | undefined> {
-    const key = blockKey(cid)
-    for (let entry = this.#halfDeleted.has(key) ? undefined : await this.#locate(key); entry !== undefined;) {
-      const result = await this.#read(cid, entry)
-      if (result instanceof Uint8Array) {
-        this.#unreadable.delete(key)
-        return result
-      }
-      const current = await this.#locate(key)
-      if (isSameLocation(current, entry)) return await this.#reportDamage(cid, entry, result)
-      entry = current
-    }
-    return undefined
-  }
-
-  async #read (cid: CID, entry: Entry): Promise<Uint8Array | 'corrupt' | { readonly error: unknown }> {
-    try {
-      const bytes = await this.#context.reader.read(entry)
-      return await matchesCid(cid, bytes) ? bytes : 'corrupt'
-    } catch (error) {
-      if (lacksDescriptors(error) || this.#tasks.signal.aborted) throw error
-      return { error }
-    }
-  }
-
-  async #reportDamage (cid: CID, entry: Entry, fault: 'corrupt' | { readonly error: unknown }): Promise<undefined> {
-    const { index, writer, log, onDamage } = this.#context
-    const key = blockKey(cid)
-    if (fault !== 'corrupt' && this.#unreadable.has(key)) return
-    // The lock keeps a `put` from replacing the block between the check and the change.
-    await onDamage(async () =>
-      await this.#withLock(key, async () => {
-        if (!isSameLocation(await this.#locate(key), entry)) return
-        this.#unreadable.add(key)
-        if (fault !== 'corrupt') return log.warn('failed to read block %s: %s', cid, errorText(fault.error))
-        if (writer.pending.has(key)) await writer.commit()
-        await index.drop([{ key, entry }])
-        this.#unreadable.delete(key)
-        log.warn('removed corrupt block %s from disk', cid)
-      })
-    )
+    return await this.#blocks.get(cid)
   }
 
   async put (block: Block): Promise<void> {
-    if (inlineBlock(block.cid) !== undefined) return
-    if (!fitsInRecord(block)) throw new RangeError(`block ${block.cid} is too large, or has an unknown hash function`)
-    const key = blockKey(block.cid)
-    await this.#run(async () => {
-      for (;;) {
-        const growth = await this.#withLock(key, async () => await this.#store(key, block))
-        if (growth === undefined) return
-        await this.#waitForRoom(block.bytes.length, growth)
-      }
-    })
-  }
-
-  /** If the block has to wait for space, returns the bytes by which it would grow the store. */
-  async #store (key: string, { cid, bytes }: Block): Promise<number | undefined> {
-    const { reader, writer } = this.#context
-    const entry = await this.#locate(key)
-    const stored = entry && !this.#halfDeleted.has(key) ? await reader.read(entry).catch(() => undefined) : undefined
-    if (stored === undefined || Buffer.compare(stored, bytes) !== 0) {
-      const growth = bytes.length - (entry?.size ?? 0)
-      const disk = this.#diskFor(bytes.length, growth)
-      if (disk === undefined) return growth
-      await writer.append({ key, cid, bytes, disk, growth })
-    }
-    this.#unreadable.delete(key)
-    this.#halfDeleted.delete(key)
-    return undefined
-  }
-
-  /** Returns undefined if a block does not fit now. Throws if it would exceed the limit even without dead bytes. */
-  #diskFor (size: number, growth: number): Disk | undefined {
-    const { disks } = this.#context
-    const needed = this.#size + growth
-    if (growth > 0 && needed > this.storageMax) throw new LimitReachedError(BigInt(this.#size), this.storageMax)
-    if (growth > 0 && needed + disks.total('dead') > this.storageMax) return undefined
-    return disks.choose(size + maxPrefixLength)
-  }
-
-  async #waitForRoom (size: number, growth: number): Promise<void> {
-    const { disks, signal } = this.#context
-    const fits = (): boolean => this.#diskFor(size, growth) !== undefined
-    await this.#tasks.singleFlight('measure', async () => {
-      await disks.measure()
-      await this.#maintenance.restoreReserves()
-    })
-    if (fits()) return
-    const hasProgress = disks.capacity() >= size + maxPrefixLength
-      && await this.#tasks.singleFlight('reclaim', async () => {
-        for (const disk of disks.present) await disk.waitForSpace(signal)
-        const hasCompacted = await this.#maintenance.compactNext(({ dead }) => dead > 0 && !fits())
-        if (!hasCompacted) await this.#maintenance.restoreReserves()
-        return hasCompacted || fits()
-      })
-    if (hasProgress || fits()) return
-    throw new DiskFullError(BigInt(this.#size), this.storageMax, this.problems()[0] ?? 'no space left on the disk')
+    await this.#run(async () => await this.#blocks.put(block))
   }
 
   async sync (): Promise<void> {
@@ -260,40 +153,16 @@ export class PackBlocks implements BlockStorage {
   }
 
   async delete (cid: CID): Promise<boolean> {
-    const { index, disks, writer } = this.#context
-    const key = blockKey(cid)
-    return await this.#run(async () =>
-      await this.#withLock(key, async () => {
-        disks.requireAll()
-        if (writer.pending.has(key)) await writer.commit()
-        this.#isDeleting = true
-        this.#halfDeleted.add(key)
-        const existed = await index.delete(key)
-        this.#halfDeleted.delete(key)
-        this.#unreadable.delete(key)
-        return existed
-      })
-    )
+    this.#isDeleting = true
+    return await this.#run(async () => await this.#blocks.delete(cid))
   }
 
-  async *all (): AsyncGenerator<CID> {
-    const { index, writer } = this.#context
-    const pending = new Set(writer.pending.keys())
-    for (const key of pending) yield cidOfKey(key)
-    for await (const chunk of index.entries()) {
-      for (const { key, entry } of chunk) {
-        if (pending.has(key)) continue
-        if (index.packs.get(entry.pack)?.isPresent === true || await this.#locate(key)) yield cidOfKey(key)
-      }
-    }
-  }
-
-  get #size (): number {
-    return Math.max(0, this.#context.disks.total('live') + this.#context.writer.pendingBytes)
+  all (): AsyncIterable<CID> {
+    return this.#blocks.all()
   }
 
   async size (): Promise<bigint> {
-    return BigInt(this.#size)
+    return BigInt(this.#admission.size)
   }
 
   /** Includes dead bytes, and excludes the reserves. Rejects if no disk is writable. */
@@ -417,16 +286,7 @@ export class PackBlocks implements BlockStorage {
     try {
       return await this.#tasks.track(work())
     } catch (error) {
-      throw isDiskFull(error) ? new DiskFullError(BigInt(this.#size), this.storageMax, error) : error
-    }
-  }
-
-  async #withLock<T> (key: string, work: () => Promise<T>): Promise<T> {
-    const release = await this.#locks.acquire(key)
-    try {
-      return await work()
-    } finally {
-      release()
+      throw isDiskFull(error) ? this.#admission.diskFull(error) : error
     }
   }
 }

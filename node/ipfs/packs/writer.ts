@@ -58,6 +58,7 @@ export class PackWriter {
   lastLoss: Loss | undefined
   readonly #context: PackContext
   readonly #sizeLimit: () => number
+  readonly #newId: () => string
   /** Writes continue during a commit. A holder of `#writes` may wait for `#commits`, but not the reverse. */
   readonly #writes = new Mutex()
   readonly #commits = new Mutex()
@@ -68,9 +69,10 @@ export class PackWriter {
   #sinceCommit = { bytes: 0, records: 0 }
 
   /** `sizeLimit` returns the size at which a pack is sealed, unless its disk requires a smaller one. */
-  constructor (context: PackContext, sizeLimit: () => number) {
+  constructor (context: PackContext, sizeLimit: () => number, newId = () => randomBytes(8).toString('hex')) {
     this.#context = context
     this.#sizeLimit = sizeLimit
+    this.#newId = newId
   }
 
   get openPack (): Pack | undefined {
@@ -167,7 +169,7 @@ export class PackWriter {
   async #create (disk: Disk): Promise<OpenPack> {
     const { fs, index } = this.#context
     await disk.settings.check()
-    const pack = new Pack(randomBytes(8).toString('hex'), { disk, isOpen: true })
+    const pack = new Pack(this.#newId(), { disk, isOpen: true })
     index.packs.set(pack.id, pack)
     try {
       this.#open = { pack, disk, file: await fs.open(pack.path, 'create'), records: [] }

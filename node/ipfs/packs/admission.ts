@@ -1,0 +1,58 @@
+/** Decides whether a block fits under the storage limit and on a disk, and compacts packs until it does. */
+import { TaskGroup } from '../../../src/async/task-group.ts'
+import { LimitReachedError } from '../../../src/ipfs/space/errors.ts'
+import { DiskFullError } from '../disk-full.ts'
+import type { CompactionContext } from './compaction.ts'
+import type { Disk } from './disk.ts'
+import type { Maintenance } from './maintenance.ts'
+import { maxPrefixLength } from './records.ts'
+
+export class Admission {
+  readonly #context: CompactionContext
+  readonly #maintenance: Maintenance
+  readonly #limit: () => bigint
+  readonly #tasks = new TaskGroup()
+
+  constructor (context: CompactionContext, maintenance: Maintenance, limit: () => bigint) {
+    this.#context = context
+    this.#maintenance = maintenance
+    this.#limit = limit
+  }
+
+  /** The bytes of the live blocks, including those that are still being written. */
+  get size (): number {
+    return Math.max(0, this.#context.disks.total('live') + this.#context.writer.pendingBytes)
+  }
+
+  /** Returns undefined if a block does not fit now. Throws if it would exceed the limit even without dead bytes. */
+  diskFor (size: number, growth: number): Disk | undefined {
+    const { disks } = this.#context
+    const needed = this.size + growth
+    if (growth > 0 && needed > this.#limit()) throw new LimitReachedError(BigInt(this.size), this.#limit())
+    if (growth > 0 && needed + disks.total('dead') > this.#limit()) return undefined
+    return disks.choose(size + maxPrefixLength)
+  }
+
+  async waitForRoom (size: number, growth: number): Promise<void> {
+    const { disks, signal } = this.#context
+    const fits = (): boolean => this.diskFor(size, growth) !== undefined
+    await this.#tasks.singleFlight('measure', async () => {
+      await disks.measure()
+      await this.#maintenance.restoreReserves()
+    })
+    if (fits()) return
+    const hasProgress = disks.capacity() >= size + maxPrefixLength
+      && await this.#tasks.singleFlight('reclaim', async () => {
+        for (const disk of disks.present) await disk.waitForSpace(signal)
+        const hasCompacted = await this.#maintenance.compactNext(({ dead }) => dead > 0 && !fits())
+        if (!hasCompacted) await this.#maintenance.restoreReserves()
+        return hasCompacted || fits()
+      })
+    if (hasProgress || fits()) return
+    throw this.diskFull(this.#maintenance.problems()[0] ?? 'no space left on the disk')
+  }
+
+  diskFull (cause: unknown): DiskFullError {
+    return new DiskFullError(BigInt(this.size), this.#limit(), cause)
+  }
+}
