@@ -45,7 +45,7 @@ import { named } from './client/named.ts'
 import type { EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
 import { decoded, decodedLines, requestOf } from './client/route-call.ts'
 import { type TokenClient, tokenClient } from './client/tokens.ts'
-import type { WaitOptions } from './client/wait.ts'
+import type { KindOf, WaitOptions } from './client/wait.ts'
 import { waitForStatus } from './client/wait.ts'
 import { editingApi } from './definitions/editing.ts'
 import { healthApi, readinessConditions } from './definitions/health.ts'
@@ -97,13 +97,17 @@ const withPin = <T extends { readonly cid: string, readonly pin?: Json | undefin
   pin: pin == null ? undefined : pinFromJson(pin)
 })
 
-async function tabsOf (client: Pick<ClusterClient, 'members'>, options: AbortOptions): Promise<ReadonlySet<string>> {
+async function kindsOf (client: Pick<ClusterClient, 'members'>, options: AbortOptions): Promise<KindOf> {
   try {
-    return new Set((await client.members(options)).flatMap(({ id, kind }) => kind === 'tab' ? [id.toString()] : []))
+    // A holder that has never sent a ping is listed as a server, but may be a tab.
+    const seen = (await client.members(options)).filter(({ state, lastSeen }) =>
+      state === 'present' || lastSeen !== undefined
+    )
+    const kinds = new Map(seen.map(({ id, kind }) => [id.toString(), kind]))
+    return (peer) => kinds.get(peer)
   } catch (error) {
-    // A 404 comes from a Go peer, which has no `/members` route. Return an empty set, because Go peers do not
-    // distinguish browser tabs from servers.
-    if (error instanceof ApiError && error.code === 404) return new Set()
+    // A 404 comes from a Go peer, which has no `/members` route, and does not distinguish browser tabs from servers.
+    if (error instanceof ApiError && error.code === 404) return () => 'server'
     throw error
   }
 }
@@ -258,7 +262,7 @@ export class ClusterClient {
         async () => await this.json.status(cid, { signal }),
         status,
         options,
-        durable === true ? async () => await tabsOf(this, { signal }) : undefined
+        durable === true ? async () => await kindsOf(this, { signal }) : undefined
       )
     )
   }

@@ -373,6 +373,11 @@ test('waitFor with `durable` waits until a server has the pin, and ignores brows
   )
     .toBe(4)
   await expect(countPolls([['pinned', 'pin_error']])).rejects.toMatchObject({ name: 'WaitFailedError' })
+  // A peer that is not listed, or has never sent a ping, may be a tab.
+  for (const unknown of [[], [{ id: alpha, name: '', kind: 'server', state: 'awaited' }]]) {
+    Object.assign(cluster, { members: () => [...unknown, { id: beta, name: '', kind: 'server', state: 'present' }] })
+    expect(await countPolls([['pinned', 'pinning'], ['pinned', 'pinned']])).toBe(2)
+  }
 })
 
 test('prevents Vue from wrapping the client in a reactive proxy', async () => {

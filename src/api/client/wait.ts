@@ -56,8 +56,11 @@ const known = new Set([
   'unexpectedly_unpinned'
 ])
 
-const statusesOf = (status: JsonObject, except: ReadonlySet<string> = new Set()): readonly string[] =>
-  Object.entries(asObject(status['peer_map'] ?? {}, 'peer_map')).filter(([peer]) => !except.has(peer)).map(([, info]) =>
+/** Returns the kind of the peer with this ID, or undefined if that is not known yet. */
+export type KindOf = (peer: string) => 'server' | 'tab' | undefined
+
+const statusesOf = (status: JsonObject, counts: (peer: string) => boolean = () => true): readonly string[] =>
+  Object.entries(asObject(status['peer_map'] ?? {}, 'peer_map')).filter(([peer]) => counts(peer)).map(([, info]) =>
     asText(asObject(info, 'peer_map')['status'], 'status')
   )
 
@@ -69,13 +72,15 @@ function isDurable (
   status: JsonObject,
   target: 'pinned' | 'unpinned',
   limit: number,
-  tabs: ReadonlySet<string>
+  kindOf: KindOf
 ): boolean {
-  const statuses = statusesOf(status, tabs).filter((word) => word !== 'remote')
+  const statuses = statusesOf(status, (peer) => kindOf(peer) !== 'tab').filter((word) => word !== 'remote')
   if (statuses.length > 0 && statuses.every((word) => word === 'pin_error' || word === 'unpin_error')) {
     throw new WaitFailedError(target, status)
   }
-  return statuses.filter((word) => word === target).length >= Math.max(1, limit)
+  // A tab that has just joined or left can report a status without being listed, so only known servers count.
+  const ofServers = statusesOf(status, (peer) => kindOf(peer) === 'server')
+  return ofServers.filter((word) => word === target).length >= Math.max(1, limit)
 }
 
 /** Checks whether enough peers have reached the target status. Throws WaitFailedError if a peer reports an error. */
@@ -87,19 +92,19 @@ export function isReached (status: JsonObject, target: 'pinned' | 'unpinned', li
 }
 
 /**
- * Polls the status of a CID until it reaches the target, and returns the last response. If `tabs` is given, only
- * servers count: `tabs` returns the IDs of the peers that run in browser tabs.
+ * Polls the status of a CID until it reaches the target, and returns the last response. If `kinds` is given, only
+ * servers count.
  */
 export async function waitForStatus (
   poll: () => Promise<JsonObject>,
   target: 'pinned' | 'unpinned',
   { limit = 0, interval = 1000, clock = systemClock, signal }: WaitOptions = {},
-  tabs?: () => Promise<ReadonlySet<string>>
+  kinds?: () => Promise<KindOf>
 ): Promise<JsonObject> {
   for (;;) {
     signal?.throwIfAborted()
     const status = await poll()
-    if (tabs === undefined ? isReached(status, target, limit) : isDurable(status, target, limit, await tabs())) {
+    if (kinds === undefined ? isReached(status, target, limit) : isDurable(status, target, limit, await kinds())) {
       return status
     }
     await clock.sleep(interval, { signal })
