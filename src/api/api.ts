@@ -4,7 +4,7 @@ import type { JsonObject } from '../encoding/go/json.ts'
 import { clusterOf } from './auth/token-gate.ts'
 import { allRoutes, uploadScopes } from './definitions/all.ts'
 import type { Endpoint } from './definitions/operations.ts'
-import { failureWith } from './http/response.ts'
+import { type ApiResponse, failureWith } from './http/response.ts'
 import { createRouter } from './router.ts'
 import { addRoutes } from './routes/add.ts'
 import { contentRoutes } from './routes/content.ts'
@@ -76,6 +76,15 @@ export function createApi (cluster: Cluster, { invitation, describe, routes = []
   })
 }
 
+const notInTabs = (status: number, route: string): ApiResponse =>
+  failureWith(
+    status,
+    `${route} is not available in a browser tab. Call it on a server, with new ClusterClient({ url })`,
+    [],
+    undefined,
+    'unknown_method'
+  )
+
 /**
  * Creates the API for callers in the same process. It has no authentication and no CORS rules, which keeps that code
  * out of the browser bundle. Never serve it over a network.
@@ -87,10 +96,11 @@ export function createLocalApi (
   const { route, close } = createRouter<RouteContext>({
     routes: [
       ...[...restRoutes, ...routes].map(([method, path, handler]) => [method, path, handler] as const),
-      ['POST', '/token', () => failureWith(401, 'unauthorized')]
+      ['POST', '/token', () => notInTabs(401, 'POST /token')]
     ],
     context: (parts) => ({ ...parts, cluster, invitation, openApi: undefined, tokens: undefined }),
-    problem: failureWith
+    problem: failureWith,
+    notFound: (method, path) => notInTabs(404, `${method} ${path}`)
   })
   return { close, fetch: async (request) => await route(request, { isAuthenticated: false, grant: undefined }) }
 }

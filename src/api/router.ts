@@ -18,6 +18,8 @@ export interface RouterComponents<C> {
   readonly context: (parts: RequestParts) => C
   /** Formats error responses. */
   readonly problem: Problem
+  /** Responds to a request for a path that has no route. @default a 404 with the message "not found" */
+  readonly notFound?: ((method: string, path: string) => ApiResponse) | undefined
   /** Headers added to every response except redirects and 405. @default none */
   readonly extra?: HeaderList | undefined
   /** @default systemClock */
@@ -57,7 +59,8 @@ export function splitUrl (url: string): { readonly path: string, readonly search
 }
 
 export function createRouter<C> (
-  { routes, context, problem, extra = [], clock = systemClock }: RouterComponents<C>
+  { routes, context, problem, notFound = () => problem(404, 'not found'), extra = [], clock = systemClock }:
+    RouterComponents<C>
 ): Router<C> {
   // Hono's application class is not used, because it cannot send trailers, treats HEAD as GET, and never responds with
   // 405. PatternRouter is the smallest of its routers.
@@ -85,7 +88,7 @@ export function createRouter<C> (
         return new ApiResponse({ status: 301, headers: [['Location', path.replaceAll(/\/{2,}/g, '/') + search]] })
       }
       const [[found]] = router.match(request.method, path)
-      if (found === undefined) return problem(404, 'not found').with(extra)
+      if (found === undefined) return notFound(request.method, path).with(extra)
       const [route, params] = found as [Route<C> | undefined, Readonly<Record<string, string>>]
       if (route === undefined) return empty(405)
       const [, , handler] = route

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest'
-import { type AddInput, entriesOf, warnIfOnlyAwaited } from '../../src/api/client/add-input.ts'
+import { type AddInput, type AddItem, entriesOf, warnIfOnlyAwaited } from '../../src/api/client/add-input.ts'
 import { systemClock } from '../../src/component.ts'
 
 async function* each<T> (...items: T[]): AsyncGenerator<T> {
@@ -20,7 +20,7 @@ it('converts files, text, bytes and lists to entries', async () => {
   expect(await read(new DataView(bytes.buffer, 1, 1))).toBe('content=b')
   const items = [new File(['1'], 'a'), { kind: 'file', path: 'b', content: '2' }] as const
   expect([await read(items[0]), await read(items[1])]).toEqual(['a=1', 'b=2'])
-  for (const input of [items, new Set(items), each(...items)]) expect(await read(input)).toBe('a=1,b=2')
+  for (const input of [items, new Set(items), each<AddItem>(...items)]) expect(await read(input)).toBe('a=1,b=2')
 })
 
 it('explains which inputs are supported', async () => {

@@ -9,9 +9,7 @@ test.each([
   ['GET', '/version/', 307],
   ['PUT', '/version', 405],
   ['GET', '/pins/not-a-cid', 400],
-  ['GET', '/unknown', 404],
   ['GET', '/openapi.json', 404],
-  ['POST', '/token', 401],
   ['GET', '/token', 405]
 ])('%s %s responds with %i, as in an API without authentication', async (method, path, status) => {
   const cluster = new MemoryCluster()
@@ -19,4 +17,12 @@ test.each([
   const [local, served] = await Promise.all([call(createLocalApi(cluster, {})), call(createApi(cluster))])
   expect([local.status, served.status]).toEqual([status, status])
   expect(local.body).toEqual(served.body)
+})
+
+test.each([
+  ['GET', '/health/replication', 404],
+  ['POST', '/token', 401]
+])('%s %s explains that it needs a server', async (method, path, status) => {
+  const response = await createLocalApi(new MemoryCluster(), {}).fetch(new Request(`http://peer${path}`, { method }))
+  expect([response.status, response.body]).toEqual([status, expect.stringContaining('Call it on a server')])
 })
