@@ -43,7 +43,8 @@ for (const [name, example = ''] of Object.entries(examples)) {
         output.push(String(error))
       })
       await page.goto(`${site.url}#${await cluster.link([node])}`)
-      await expect.poll(() => output.join('\n'), { timeout: 60_000 }).toMatch(/^added (\w+)\n\1 $/)
+      await expect.poll(() => output.join('\n'), { timeout: 60_000 }).toMatch(/^added (\w+)\n\1 note\.txt$/)
+      expect(page.url()).toBe(site.url)
       const [, cid = ''] = /^added (\w+)/.exec(output[0] ?? '') ?? []
       expect(await ctl(node, 'pin', 'ls')).toContain(cid)
       await page.context().close()
