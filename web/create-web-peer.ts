@@ -61,8 +61,8 @@ const sharedBy = ({ store, databases }: Profile) => {
 }
 
 /**
- * Creates the peer of this browser profile. Throws UnsupportedPageError, NotJoinedError, SecretNeededError or
- * InvalidJoinLinkError.
+ * Creates the peer of this browser profile. Throws UnsupportedPageError, NotJoinedError, SecretNeededError,
+ * InvitationError or InvalidJoinLinkError.
  *
  * @example
  * ```ts

@@ -21,5 +21,6 @@ export { ApiError, ClusterClient, HeadsChangedError } from '../src/api/client.ts
 export type { InvitationKey, JoinLink, JoinRole } from '../src/join/join-link.ts'
 export type { UploadEntry } from '../src/api/client.ts'
 export type * from '../src/api/client/name-client/public-types.ts'
-export type { WebPeer, WebPeerEvents, WebPeerOptions, WebPeerRole } from './web-peer.ts'
+export type { AddInput, AddItem, FileContent } from '../src/api/client/add-input.ts'
+export type { PutOptions, WebPeer, WebPeerEvents, WebPeerOptions, WebPeerRole } from './web-peer.ts'
 export type { AddedHere } from './ipfs/local-only.ts'
