@@ -81,7 +81,7 @@ const slow = [
   'node/{commands/service,transport}/invitations',
   'node/project/{bench,container,docs-shell,raft-builds,replication-builds}',
   'node/{member-list,private-links,raft,rewards/cheats,rewards/rewards}',
-  'e2e/servers/{faults,full-disk,repair,safety,space,store-disk}',
+  'e2e/servers/{access,faults,full-disk,repair,safety,space,store-disk}',
   'interop/{kubo/removals,website}',
   'chaos/processes/*'
 ]

@@ -88,6 +88,10 @@ test('fails on a file that cannot be decrypted completely, and saves none of it'
     }
     expect([readdirSync(at('out')), readFileSync(kept, 'utf8')]).toEqual([['kept'], 'the earlier file'])
   }
+  mkdirSync(at('in'))
+  write('in/cut', whole.subarray(0, -(chunk + 16)))
+  const { code, error } = await ctl('get', '-i', key.file, '-o', at('tree'), await add('-r', at('in')))
+  expect([code, error, readdirSync(at('tree'))]).toEqual([1, expect.stringContaining('cannot decrypt cut:'), []])
 })
 
 test('refuses invalid keys and options before it uploads, and prints no private key', async () => {

@@ -1,0 +1,101 @@
+/** Runs machines as the manual describes: with plain `pinswarm` and `pinswarm join`, and all default timers. */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { ClusterClient } from '../../../src/api/client.ts'
+import { clientOf } from '../../../src/api/client/client-of.ts'
+import { memberListApi } from '../../../src/api/definitions/member-list.ts'
+import { toArray } from '../../../src/async/to-array.ts'
+import { freePort } from '../../ports.ts'
+import { end, programPath, run } from '../../processes.ts'
+
+const loopback = '/ip4/127.0.0.1/tcp/'
+
+async function createMachine (name: string) {
+  const folder = await mkdtemp(join(tmpdir(), `pinswarm-${name}-`))
+  const [swarm, ws, rest] = [await freePort(), await freePort(), await freePort()]
+  const env = {
+    IPFS_CLUSTER_PATH: folder,
+    CLUSTER_PEERNAME: name,
+    CLUSTER_LISTENMULTIADDRESS: `${loopback}${swarm},${loopback}${ws}/ws`,
+    CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `${loopback}${rest}`,
+    CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: `${loopback}0`,
+    CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: `${loopback}0`,
+    CLUSTER_MDNSINTERVAL: '0s'
+  }
+  const client = new ClusterClient({ url: `http://127.0.0.1:${rest}` })
+  let daemon: ChildProcess | undefined
+  let log = ''
+  /** Runs a command, and returns its stdout. Rejects with its stderr if it fails. */
+  const pinswarm = async (line: string, stdin = ''): Promise<string> => {
+    const { code, stdout, stderr } = await run('pinswarm', line.split(' '), { env, stdin: Buffer.from(stdin) })
+    if (code !== 0) throw new Error(`${name}: pinswarm ${line} exited with ${code}: ${stderr}`)
+    return stdout.toString()
+  }
+  const read = async <T>(file: string): Promise<T> => JSON.parse(await readFile(join(folder, file), 'utf8')) as T
+  const id = async (): Promise<string> => (await read<{ id: string }>('identity.json')).id
+  return {
+    name,
+    folder,
+    client,
+    pinswarm,
+    id,
+    log: () => log,
+    address: async () => `${loopback}${swarm}/p2p/${await id()}`,
+    secret: async () => (await read<{ cluster: { secret: string } }>('service.json')).cluster.secret,
+    start: async (...args: readonly string[]): Promise<void> => {
+      const child = daemon = spawn(process.execPath, [programPath('pinswarm'), ...args], {
+        env: { ...process.env, ...env }
+      })
+      child.stdin.end()
+      child.stderr.on('data', (data: Buffer) => log += data.toString())
+      await new Promise<void>((resolve, reject) => {
+        child.stdout.on('data', (data: Buffer) => data.includes('is ready') && resolve())
+        child.on('close', (code) => reject(new Error(`${name} exited with ${code}: ${log}`)))
+      })
+    },
+    stop: async (signal?: NodeJS.Signals) => daemon && await end(daemon, signal),
+    /** Adds a file whose content is its name, and returns its CID. */
+    add: async (file: string, ...flags: readonly string[]) =>
+      (await pinswarm(['add -Q --name', file, ...flags, '-'].join(' '), file)).trim(),
+    files: async () => (await toArray(client.pins())).map((pin) => pin.name).toSorted(),
+    /** Returns the number of machines to which this one can allocate copies. */
+    servers: async () =>
+      Math.min((await client.metrics('freespace')).length, (await client.metrics('tag:group')).length),
+    roles: async () => {
+      const { peers } = await clientOf(memberListApi, client.json).memberList()
+      return Object.fromEntries(peers.map((peer) => [peer.name, peer.role]))
+    }
+  }
+}
+
+export type Machine = Awaited<ReturnType<typeof createMachine>>
+
+export class Machines {
+  readonly #all: Machine[] = []
+
+  /** Starts a new machine with these arguments. Without any, it creates a cluster. */
+  async start (name: string, ...args: readonly string[]): Promise<Machine> {
+    const machine = await createMachine(name)
+    this.#all.push(machine)
+    await machine.start(...args)
+    return machine
+  }
+
+  /** Starts a new machine with a single-use invitation. */
+  async join (name: string, inviter: Machine): Promise<Machine> {
+    return await this.start(name, 'join', await inviter.pinswarm('invite --uses 1'))
+  }
+
+  printLogs (): void {
+    for (const { name, log } of this.#all) process.stderr.write(`--- ${name}\n${log().slice(-3000)}\n`)
+  }
+
+  async remove (): Promise<void> {
+    for (const { stop, folder } of this.#all) {
+      await stop('SIGKILL')
+      await rm(folder, { recursive: true, force: true })
+    }
+  }
+}
