@@ -68,6 +68,7 @@ import type { HttpServer } from './http/server.ts'
 import { type Invitations, openInvitations } from './invitations/open-invitations.ts'
 import { openConnector } from './ipfs/open-connector.ts'
 import { isExternal, reachesAllServers } from './ipfs/public/external-content.ts'
+import { peerReserves } from './ipfs/store/reserves.ts'
 import { JoinPage } from './join-page/join-page.ts'
 import { joinPageRoutes } from './join-page/routes.ts'
 import { openListSigner } from './membership/open-signer.ts'
@@ -125,16 +126,22 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
   const stack = new StopStack()
   try {
     // 1. Lock the folder. Before opening any store, check that the configured consensus can use the folder's data.
-    stack.defer((await lockFolder(folder.path)).release)
+    const { ipfsConnector: ipfs } = config
+    const reserves = ipfs.kind === 'helia' ? peerReserves(folder, config, ipfs.helia) : undefined
+    const onFull = reserves?.release
+    stack.defer((await (reserves?.withRoom(() => lockFolder(folder.path)) ?? lockFolder(folder.path))).release)
     const peerstore = {
       path: folder.at(config.cluster.peerstoreFile || 'peerstore'),
       log: logger.forComponent('pstoremgr')
     }
     const knownAddresses = [...joinThrough, ...await readPeerstore(peerstore.path, peerstore.log)]
     const raft = config.consensus.raft
-      && await prepareRaft({ config, folder, identity, logger, joinThrough, knownAddresses }, config.consensus.raft)
+      && await prepareRaft(
+        { config, folder, identity, logger, joinThrough, knownAddresses, onFull },
+        config.consensus.raft
+      )
     if (raft === undefined) await checkForeign(options)
-    const store = await openLevelStore(folder.at(config.datastore.leveldb.folder))
+    const store = await openLevelStore(folder.at(config.datastore.leveldb.folder), { onFull })
     stack.defer(async () => await store.close())
     const signer = await openListSigner(options)
 
@@ -174,7 +181,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // 4. Open the IPFS connector. Content pinned for a previous cluster is protected until the user keeps or drops
     // those pins.
     let sharing: Sharing | undefined = undefined
-    const { connector, services, publicNode, setStorageMax } = await openConnector(
+    const { connector, services, publicNode, setStorageMax, diskProblems } = await openConnector(
       {
         folder,
         logger,
@@ -182,6 +189,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         store,
         members,
         limits,
+        reserves,
         publicBlocks: { get: async (cid, abort) => await sharing?.publicBlocks?.get(cid, abort) },
         sources: () => ipfsSources(monitor, transport.peerId)
       },
@@ -280,7 +288,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       headsOf: async (id) => (await headRelay?.request(id))?.current,
       hasPublicInvitation: () => invitations.issuer.hasPublic
     }, () => rewards)
-    const alerting = serverAlerting(peer, history, gateway, options.config, membership.divergence)
+    const alerting = serverAlerting(peer, history, gateway, options.config, {
+      divergence: membership.divergence,
+      diskProblems
+    })
     for (const service of [recorder, joinPage, live, ...membership.services, alerting]) {
       await stack.start(service, abort)
     }

@@ -129,6 +129,8 @@ async function startedAfter (pid: number, path: string): Promise<boolean> {
 /** Time allowed for the creator of a lock file to write its content, in ms. */
 const writeGracePeriod = 50
 
+const lockName = 'cluster.lock'
+
 /** Paths of the locks that this process holds. */
 const held = new Set<string>()
 
@@ -136,7 +138,14 @@ const held = new Set<string>()
  * Locks a folder. Throws FolderLockedError if any process, including this one, holds the lock, or if the folder is not
  * writable.
  */
-export const lockFolder = async (folder: string): Promise<FolderLock> => await lockFile(join(folder, 'cluster.lock'))
+export const lockFolder = async (folder: string): Promise<FolderLock> => await lockFile(join(folder, lockName))
+
+/** Returns true if a running process holds the lock of a folder. */
+export async function isFolderLocked (folder: string): Promise<boolean> {
+  const path = join(folder, lockName)
+  const text = await readIfExists(path)
+  return text !== undefined && await isHeld(path, text)
+}
 
 /** Like `lockFolder`, but with an explicit lock file path. */
 export async function lockFile (path: string): Promise<FolderLock> {

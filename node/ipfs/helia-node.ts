@@ -23,8 +23,8 @@ export interface HeliaNodeComponents {
   readonly members?: MemberBlocks | undefined
   readonly limits?: BandwidthLimits | undefined
   readonly measures?: Measures | undefined
-  /** Receives the block storage, whose limit can be changed while it is in use, and a function that lists its problems. */
-  readonly onOpen?: ((storage: { storageMax: bigint }, problems: () => readonly string[]) => void) | undefined
+  /** Receives the store, whose limit can be changed while it is in use. */
+  readonly onOpen?: ((disk: StoreDisk) => void) | undefined
   /** Receives the started node on the public IPFS network. */
   readonly onPublicNode?: ((node: PublicNode) => void) | undefined
 }
@@ -107,7 +107,7 @@ export async function openHelia (
   try {
     // Without its disk, the node uses a temporary identity until the peer restarts.
     const key = disk.hasDisk ? await ipfsIdentity(join(folder, 'identity.json')) : await generateKeyPair('Ed25519')
-    onOpen?.(storage, () => disk.problems())
+    onOpen?.(disk)
     const publicNode = options.publicNetwork
       && await startPublicNode(
         folder,

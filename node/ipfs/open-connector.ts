@@ -16,6 +16,8 @@ import { diskFree } from '../system/disk-free.ts'
 import { openHelia } from './helia-node.ts'
 import { nodeKuboPost } from './kubo-post.ts'
 import type { PublicNode } from './public/public-node.ts'
+import type { Reserves } from './store/reserves.ts'
+import type { StoreDisk } from './store/store-disk.ts'
 
 interface ConnectorComponents {
   readonly folder: Folder
@@ -25,6 +27,7 @@ interface ConnectorComponents {
   /** Fetches content from other cluster peers. */
   readonly members: MemberBlocks
   readonly limits: BandwidthLimits
+  readonly reserves?: Reserves | undefined
   /** Returns the IPFS addresses that other peers announce. */
   readonly sources: () => readonly Multiaddr[]
   /** The blocks that the embedded store serves on the public IPFS network. */
@@ -38,11 +41,13 @@ interface OpenedConnector {
   readonly publicNode?: PublicNode | undefined
   /** Changes the storage limit. Undefined with kubo, which has its own. */
   readonly setStorageMax?: ((bytes: bigint) => void) | undefined
+  /** Describes what needs the owner's attention, although the embedded store still works. */
+  readonly diskProblems?: (() => readonly string[]) | undefined
 }
 
 /** Opens the embedded store or the connection to kubo. The peer must run the returned `services`. */
 export async function openConnector (
-  { folder, logger, measures, store, members, limits, sources, publicBlocks }: ConnectorComponents,
+  { folder, logger, measures, store, members, limits, reserves, sources, publicBlocks }: ConnectorComponents,
   ipfs: Config['ipfsConnector']
 ): Promise<OpenedConnector> {
   if (ipfs.kind === 'helia') {
@@ -55,16 +60,25 @@ export async function openConnector (
       gcInterval,
       sync,
       format,
+      reserves,
       sources,
       publicBlocks
     }
-    let limit = { storageMax: options.storageMax }
-    const onOpen = (storage: typeof limit): void => void (limit = storage)
+    let disk: StoreDisk | undefined
+    const onOpen = (opened: StoreDisk): void => void (disk = opened)
     let publicNode: PublicNode | undefined
     const onPublicNode = (node: PublicNode): void => void (publicNode = node)
     const components = { logger, measures, members, limits, onOpen, onPublicNode }
     const connector = await openHelia(folder.at(ipfs.helia.folder), components, { ...options, peerFolder: folder.path })
-    return { connector, services: [], publicNode, setStorageMax: (bytes) => void (limit.storageMax = bytes) }
+    return {
+      connector,
+      services: [],
+      publicNode,
+      setStorageMax: (bytes) => {
+        if (disk !== undefined) disk.storage.storageMax = bytes
+      },
+      diskProblems: () => disk?.problems() ?? []
+    }
   }
   const { ipfshttp } = ipfs
   const poster = nodeKuboPost()

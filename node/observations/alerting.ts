@@ -32,13 +32,13 @@ export const serverAlerting = (
   history: History,
   gateway: Required<Pick<ProblemSources, 'unservedSites'>>,
   config: () => Config,
-  divergence: ProblemSources['divergence']
+  sources: Pick<ProblemSources, 'divergence' | 'diskProblems'>
 ): Alerting =>
   new Alerting({
     ...peer.context,
     history,
     events: peer,
-    divergence,
+    ...sources,
     members: () => peer.members(),
     ignoredChanges: () => peer.ignoredChanges,
     unservedSites: async (options) => await gateway.unservedSites(options),

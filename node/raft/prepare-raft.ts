@@ -16,11 +16,13 @@ export interface PrepareRaftComponents {
   readonly logger: ComponentLogger
   readonly joinThrough: readonly Multiaddr[]
   readonly knownAddresses: readonly Multiaddr[]
+  /** Frees space when the disk is full. */
+  readonly onFull?: (() => Promise<void>) | undefined
 }
 
 /** Returns the storage and options of a Raft peer. Rejects configurations and data folders that Raft cannot use. */
 export async function prepareRaft (
-  { config: { cluster }, folder, identity, logger, joinThrough, knownAddresses }: PrepareRaftComponents,
+  { config: { cluster }, folder, identity, logger, joinThrough, knownAddresses, onFull }: PrepareRaftComponents,
   raft: RaftConfig
 ): Promise<{ readonly storage: RaftFolder, readonly options: RaftOptions }> {
   if (cluster.followerMode) throw new InvalidConfigError('cluster.follower_mode', noRaftFollowers)
@@ -33,7 +35,7 @@ export async function prepareRaft (
     joinThrough: joinThrough.filter(isRemote),
     knownAddresses: [...cluster.peerAddresses, ...knownAddresses].filter(isRemote)
   }
-  const storage = new RaftFolder(folder, raft, logger.forComponent('raft'))
+  const storage = new RaftFolder(folder, raft, logger.forComponent('raft'), { onFull })
   if (options.joinThrough.length > 0 && await storage.hasGoData()) {
     await storage.setMembership('voter')
     await storage.backUp()

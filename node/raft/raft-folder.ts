@@ -13,7 +13,7 @@ import { MemoryStore } from '../../src/store/memory.ts'
 import type { Store } from '../../src/store/store.ts'
 import type { Folder } from '../folder/folder.ts'
 import { hasDropped, namesIn } from '../store/level-folder.ts'
-import { openLevelStore } from '../store/level-store.ts'
+import { type LevelStoreOptions, openLevelStore } from '../store/level-store.ts'
 import { makeFolder } from '../system/chown.ts'
 import { readIfExists, writeAtomic } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
@@ -37,8 +37,9 @@ export class RaftFolder implements RaftStorage {
   readonly #folder: Folder
   readonly #config: RaftConfig
   readonly #log: Logger
+  readonly #storeOptions: LevelStoreOptions
 
-  constructor (folder: Folder, config: RaftConfig, log: Logger) {
+  constructor (folder: Folder, config: RaftConfig, log: Logger, storeOptions: LevelStoreOptions = {}) {
     this.path = resolve(folder.at(config.dataFolder))
     if ((resolve(folder.path) + sep).startsWith(join(this.path, sep))) {
       throw new InvalidConfigError(
@@ -50,6 +51,7 @@ export class RaftFolder implements RaftStorage {
     this.#folder = folder
     this.#config = config
     this.#log = log
+    this.#storeOptions = storeOptions
   }
 
   async hasData (): Promise<boolean> {
@@ -78,13 +80,14 @@ export class RaftFolder implements RaftStorage {
     await this.snapshots.prepare()
     const [logPath, pinsetPath] = [join(this.path, 'log'), join(this.path, 'pinset')]
     // A small cache is enough, because the log is read only once, at startup.
-    const log = await unlessDamaged(openLevelStore(logPath, { cacheSize: 1 << 20 }))
+    const log = await unlessDamaged(openLevelStore(logPath, { ...this.#storeOptions, cacheSize: 1 << 20 }))
     try {
       if (log === undefined || await hasDropped(logPath)) await writeAtomic(join(this.path, lostName), '', 0o600)
       await syncFolder(this.path)
       await syncFolder(dirname(this.path))
       const hasLostWrites = (await namesIn(this.path)).includes(lostName)
-      const pinset = await unlessDamaged(openLevelStore(pinsetPath)) ?? await this.#replaceDamaged(pinsetPath)
+      const pinset = await unlessDamaged(openLevelStore(pinsetPath, this.#storeOptions))
+        ?? await this.#replaceDamaged(pinsetPath)
       return {
         log: log ?? new MemoryStore(),
         hasLostWrites,
@@ -156,7 +159,7 @@ export class RaftFolder implements RaftStorage {
     this.#log.warn(`${path} is damaged. Rebuilding the pinset from the snapshot and the log`)
     await rm(`${path}.damaged`, { recursive: true, force: true })
     await rename(path, `${path}.damaged`)
-    return await openLevelStore(path)
+    return await openLevelStore(path, this.#storeOptions)
   }
 }
 

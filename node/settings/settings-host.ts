@@ -1,5 +1,6 @@
 /** The settings of a running server: its configuration file, its API tokens and its webhook. */
-import { statfs } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
+import { join } from 'node:path'
 import { isUploadToken } from '../../src/api/auth/scopes.ts'
 import { ApiError, orBadRequest } from '../../src/api/errors.ts'
 import type { SettingsHost } from '../../src/api/routes/settings.ts'
@@ -15,8 +16,10 @@ import { storageUseOf } from '../../src/settings/storage-use.ts'
 import type { SettingName, Settings } from '../../src/settings/types.ts'
 import type { Folder } from '../folder/folder.ts'
 import { addToken, readTokens, removeToken } from '../folder/tokens.ts'
+import { hasAddedDisks, pathOfDisk, readDisks } from '../ipfs/store/disk-list.ts'
 import { blocksFolder } from '../ipfs/store/layout.ts'
-import { diskFree } from '../system/disk-free.ts'
+import { idFileName } from '../ipfs/store/store-id.ts'
+import { diskSpace } from '../system/disk-free.ts'
 import type { ConfigFile } from './config-file.ts'
 
 export interface SettingsComponents {
@@ -41,14 +44,25 @@ function whyUnavailable ({ cluster, ipfsConnector }: Config, name: SettingName):
     : undefined
 }
 
+/** Returns the sum over the disks that are present. */
 async function diskOf (folder: Folder, { ipfsConnector: ipfs }: Config): Promise<Settings['disk']> {
   if (ipfs.kind !== 'helia') return undefined
+  const store = folder.at(ipfs.helia.folder)
+  const disks = await readDisks(store).catch(() => [])
   // The block folder may be a mount point or a link to another disk.
-  const blocks = blocksFolder(folder.at(ipfs.helia.folder))
-  const [stats, free] = await Promise.all([statfs(blocks).catch(() => undefined), diskFree(blocks)])
-  return stats === undefined || free === undefined
-    ? undefined
-    : { size: stats.blocks * stats.bsize, free: Number(free) }
+  const paths = hasAddedDisks(disks)
+    ? disks.map((disk) => join(pathOfDisk(store, disk), idFileName))
+    : [blocksFolder(store)]
+  const devices = new Set<number>()
+  const sum = { size: 0, free: 0 }
+  for (const path of paths) {
+    const [space, found] = await Promise.all([diskSpace(path), stat(path).catch(() => undefined)])
+    if (space === undefined || found === undefined || devices.has(found.dev)) continue
+    devices.add(found.dev)
+    sum.size += Number(space.total)
+    sum.free += Number(space.free)
+  }
+  return devices.size === 0 ? undefined : sum
 }
 
 export const settingsHost = (

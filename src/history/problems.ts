@@ -27,6 +27,8 @@ export interface ProblemSources
   readonly divergence?: (() => string | undefined) | undefined
   /** Returns a text while this peer's gateway does not serve a configured website. */
   readonly unservedSites?: (options: AbortOptions) => Promise<string | undefined>
+  /** Describes what needs attention in this peer's store, although it still works. */
+  readonly diskProblems?: (() => readonly string[]) | undefined
   /** Returns the replication report. Unless `isFresh` is set, it may be several minutes old. */
   readonly report: (isFresh: boolean) => Promise<ReplicationReport | undefined>
 }
@@ -47,7 +49,8 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   no_reconciler: () => 'Repair is active again, or was turned off',
   untrusted: (peer) => `The changes of ${peer} are accepted now`,
   diverged: (peer) => `${peer} no longer reports changes that the members lack`,
-  site: (peer) => `${peer} serves all of its configured websites again`
+  site: (peer) => `${peer} serves all of its configured websites again`,
+  disk: (peer) => `The disks of ${peer} no longer need attention`
 }
 
 const spaceRemedies = {
@@ -100,6 +103,7 @@ export class ProblemFinder {
       problems: [
         ...ofServers,
         ...this.#misconfigured(byId),
+        ...this.#ofDisks(),
         ...ignored === undefined ? [] : [{ name: 'untrusted', peer: self.toString(), text: ignored } as const],
         ...diverged === undefined ? [] : [{ name: 'diverged', peer: self.toString(), text: diverged } as const],
         ...unserved === undefined ? [] : [{ name: 'site', peer: self.toString(), text: unserved } as const],
@@ -117,7 +121,9 @@ export class ProblemFinder {
         if (name === 'storage_low' && state?.isAmple !== true) {
           return this.#readings.get(peer) === 'refused' ? `${shown} no longer reports its capacity` : undefined
         }
-        const isKnown = name.startsWith('storage_') ? state?.isChecked === true : member.state === 'present'
+        const isKnown = name.startsWith('storage_') || name === 'disk'
+          ? state?.isChecked === true
+          : member.state === 'present'
         return isKnown ? resolutions[name](shown) : undefined
       }
     }
@@ -173,6 +179,15 @@ export class ProblemFinder {
   #hasStoppedAnnouncing (peer: PeerId): boolean {
     const { monitor } = this.#sources
     return !['freespace', 'reposize'].some((name) => monitor.latestValid(name).some((each) => each.peer.equals(peer)))
+  }
+
+  #ofDisks (): readonly Problem[] {
+    const { self, options, diskProblems } = this.#sources
+    const [first, ...others] = diskProblems?.() ?? []
+    if (first === undefined) return []
+    const more = others.length === 0 ? '' : ` (and ${plural(others.length, 'more problem')})`
+    const text = `A disk of ${machineName(self, options.peername)} needs attention: ${first}${more}`
+    return [{ name: 'disk', peer: self.toString(), text }]
   }
 
   #misconfigured (servers: ReadonlyMap<string, Member>): readonly Problem[] {

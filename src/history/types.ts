@@ -30,6 +30,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `untrusted`: no trusted peer takes the changes that this peer made while it was offline.
  * - `diverged`: this reader has changes that no member has.
  * - `site`: this peer's gateway does not serve a configured website.
+ * - `disk`: this peer's store still works, but one of its disks is missing or needs attention.
  */
 export const alertNames = [
   'offline',
@@ -44,7 +45,8 @@ export const alertNames = [
   'no_reconciler',
   'untrusted',
   'diverged',
-  'site'
+  'site',
+  'disk'
 ] as const
 export type AlertName = typeof alertNames[number]
 

@@ -8,6 +8,7 @@ import { command, doing } from './context.ts'
 import { commonFlags, daemonFlags, initFlags, outputFile } from './flags.ts'
 import { inviteCommand, joinDefinition } from './join/commands.ts'
 import { stateCommand } from './state/commands.ts'
+import { storeCommand } from './store/commands.ts'
 
 const name = 'ipfs-cluster-service'
 
@@ -72,22 +73,6 @@ const identity = command({
       summary: 'Generate a new identity for a peer whose folder was copied from another peer',
       notes: 'The daemon must be stopped. The previous identity is saved to a file.',
       run: async (context) => await (await import('./identity.ts')).newIdentity(context)
-    })
-  }
-})
-
-const store = command({
-  summary: 'Manage the embedded store',
-  commands: {
-    accept: command({
-      summary: 'Use a replaced disk or a changed folder for the embedded store, and fetch what is missing',
-      usage: '[folder]',
-      notes:
-        `A peer whose store is missing or has another ID reports failed storage. If the disk is only unmounted, mount it instead:
-this command would create a new store on the disk below the mount point.
-
-The command deletes nothing, and also works while the daemon runs. [folder] defaults to \`ipfs_connector.helia.folder\`.`,
-      run: async (context) => await (await import('./store-accept.ts')).storeAccept(context, context.args[0])
     })
   }
 })
@@ -237,7 +222,7 @@ export const serviceProgram: Program<ServiceContext> = {
       }
     }),
     state: stateCommand,
-    store,
+    store: storeCommand,
     secret,
     identity,
     token,

@@ -1,7 +1,7 @@
 /** The paths inside `ipfs_connector.helia.folder`, and the format that they reveal. */
 import type { Stats } from 'node:fs'
 import { stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { HeliaConfig } from '../../../src/config/sections/helia.ts'
 import { namesIn } from '../../store/level-folder.ts'
 import { makeFolder } from '../../system/chown.ts'
@@ -45,8 +45,11 @@ export async function formatOf (store: string): Promise<StoreFormat | undefined>
   return names.includes('packs') ? 'packs' : names.some(({ length }) => length === 2) ? 'files' : undefined
 }
 
+export const isHalfConverted = async (store: string): Promise<boolean> =>
+  await statIfExists(conversionMarker(store)) !== undefined
+
 export async function refuseHalfConverted ({ peer, store }: StoreFolders): Promise<void> {
-  if (await statIfExists(conversionMarker(store)) === undefined) return
+  if (!await isHalfConverted(store)) return
   throw new Error(
     `the conversion of ${store} is not finished. Run \`${storeCommand(peer)} convert packs\`, or \`convert files\``
   )
@@ -55,8 +58,10 @@ export async function refuseHalfConverted ({ peer, store }: StoreFolders): Promi
 /** Replaces a small file of the store, so that the change survives a power loss. */
 export async function writeDurably (path: string, text: string): Promise<void> {
   await writeAtomic(path, `${text}\n`, 0o644)
-  await syncFolder(join(path, '..'))
+  await syncFolder(dirname(path))
 }
+
+export const pinsFileText = 'This store uses packs. Keep this file: it stops pinswarm 0.3.0 and earlier.'
 
 /** Creates the plain file that stops the releases up to 0.3.0, which cannot read packs. */
 export async function stopEarlierReleases (store: string): Promise<void> {
@@ -67,5 +72,5 @@ export async function stopEarlierReleases (store: string): Promise<void> {
   }
   if (found !== undefined) return
   await makeFolder(store)
-  await writeDurably(path, 'This store uses packs. Keep this file: it stops pinswarm 0.3.0 and earlier.')
+  await writeDurably(path, pinsFileText)
 }

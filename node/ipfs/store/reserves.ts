@@ -1,6 +1,9 @@
 /** Frees space for the databases of a peer, by deleting the reserves that its pack store keeps on their disks. */
 import { rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { Config } from '../../../src/config/config.ts'
+import type { HeliaConfig } from '../../../src/config/sections/helia.ts'
+import type { Folder } from '../../folder/folder.ts'
 import { isDiskFull } from '../disk-full.ts'
 import { reserveName } from '../packs/disk.ts'
 import type { PackBlocks } from '../packs/pack-blocks.ts'
@@ -42,3 +45,14 @@ export class Reserves {
     }
   }
 }
+
+/** Returns the reserves for all databases of a peer. */
+export const peerReserves = (
+  folder: Folder,
+  { datastore, consensus: { raft } }: Config,
+  helia: HeliaConfig
+): Reserves =>
+  new Reserves(
+    folder.at(helia.folder),
+    [datastore.leveldb.folder, ...raft === undefined ? [] : [raft.dataFolder]].map((name) => folder.at(name))
+  )

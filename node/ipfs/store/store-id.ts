@@ -9,15 +9,15 @@ import { defaultStoreFormat } from '../../../src/config/sections/helia.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { codeOf, lacksDescriptors } from '../../system/files.ts'
 import { syncFolder } from '../../system/fsync-directory.ts'
-import { readFile } from '../file-io.ts'
+import { readFile } from '../files/file-io.ts'
 import { hasAddedDisks, type ListedDisk, pathOfDisk, readDisks } from './disk-list.ts'
 import type { StoreFolders, StoreFormat } from './layout.ts'
 import {
   blocksFolder,
   formatOf,
+  isHalfConverted,
   packsFolder,
   recordsFolder,
-  refuseHalfConverted,
   stopEarlierReleases,
   storeCommand,
   writeDurably
@@ -63,6 +63,13 @@ export function essentialParts (store: string, format: StoreFormat, disks: reado
   const blocks = format === 'files' ? [blocksFolder(store)] : hasAddedDisks(disks) ? [] : [packsFolder(store)]
   return [...blocks, recordsFolder(store, format)]
 }
+
+/** A conversion needs the folders of both formats. */
+export const conversionParts = (store: string, format: StoreFormat): readonly string[] => [
+  blocksFolder(store),
+  packsFolder(store),
+  recordsFolder(store, format)
+]
 
 /** Throws WrongDiskError unless all parts have this ID. */
 export async function requireId (peer: string, parts: readonly string[], id: string): Promise<void> {
@@ -131,15 +138,15 @@ export async function acceptStore (
 ): Promise<boolean> {
   const { peer, store } = folders
   const [format, disks] = [await formatOf(store) ?? newFormat, await readDisks(store)]
-  const parts = essentialParts(store, format, disks)
+  const isConverting = await isHalfConverted(store)
+  const parts = isConverting ? conversionParts(store, format) : essentialParts(store, format, disks)
   try {
     await identify(peer, parts)
     return false
   } catch (error) {
     if (!(error instanceof WrongDiskError)) throw error
   }
-  await refuseHalfConverted(folders)
-  if (format === 'packs') await stopEarlierReleases(store)
+  if (format === 'packs' && !isConverting) await stopEarlierReleases(store)
   // A new ID reveals a former disk if it returns. A store with added disks keeps its ID, because they have it too.
   const kept = hasAddedDisks(disks)
     ? await readId(recordsFolder(store, format)) ?? (await readId(peer))?.split(' ')[0]

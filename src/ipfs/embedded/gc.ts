@@ -23,7 +23,9 @@ export interface GcComponents {
   readonly uploads: () => Iterable<FingerprintSet | CID>
   /** Returns the roots that are waiting to be pinned. */
   readonly awaited: () => Iterable<CID>
-  /** Returns the depth of such a pin. */
+  /** Yields the needed pins that have no record. After a start, the tracker may not have queued them yet. */
+  readonly unrecorded?: ((options: AbortOptions) => AsyncIterable<Root>) | undefined
+  /** Returns the depth of a pin that is waiting. */
   readonly depthOf: (cid: CID, options: AbortOptions) => Promise<number>
   /**
    * Fetches a block that is missing from a pinned DAG, without storing it. Storing it could deadlock, because the write
@@ -58,6 +60,9 @@ export async function* collectGarbage (components: GcComponents, options: AbortO
   const sweep = guard.beginSweep()
   try {
     for await (const key of app.protectedBlocks(options)) sweep.keep(key)
+    for await (const pin of components.unrecorded?.(options) ?? []) {
+      await markIfWhole(linksOnly(storage), pin, sweep, options)
+    }
     await mark({ ...components, storage: linksOnly(storage) }, sweep, options)
     for await (const cid of storage.all()) {
       options.signal?.throwIfAborted()

@@ -7,7 +7,7 @@ import type { Pin } from '../../pin/pin.ts'
 import { blockKey } from '../block.ts'
 import { freeSpaceOf } from '../disk-space.ts'
 import { linksOnly } from '../embedded/block-storage.ts'
-import { type Root, visitStored } from '../embedded/gc.ts'
+import { type GcComponents, type Root, visitStored } from '../embedded/gc.ts'
 import type { HeliaComponents, HeliaOptions } from '../embedded/helia.ts'
 import { BatchingConnector } from '../embedded/single-block-pins.ts'
 import { StorageFullError } from '../errors.ts'
@@ -162,14 +162,24 @@ export class ServerConnector extends BatchingConnector {
       if (until > this.#bin.now) yield { cid, maxDepth: -1 }
       else if (this.#holds.get(cid) === until) this.#holds.delete(cid)
     }
-    const recorded = new FingerprintSet()
-    for await (const { cid, maxDepth } of this.#collection.records.all(options)) recorded.add(`${maxDepth}${cid}`)
     this.#hasUnrecorded = false
-    for await (const pin of this.clusterPins?.needed?.(options) ?? []) {
-      if (recorded.has(`${pin.maxDepth}${pin.cid}`) || this.#fit.isRefused(pin.cid)) continue
+    for await (const pin of this.#unrecorded(options)) {
+      if (this.#fit.isRefused(pin.cid)) continue
       this.#hasUnrecorded = true
       yield pin
     }
+  }
+
+  async *#unrecorded (options: AbortOptions): AsyncGenerator<Root> {
+    const recorded = new FingerprintSet()
+    for await (const { cid, maxDepth } of this.#collection.records.all(options)) recorded.add(`${maxDepth}${cid}`)
+    for await (const pin of this.clusterPins?.needed?.(options) ?? []) {
+      if (!recorded.has(`${pin.maxDepth}${pin.cid}`)) yield pin
+    }
+  }
+
+  protected override gcComponents (keepRecent: boolean, force?: boolean): GcComponents {
+    return { ...super.gcComponents(keepRecent, force), unrecorded: (options) => this.#unrecorded(options) }
   }
 
   protected override async put (block: Block): Promise<void> {

@@ -176,3 +176,11 @@ it('recognizes a DAG-PB leaf by its first bytes, in either order of the fields',
     { seed: 1 }
   )
 })
+
+it('keeps a pin without a record through ipfs gc, before the tracker has queued it', async () => {
+  const store = await TestStore.open(10 * size)
+  for (const block of [...a.blocks, ...b.blocks]) await store.storage.put(block)
+  store.assigned.push(a.pin)
+  await collect(store.ipfs.repoGc())
+  expect(await store.has(a, b)).toEqual([true, false])
+})

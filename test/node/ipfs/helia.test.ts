@@ -7,7 +7,7 @@ import { mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { FileBlocks } from '../../../node/ipfs/file-blocks.ts'
+import { FileBlocks } from '../../../node/ipfs/files/file-blocks.ts'
 import { openHelia } from '../../../node/ipfs/helia-node.ts'
 import { nodeKuboPost } from '../../../node/ipfs/kubo-post.ts'
 import { cidMaker } from '../../../src/adder/cid-maker.ts'

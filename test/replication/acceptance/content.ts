@@ -7,7 +7,7 @@ import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { randomBytes } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
-import { smallBlock } from '../../../node/ipfs/small-blocks.ts'
+import { smallBlock } from '../../../node/ipfs/files/small-blocks.ts'
 
 export interface Content {
   readonly cid: string

@@ -6,16 +6,16 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { TaskGroup } from '../../src/async/task-group.ts'
-import type { Logger } from '../../src/component.ts'
-import { errorText } from '../../src/component.ts'
-import { readIfExists, writeAtomic } from '../system/files.ts'
-import { syncFolder } from '../system/fsync-directory.ts'
+import { TaskGroup } from '../../../src/async/task-group.ts'
+import type { Logger } from '../../../src/component.ts'
+import { errorText } from '../../../src/component.ts'
+import { readIfExists, writeAtomic } from '../../system/files.ts'
+import { syncFolder } from '../../system/fsync-directory.ts'
 
 /** Holds the exact size. Exists only while the store is closed. */
-const sizeFile = 'size'
+export const sizeFile = 'size'
 /** Holds a recent size. Exists only while a large store is open, and after a crash. */
-const estimateFile = 'size-estimate'
+export const estimateFile = 'size-estimate'
 /** The change in bytes after which the estimate is saved again. */
 const estimateStep = 128n << 20n
 /** A store of fewer bytes saves no estimate, because it is recounted quickly. */

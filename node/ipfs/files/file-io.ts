@@ -5,7 +5,7 @@
  */
 import * as fs from 'node:fs'
 import { promisify } from 'node:util'
-import { codeOf } from '../system/files.ts'
+import { codeOf } from '../../system/files.ts'
 
 const open = promisify(fs.open)
 const read = promisify(fs.read)

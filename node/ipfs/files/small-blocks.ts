@@ -4,12 +4,12 @@
  * the next batch and share one fsync.
  */
 import { equals } from 'multiformats/bytes'
-import type { Store } from '../../src/store/store.ts'
-import { prefixRange } from '../../src/store/store.ts'
+import type { Store } from '../../../src/store/store.ts'
+import { prefixRange } from '../../../src/store/store.ts'
 
 /** Typical disk page size in bytes, which is the minimum space that a file occupies. */
 export const smallBlock = 4096
-const prefix = 'block/'
+export const smallBlockPrefix = 'block/'
 
 interface PendingPut {
   readonly key: string
@@ -50,13 +50,13 @@ export class SmallBlocks {
   }
 
   async get (key: string): Promise<Uint8Array | undefined> {
-    const bytes = await this.#store.get(prefix + key)
+    const bytes = await this.#store.get(smallBlockPrefix + key)
     // Convert the Buffer that LevelDB returns to a plain Uint8Array, which callers expect.
     return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   }
 
   async has (key: string): Promise<boolean> {
-    return await this.#store.has(prefix + key)
+    return await this.#store.has(smallBlockPrefix + key)
   }
 
   async put (key: string, bytes: Uint8Array): Promise<void> {
@@ -76,9 +76,12 @@ export class SmallBlocks {
       let added: readonly Added[] = []
       try {
         added = await this.#reserveAll(group)
-        await this.#store.batch(added.map(({ key, bytes }) => ({ type: 'put', key: prefix + key, value: bytes })), {
-          sync: this.#options.sync
-        })
+        await this.#store.batch(
+          added.map(({ key, bytes }) => ({ type: 'put', key: smallBlockPrefix + key, value: bytes })),
+          {
+            sync: this.#options.sync
+          }
+        )
         for (const { resolve } of group) resolve()
       } catch (error) {
         this.#options.reserve(-added.reduce((sum, { growth }) => sum + growth, 0))
@@ -93,7 +96,7 @@ export class SmallBlocks {
    * the `put` of a block that does not fit.
    */
   async #reserveAll (group: readonly PendingPut[]): Promise<readonly Added[]> {
-    const stored = await this.#store.getMany(group.map(({ key }) => prefix + key))
+    const stored = await this.#store.getMany(group.map(({ key }) => smallBlockPrefix + key))
     const added = new Map<string, Added>()
     for (const [index, one] of group.entries()) {
       const present = stored[index]
@@ -120,17 +123,19 @@ export class SmallBlocks {
     }
     const bytes = await this.get(key)
     if (bytes === undefined) return false
-    await this.#store.batch([{ type: 'del', key: prefix + key }])
+    await this.#store.batch([{ type: 'del', key: smallBlockPrefix + key }])
     this.#options.reserve(-bytes.length)
     return true
   }
 
   async purge (): Promise<void> {
-    await this.#store.compact?.(prefix)
+    await this.#store.compact?.(smallBlockPrefix)
   }
 
   async *keys (): AsyncGenerator<readonly string[]> {
-    for await (const keys of this.#store.keys(prefixRange(prefix))) yield keys.map((key) => key.slice(prefix.length))
+    for await (const keys of this.#store.keys(prefixRange(smallBlockPrefix))) {
+      yield keys.map((key) => key.slice(smallBlockPrefix.length))
+    }
   }
 
   /** Returns the total bytes of the blocks stored at the time of the call. */
@@ -144,8 +149,8 @@ export class SmallBlocks {
     const fresh = this.#fresh = new Set<string>()
     let counted = 0
     try {
-      for await (const entries of this.#store.entries({ ...prefixRange(prefix), signal })) {
-        for (const [key, { length }] of entries) if (!fresh.has(key.slice(prefix.length))) counted += length
+      for await (const entries of this.#store.entries({ ...prefixRange(smallBlockPrefix), signal })) {
+        for (const [key, { length }] of entries) if (!fresh.has(key.slice(smallBlockPrefix.length))) counted += length
       }
     } finally {
       this.#fresh = undefined

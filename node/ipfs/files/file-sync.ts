@@ -1,9 +1,9 @@
 /**
  * Syncs written files to disk in batches. All sync requests made while a batch is running are served by the next batch.
  */
-import { forEachConcurrently } from '../../src/async/concurrently.ts'
-import { codeOf } from '../system/files.ts'
-import { syncFolder } from '../system/fsync-directory.ts'
+import { forEachConcurrently } from '../../../src/async/concurrently.ts'
+import { codeOf } from '../../system/files.ts'
+import { syncFolder } from '../../system/fsync-directory.ts'
 import { syncFile } from './file-io.ts'
 
 /** Number of files synced concurrently. A large thread pool keeps four threads for other work. */

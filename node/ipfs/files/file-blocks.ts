@@ -7,27 +7,27 @@ import type { CID } from 'multiformats/cid'
 import { access, constants, mkdir, readdir, rm } from 'node:fs/promises'
 import { basename, join, resolve, sep } from 'node:path'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
-import { forEachConcurrently } from '../../src/async/concurrently.ts'
-import { Semaphore } from '../../src/async/semaphore.ts'
-import type { Logger } from '../../src/component.ts'
-import { errorText } from '../../src/component.ts'
-import { blockKey, matchesCid } from '../../src/ipfs/block.ts'
-import type { BlockInfo, BlockStorage, DamageHandler } from '../../src/ipfs/embedded/block-storage.ts'
-import type { Block } from '../../src/ipfs/ipfs.ts'
-import { isPbLeaf } from '../../src/ipfs/space/block-info.ts'
-import { LimitReachedError } from '../../src/ipfs/space/errors.ts'
-import type { Store } from '../../src/store/store.ts'
-import { diskFree } from '../system/disk-free.ts'
-import { codeOf } from '../system/files.ts'
-import { rename } from '../system/rename.ts'
-import { cidOfKey } from './block-key.ts'
-import { DiskFullError, isDiskFull } from './disk-full.ts'
+import { forEachConcurrently } from '../../../src/async/concurrently.ts'
+import { Semaphore } from '../../../src/async/semaphore.ts'
+import type { Logger } from '../../../src/component.ts'
+import { errorText } from '../../../src/component.ts'
+import { blockKey, matchesCid } from '../../../src/ipfs/block.ts'
+import type { BlockInfo, BlockStorage, DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
+import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { isPbLeaf } from '../../../src/ipfs/space/block-info.ts'
+import { LimitReachedError } from '../../../src/ipfs/space/errors.ts'
+import type { Store } from '../../../src/store/store.ts'
+import { diskFree } from '../../system/disk-free.ts'
+import { codeOf } from '../../system/files.ts'
+import { rename } from '../../system/rename.ts'
+import { cidOfKey } from '../block-key.ts'
+import { DiskFullError, isDiskFull } from '../disk-full.ts'
 import { readFile, readStart, stat, unlink, writeFile } from './file-io.ts'
 import { FileSync } from './file-sync.ts'
 import { smallBlock, SmallBlocks } from './small-blocks.ts'
 import { UsedSpace } from './used-space.ts'
 
-const temporary = '.tmp'
+export const temporary = '.tmp'
 /** Number of files measured concurrently in a recount. More would delay other work in Node's thread pool. */
 const countConcurrency = 8
 /** Number of blocks that `all` yields in one turn of the event loop. */
@@ -45,9 +45,10 @@ export function blockFile (root: string, key: string): { readonly folder: string
 const hasBytes = async (file: string, bytes: Uint8Array): Promise<boolean> =>
   await readFile(file).then((found) => Buffer.compare(found, bytes) === 0, () => false)
 
+export const isBlockName = (name: string): boolean => /^b[a-z2-7]{10,300}$/.test(name)
+
 /** Returns the keys of the block files in a subfolder. Ignores files with other names. */
-const keysIn = async (folder: string): Promise<readonly string[]> =>
-  (await readdir(folder)).filter((name) => /^b[a-z2-7]{10,300}$/.test(name))
+const keysIn = async (folder: string): Promise<readonly string[]> => (await readdir(folder)).filter(isBlockName)
 
 async function bytesIn (folder: string, signal: AbortSignal): Promise<number> {
   let bytes = 0

@@ -1,0 +1,58 @@
+/** `store disk`: lists, adds, empties and gives up the disks of a pack store. */
+import { formatCount, plural } from '../../../../src/encoding/counts.ts'
+import { DiskEditor } from '../../../ipfs/store/disk-editor.ts'
+import { moveAllPacks } from '../../../ipfs/store/empty-disk.ts'
+import { humanBytes } from '../../ctl/format/humanize.ts'
+import { table, wrapped } from '../../ctl/format/table.ts'
+import { doing, type ServiceContext } from '../context.ts'
+import { locateStore, type StoreFlags } from './locate.ts'
+import { withProgress } from './output.ts'
+
+type ForceFlags = StoreFlags & { readonly force: boolean }
+
+const editorOf = async (context: ServiceContext, flags: StoreFlags): Promise<DiskEditor> =>
+  await DiskEditor.open(await locateStore(context, flags))
+
+export async function listDisks (
+  context: ServiceContext,
+  flags: StoreFlags & { readonly json: boolean }
+): Promise<void> {
+  const disks = await doing('listing the disks', async () => await (await editorOf(context, flags)).list())
+  if (flags.json) return context.out(`${JSON.stringify(disks, undefined, 2)}\n`)
+  const rows = disks.map(({ folder, state, packs, size, free }) => [
+    folder,
+    state,
+    ...state === 'missing' ? ['-', '-'] : [formatCount(packs), humanBytes(size)],
+    free === undefined ? '-' : humanBytes(free)
+  ])
+  context.out([...table(['FOLDER', 'STATE', 'PACKS', 'SIZE', 'FREE'], rows)].join(''))
+  context.err(wrapped(...disks.flatMap(({ error }) => error ?? [])))
+}
+
+export async function addDisk (context: ServiceContext, path: string, flags: ForceFlags): Promise<void> {
+  await doing('adding the disk', async () => await (await editorOf(context, flags)).add(path, flags.force))
+  context.out(wrapped(
+    `Added ${path}. A running peer uses it within seconds.`,
+    'To raise the limit, run `pinswarm settings set storage-limit=SIZE`.'
+  ))
+}
+
+export async function forgetDisk (context: ServiceContext, path: string, flags: ForceFlags): Promise<void> {
+  await doing('giving up the disk', async () => await (await editorOf(context, flags)).forget(path, flags.force))
+  context.out(wrapped(`Gave up ${path}. The peer fetches what is missing, now or at its next start.`))
+}
+
+export async function emptyDisk (context: ServiceContext, path: string, flags: StoreFlags): Promise<void> {
+  const folders = await locateStore(context, flags)
+  const components = { folders, reserves: folders.reserves, log: context.logger.forComponent('helia') }
+  await doing('emptying the disk', async () => {
+    await withProgress(context, async ({ update }) => {
+      await moveAllPacks(components, path, (left) => {
+        update(left === undefined ? 'Waiting for the store to respond' : `${plural(left, 'pack')} left`)
+      })
+    })
+  })
+  context.out(
+    wrapped(`No pack is left in ${path}, and the store no longer uses it.`, `The databases remain in ${folders.store}.`)
+  )
+}

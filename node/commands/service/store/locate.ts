@@ -1,0 +1,46 @@
+/** Finds and locks the embedded store for a command. */
+import { lockFolder } from '../../../folder/lock.ts'
+import type { StoreFolders, StoreFormat } from '../../../ipfs/store/layout.ts'
+import { peerReserves, Reserves } from '../../../ipfs/store/reserves.ts'
+import { CommandError, doing, type ServiceContext } from '../context.ts'
+import { loadConfig } from '../folder-access.ts'
+
+export interface StoreFlags {
+  readonly store?: string | undefined
+}
+
+export interface Located extends StoreFolders {
+  readonly reserves: Reserves
+  /** The configured format of a new store. */
+  readonly format?: StoreFormat
+}
+
+/** `example` shows how to name the store on the command line. */
+export async function locateStore (
+  context: ServiceContext,
+  { store }: StoreFlags,
+  example = '--store helia'
+): Promise<Located> {
+  const { folder } = context
+  if (store !== undefined) {
+    return { peer: folder.path, store: folder.at(store), reserves: new Reserves(folder.at(store)) }
+  }
+  const { config, config: { ipfsConnector: ipfs } } = await loadConfig(context)
+  if (ipfs.kind !== 'helia') {
+    throw new CommandError(
+      'finding the store',
+      `this peer is configured for kubo. For a follower that runs with \`--ipfs helia\`, name its store: \`${example}\``
+    )
+  }
+  const reserves = peerReserves(folder, config, ipfs.helia)
+  return { peer: folder.path, store: folder.at(ipfs.helia.folder), reserves, format: ipfs.helia.format }
+}
+
+/** Runs `use` while holding the lock of the peer's folder, even if its disk is full. */
+export async function whileStopped<T> ({ peer, reserves }: Located, use: () => Promise<T>): Promise<T> {
+  const lock = await doing(
+    'obtaining execution lock',
+    async () => await reserves.withRoom(async () => await lockFolder(peer))
+  )
+  return await use().finally(lock.release)
+}

@@ -1,0 +1,54 @@
+/** What a conversion uses. Tests replace it with simulated disks and databases. */
+import { rmdir } from 'node:fs/promises'
+import type { Store } from '../../../../src/store/store.ts'
+import { makeFolder } from '../../../system/chown.ts'
+import { codeOf } from '../../../system/files.ts'
+import { rename } from '../../../system/rename.ts'
+import { type FileSystem, nodeFileSystem } from '../../packs/file-system.ts'
+import type { PackBlocks } from '../../packs/pack-blocks.ts'
+import { statIfExists } from '../layout.ts'
+import type { OpenPacks } from '../open-packs.ts'
+
+export interface FolderSystem extends FileSystem {
+  readonly kindOf: (path: string) => Promise<'file' | 'folder' | undefined>
+  /** Does nothing if the folder exists. */
+  readonly makeFolder: (path: string) => Promise<void>
+  /** Rejects unless the folder is empty. */
+  readonly removeFolder: (path: string) => Promise<void>
+  readonly rename: (from: string, to: string) => Promise<void>
+}
+
+export const nodeFolderSystem: FolderSystem = {
+  ...nodeFileSystem,
+  kindOf: async (path) => await statIfExists(path).then((found) => found && (found.isDirectory() ? 'folder' : 'file')),
+  makeFolder,
+  removeFolder: rmdir,
+  rename
+}
+
+export interface ConversionContext {
+  readonly store: string
+  readonly fs: FolderSystem
+  readonly openRecords: (folder: string) => Promise<Store>
+  readonly openPacks: () => Promise<OpenPacks>
+  /** Receives the number of blocks that are left to move. */
+  readonly onTotal: (blocks: number) => void
+  /** Receives the number of blocks and of bytes in each batch that was moved. */
+  readonly onMoved: (blocks: number, bytes: number) => void
+  /** Receives whatever cannot be converted, because it is corrupt or unreadable. */
+  readonly onSkipped: (location: string, reason: string) => void
+}
+
+export interface MoveContext extends ConversionContext {
+  readonly records: Store
+  readonly packs: PackBlocks
+}
+
+/** The number of block files that are read, written or deleted at a time. */
+export const fileConcurrency = 8
+
+export async function unlinkIfExists (fs: FileSystem, path: string): Promise<void> {
+  await fs.unlink(path).catch((error: unknown) => {
+    if (codeOf(error) !== 'ENOENT') throw error
+  })
+}

@@ -1,0 +1,99 @@
+/** Converts the store of a stopped peer between block files and packs. */
+import { lstat, rm, rmdir, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { errorText, type Logger } from '../../../../src/component.ts'
+import { namesIn } from '../../../store/level-folder.ts'
+import { openLevelStore } from '../../../store/level-store.ts'
+import type { ScanProgress } from '../../packs/audit.ts'
+import { reserveName } from '../../packs/disk.ts'
+import { diskListFile, diskReportFile, hasAddedDisks, readDisks } from '../disk-list.ts'
+import type { StoreFolders, StoreFormat } from '../layout.ts'
+import {
+  blocksFolder,
+  formatOf,
+  indexFolder,
+  isHalfConverted,
+  packsFolder,
+  recordsFolder,
+  stopEarlierReleases
+} from '../layout.ts'
+import { deleteIndex, openPacks } from '../open-packs.ts'
+import type { Reserves } from '../reserves.ts'
+import { assignId, conversionParts, essentialParts, identify, idFileName, requireId, writeId } from '../store-id.ts'
+import { type ConversionContext, nodeFolderSystem } from './context.ts'
+import { runConversion } from './steps.ts'
+
+export interface ConvertComponents extends Pick<ConversionContext, 'onTotal' | 'onMoved' | 'onSkipped'> {
+  readonly reserves: Reserves
+  readonly log: Logger
+  readonly onScan?: ScanProgress | undefined
+}
+
+const unlimited = BigInt(Number.MAX_SAFE_INTEGER)
+
+/** Returns false if the store already has the format. The caller holds the lock of the peer's folder. */
+export async function convertStore (
+  folders: StoreFolders,
+  target: StoreFormat,
+  components: ConvertComponents
+): Promise<boolean> {
+  const { peer, store } = folders
+  const { reserves, log, onScan: onProgress } = components
+  const id = await reserves.withRoom(async () => await prepare(folders, target))
+  if (id === undefined) return false
+  const folder = packsFolder(store)
+  // The copies need the space of the reserves. A peer restores them.
+  for (const holder of [folder, ...reserves.databaseFolders]) await rm(join(holder, reserveName), { force: true })
+  const disks = [{ folder, check: async () => await requireId(peer, conversionParts(store, 'packs'), id) }]
+  await runConversion({
+    ...components,
+    store,
+    fs: nodeFolderSystem,
+    openRecords: async (path) => await openLevelStore(path, { writeBufferSize: 4 << 20 }),
+    openPacks: async () => await openPacks(store, { disks, reserves, log }, { storageMax: unlimited, onProgress })
+  }, target).catch((cause: unknown) => {
+    throw new Error(`${errorText(cause)}. Then run \`store convert\` again, with either format`, { cause })
+  })
+  if (target === 'files') await removePackFolders(store)
+  return true
+}
+
+/** Checks the store, and gives its ID to the folders of both formats. Returns that ID, unless there is nothing to do. */
+async function prepare ({ peer, store }: StoreFolders, target: StoreFormat): Promise<string | undefined> {
+  const [format, disks, isResumed] = [await formatOf(store), await readDisks(store), await isHalfConverted(store)]
+  if (format === undefined) throw new Error(`${store} has no store. Mount its disk, or start the peer to create one`)
+  const parts = isResumed ? conversionParts(store, format) : essentialParts(store, format, disks)
+  let { id } = await identify(peer, parts)
+  if (!isResumed) {
+    // Block files that an earlier conversion could not read get another attempt.
+    const hasBlockFiles = (await namesIn(blocksFolder(store))).some(({ length }) => length === 2)
+    if (format === target && (target === 'files' || !hasBlockFiles || hasAddedDisks(disks))) return undefined
+    if (hasAddedDisks(disks)) {
+      throw new Error(
+        `block files use one disk. First move all packs to ${packsFolder(store)} with \`store disk empty\``
+      )
+    }
+    if (format === 'packs') await stopEarlierReleases(store)
+    await requireMovable(store, recordsFolder(store, format))
+  }
+  if (id === undefined) await writeId(peer, id = await assignId(peer, parts))
+  for (const folder of conversionParts(store, format)) if (!parts.includes(folder)) await writeId(folder, id)
+  return id
+}
+
+async function requireMovable (store: string, database: string): Promise<void> {
+  if ((await lstat(database)).dev !== (await stat(store)).dev) {
+    throw new Error(`${database} is a mount point, and cannot be renamed. Mount its disk elsewhere, and link to it`)
+  }
+  // This fails if the database is damaged, or if a peer with another configuration folder uses it.
+  await (await openLevelStore(database)).close()
+}
+
+/** Block files ignore whatever this leaves behind, such as a mount point. */
+async function removePackFolders (store: string): Promise<void> {
+  await deleteIndex(store)
+  for (const file of [join(packsFolder(store), idFileName), diskListFile(store), diskReportFile(store)]) {
+    await rm(file, { force: true })
+  }
+  for (const folder of [packsFolder(store), indexFolder(store)]) await rmdir(folder).catch(() => {})
+}

@@ -1,0 +1,73 @@
+/**
+ * The steps of a conversion. Each step finds out from the disk whether it is needed, so a conversion can continue in
+ * either direction after any interruption. It syncs even then, because a killed process may not have done so.
+ */
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import { schedulePinCheck } from '../../../../src/ipfs/embedded/pin-check.ts'
+import { estimateFile, sizeFile } from '../../files/used-space.ts'
+import { withFile, writeAll } from '../../packs/file-system.ts'
+import { blocksFolder, conversionMarker, pinsFileText, pinsFolder, recordsFolder, type StoreFormat } from '../layout.ts'
+import { type ConversionContext, unlinkIfExists } from './context.ts'
+import { moveToFiles } from './to-files.ts'
+import { moveToPacks } from './to-packs.ts'
+
+export async function runConversion (context: ConversionContext, target: StoreFormat): Promise<void> {
+  const { fs, store } = context
+  const [pins, records] = [pinsFolder(store), recordsFolder(store, 'packs')]
+  await keepPeersOut(context)
+  if (target === 'packs' && await fs.kindOf(records) === undefined) await fs.rename(pins, records)
+  if (await fs.kindOf(records) !== undefined) {
+    // An earlier release that was started right after the rename has created an empty database before it failed.
+    if (await fs.kindOf(pins) === 'folder') await fs.rename(pins, `${pins}-unused-${randomBytes(4).toString('hex')}`)
+    await createFile(context, pins, pinsFileText)
+    await moveBlocks(context, target)
+    if (target === 'files') {
+      await fs.unlink(pins)
+      await fs.rename(records, pins)
+    }
+  }
+  await fs.syncFolder(store)
+  await letPeersIn(context)
+}
+
+/** Only the existence of the file matters, so its text is not synced. */
+async function createFile ({ fs, store }: ConversionContext, path: string, text: string): Promise<void> {
+  if (await fs.kindOf(path) === undefined) {
+    await withFile(fs.open(path, 'create'), async (file) => await writeAll(file, [Buffer.from(`${text}\n`)], 0))
+  }
+  await fs.syncFolder(store)
+}
+
+/**
+ * The releases up to 0.3.0 ignore the marker, and `pins` cannot change from a folder to a file atomically. They fail to
+ * start if they cannot delete the file with the saved size, so a folder takes its place.
+ */
+async function keepPeersOut (context: ConversionContext): Promise<void> {
+  const { fs, store } = context
+  const blocks = blocksFolder(store)
+  await createFile(context, conversionMarker(store), 'Run `store convert` to finish. Do not delete this file.')
+  await unlinkIfExists(fs, join(blocks, estimateFile))
+  if (await fs.kindOf(join(blocks, sizeFile)) === 'file') await fs.unlink(join(blocks, sizeFile))
+  await fs.makeFolder(join(blocks, sizeFile))
+  await fs.syncFolder(blocks)
+}
+
+async function letPeersIn ({ fs, store }: ConversionContext): Promise<void> {
+  await fs.removeFolder(join(blocksFolder(store), sizeFile))
+  await fs.syncFolder(blocksFolder(store))
+  await fs.unlink(conversionMarker(store))
+  await fs.syncFolder(store)
+}
+
+async function moveBlocks (context: ConversionContext, target: StoreFormat): Promise<void> {
+  const records = await context.openRecords(recordsFolder(context.store, 'packs'))
+  try {
+    // No peer runs before the end, so this check also covers the damage that the conversion finds.
+    await schedulePinCheck(records)
+    const { blocks: packs, close } = await context.openPacks()
+    await (target === 'packs' ? moveToPacks : moveToFiles)({ ...context, records, packs }).finally(close)
+  } finally {
+    await records.close()
+  }
+}

@@ -1,0 +1,63 @@
+/** Moves the blocks of one pack at a time into block files, and the small ones into the pin database. */
+import { forEachConcurrently } from '../../../../src/async/concurrently.ts'
+import { plural } from '../../../../src/encoding/counts.ts'
+import { blockKey } from '../../../../src/ipfs/block.ts'
+import type { Block } from '../../../../src/ipfs/ipfs.ts'
+import { blockFile } from '../../files/file-blocks.ts'
+import { smallBlock, smallBlockPrefix } from '../../files/small-blocks.ts'
+import { withFile, writeAll } from '../../packs/file-system.ts'
+import { blocksFolder, packsFolder } from '../layout.ts'
+import { fileConcurrency, type MoveContext, unlinkIfExists } from './context.ts'
+
+/** The most bytes that are left free, so that the databases still open for a conversion back to packs. */
+const maxMargin = 32 << 20
+
+export async function moveToFiles (context: MoveContext): Promise<void> {
+  const { packs, onTotal, onSkipped } = context
+  let [total, moved] = [0, 0]
+  for await (const _cid of packs.all()) total++
+  onTotal(total)
+  // After a failed write, `moveAll` would otherwise read all remaining packs in vain.
+  const failure = new AbortController()
+  await packs.moveAll(async (blocks) => {
+    await store(context, blocks).catch((error: unknown) => {
+      failure.abort(error)
+      throw error
+    })
+    moved += blocks.length
+  }, { signal: failure.signal })
+  if (moved < total) {
+    onSkipped(packsFolder(context.store), `${plural(total - moved, 'block was', 'blocks were')} corrupt`)
+  }
+}
+
+async function store ({ fs, store: path, records, onMoved }: MoveContext, blocks: readonly Block[]): Promise<void> {
+  const root = blocksFolder(path)
+  const distinct = [...new Map(blocks.map(({ cid, bytes }) => [blockKey(cid), bytes]))]
+  const large = distinct.filter(([, { length }]) => length > smallBlock)
+  const small = distinct.filter(([, { length }]) => length <= smallBlock)
+  const size = distinct.reduce((sum, [, { length }]) => sum + length, 0)
+  const folders = new Set(large.map(([key]) => blockFile(root, key).folder))
+  // An interrupted run may have left files that are incomplete, or whose sync failed. The pack still has their blocks.
+  await forEachConcurrently(
+    large,
+    fileConcurrency,
+    async ([key]) => await unlinkIfExists(fs, blockFile(root, key).file)
+  )
+  const { free, total } = await fs.space(root)
+  if (free < size + (large.length + folders.size) * smallBlock + Math.min(maxMargin, total / 32)) {
+    throw new Error(`the disk of ${root} is too full, because block files need more space than packs`)
+  }
+  for (const folder of folders) await fs.makeFolder(folder)
+  await forEachConcurrently(large, fileConcurrency, async ([key, bytes]) => {
+    await withFile(fs.open(blockFile(root, key).file, 'create'), async (file) => {
+      await writeAll(file, [bytes], 0)
+      await file.sync()
+    })
+  })
+  await forEachConcurrently([root, ...folders], fileConcurrency, async (folder) => await fs.syncFolder(folder))
+  await records.batch(small.map(([key, value]) => ({ type: 'put', key: smallBlockPrefix + key, value })), {
+    sync: true
+  })
+  onMoved(distinct.length, size)
+}

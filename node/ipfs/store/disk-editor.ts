@@ -1,0 +1,181 @@
+/** Inspects and changes the disks of a pack store through its files, whether or not the peer runs. */
+import { readdir, realpath, stat } from 'node:fs/promises'
+import { basename, dirname, join, resolve, sep } from 'node:path'
+import { forEachConcurrently } from '../../../src/async/concurrently.ts'
+import { errorText } from '../../../src/component.ts'
+import { lockFile } from '../../folder/lock.ts'
+import { namesIn } from '../../store/level-folder.ts'
+import { diskSpace } from '../../system/disk-free.ts'
+import { packIdOf } from '../packs/records.ts'
+import { diskListFile, firstDisk, type ListedDisk, maxDisks, pathOfDisk, readDisks, writeDisks } from './disk-list.ts'
+import { formatOf, packsFolder, recordsFolder, refuseHalfConverted, statIfExists, type StoreFolders } from './layout.ts'
+import { Reserves } from './reserves.ts'
+import { identify, readId, requireDisk, writeId } from './store-id.ts'
+
+export interface DiskInfo {
+  readonly folder: string
+  readonly state: 'active' | 'emptying' | 'missing'
+  readonly packs: number
+  /** The bytes of the packs, including deleted blocks that await compaction. */
+  readonly size: number
+  readonly free?: number | undefined
+  /** Why the disk counts as missing. */
+  readonly error?: string | undefined
+}
+
+export const packsIn = async (folder: string): Promise<readonly string[]> =>
+  (await readdir(folder)).filter((name) => packIdOf(name) !== undefined).map((name) => join(folder, name))
+
+/** Resolves the links in the part of a path that exists. */
+const realPathOf = async (path: string): Promise<string> =>
+  await realpath(path).catch(async () =>
+    dirname(path) === path ? path : join(await realPathOf(dirname(path)), basename(path))
+  )
+
+/** Compares inodes too, because a bind mount gives a folder a second real path. */
+async function isSameFolder (one: string, other: string): Promise<boolean> {
+  const [first, second] = await Promise.all(
+    [one, other].map(async (path) => await stat(path, { bigint: true }).catch(() => undefined))
+  )
+  return (first !== undefined && first.ino !== 0n && first.ino === second?.ino && first.dev === second.dev)
+    || await realPathOf(one) === await realPathOf(other)
+}
+
+export class DiskEditor {
+  readonly #folders: StoreFolders
+  readonly #store: string
+  readonly #id: string
+
+  private constructor (folders: StoreFolders, id: string) {
+    this.#folders = folders
+    this.#store = folders.store
+    this.#id = id
+  }
+
+  static async open (folders: StoreFolders): Promise<DiskEditor> {
+    const { peer, store } = folders
+    await refuseHalfConverted(folders)
+    if (await formatOf(store) === 'files') {
+      throw new Error(`${store} has block files, which use one disk. Stop the peer, and run \`store convert packs\``)
+    }
+    const { id } = await identify(peer, [recordsFolder(store, 'packs')])
+    if (id === undefined) throw new Error(`${store} has no store yet. Start the peer to create it`)
+    return new DiskEditor(folders, id)
+  }
+
+  async list (): Promise<readonly DiskInfo[]> {
+    return await Promise.all((await readDisks(this.#store)).map(async (disk) => await this.#inspect(disk)))
+  }
+
+  async #inspect (disk: ListedDisk): Promise<DiskInfo> {
+    const folder = pathOfDisk(this.#store, disk)
+    try {
+      const packs = await this.#packsOf(disk)
+      let size = 0
+      await forEachConcurrently(packs, 8, async (path) => {
+        const found = await statIfExists(path)
+        size += found?.size ?? 0
+      })
+      const space = await diskSpace(folder)
+      const state = disk.emptying === true ? 'emptying' : 'active'
+      return { folder, state, packs: packs.length, size, free: space && Number(space.free) }
+    } catch (error) {
+      return { folder, state: 'missing', packs: 0, size: 0, error: errorText(error) }
+    }
+  }
+
+  /** Checks the ID before and after the listing, because an unmounted disk looks empty. */
+  async #packsOf (disk: ListedDisk): Promise<readonly string[]> {
+    const check = async (): Promise<void> => await requireDisk(this.#folders, disk, this.#id)
+    await check()
+    return await packsIn(pathOfDisk(this.#store, disk)).finally(check)
+  }
+
+  /** Adds a disk, or ends its emptying. With `force`, it also takes over the packs of another store. */
+  async add (path: string, force: boolean): Promise<void> {
+    await this.#edit(async (disks) => {
+      const listed = await this.#find(disks, path)
+      if (listed !== undefined) await this.#packsOf(listed)
+      else if (disks.length >= maxDisks) throw new Error(`a store can have at most ${maxDisks} disks`)
+      else return [...disks, await this.#claim(resolve(path), force)]
+      return disks.map((disk) => disk === listed ? { ...disk, emptying: false } : disk)
+    })
+  }
+
+  async #claim (folder: string, force: boolean): Promise<ListedDisk> {
+    const addedBy = await realpath(this.#store)
+    const isFirst = await isSameFolder(folder, packsFolder(this.#store))
+    if (!isFirst && `${await realPathOf(folder)}${sep}`.startsWith(addedBy + sep)) {
+      throw new Error(`${folder} is inside the store. Name a folder on another disk`)
+    }
+    if (await statIfExists(dirname(folder)) === undefined) {
+      throw new Error(`${dirname(folder)} does not exist. Mount the disk`)
+    }
+    const names = await namesIn(folder)
+    if (!names.every((name) => packIdOf(name) !== undefined || /^(\.|store-id|reserve$|lost\+found$)/.test(name))) {
+      throw new Error(`${folder} contains other files. Name a new folder inside it`)
+    }
+    const found = await readId(folder)
+    if (!force && found !== this.#id && (found !== undefined || names.some(packIdOf))) {
+      throw new Error(
+        `${folder} belongs to another store. --force takes it over, and later deletes what this peer has not pinned`
+      )
+    }
+    await writeId(folder, this.#id)
+    return isFirst ? { folder: firstDisk } : { folder, addedBy }
+  }
+
+  async startEmptying (path: string): Promise<void> {
+    await this.#edit(async (disks) => {
+      const listed = await this.#require(disks, path)
+      await this.#packsOf(listed)
+      return disks.map((disk) => disk === listed ? { ...disk, emptying: true } : disk)
+    })
+  }
+
+  /** Rejects if the disk is missing, or is no longer being emptied. */
+  async packsToMove (path: string): Promise<number> {
+    const disk = await this.#require(await readDisks(this.#store), path)
+    if (disk.emptying !== true) throw new Error(`${path} was put back into use by \`store disk add\``)
+    return (await this.#packsOf(disk)).length
+  }
+
+  /** Removes a disk from the list, and leaves its files alone. A disk that is present needs `force`. */
+  async forget (path: string, force: boolean): Promise<void> {
+    await this.#edit(async (disks) => {
+      const listed = await this.#require(disks, path)
+      if (!force && (await this.#inspect(listed)).state !== 'missing') {
+        throw new Error(
+          `${path} is not missing. Move its content with \`store disk empty\`, or give it up with --force`
+        )
+      }
+      return disks.filter((disk) => disk !== listed)
+    })
+  }
+
+  async #find (disks: readonly ListedDisk[], path: string): Promise<ListedDisk | undefined> {
+    for (const disk of disks) if (await isSameFolder(pathOfDisk(this.#store, disk), resolve(path))) return disk
+    return undefined
+  }
+
+  async #require (disks: readonly ListedDisk[], path: string): Promise<ListedDisk> {
+    const found = await this.#find(disks, path)
+    if (found === undefined) throw new Error(`${path} is not a disk of this store. \`store disk ls\` lists them`)
+    return found
+  }
+
+  async #edit (change: (disks: readonly ListedDisk[]) => Promise<readonly ListedDisk[]>): Promise<void> {
+    await new Reserves(this.#store).withRoom(async () => {
+      const lock = await lockFile(`${diskListFile(this.#store)}.lock`)
+      try {
+        const disks = await change(await readDisks(this.#store))
+        if (disks.every(({ emptying }) => emptying === true)) {
+          throw new Error('no disk would be left for new content. First add one with `store disk add`')
+        }
+        await writeDisks(this.#store, disks)
+      } finally {
+        await lock.release()
+      }
+    })
+  }
+}

@@ -1,0 +1,61 @@
+/** Empties a disk. A running peer does the work. If there is none, this process opens the store itself. */
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { asError } from '../../../src/component.ts'
+import { isFolderLocked, lockFolder } from '../../folder/lock.ts'
+import { fileVersion } from '../../system/files.ts'
+import { reserveName } from '../packs/disk.ts'
+import { DiskEditor } from './disk-editor.ts'
+import { diskListFile, readReport } from './disk-list.ts'
+import { openStore, type OpenStoreComponents } from './open-store.ts'
+
+const pollInterval = 1000
+/** The number of polls without progress after which a problem of the store counts as the cause. */
+const pollsWithProblem = 30
+/** The number of polls without progress after which the wait ends in any case. */
+const maxIdlePolls = 1800
+
+/** Receives the number of packs that are left, or undefined until the store has seen the request. */
+type EmptyingProgress = (left: number | undefined) => void
+
+/** Resolves when the disk has no pack, and has been removed from the list. */
+export async function moveAllPacks (
+  components: Omit<OpenStoreComponents, 'lose'>,
+  path: string,
+  onProgress: EmptyingProgress
+): Promise<void> {
+  const { folders, folders: { peer, store }, reserves } = components
+  const editor = await DiskEditor.open(folders)
+  await editor.startEmptying(path)
+
+  const wait = async (poll: () => Promise<void>): Promise<void> => {
+    for (let idle = 0, before: number | undefined;; await sleep(pollInterval)) {
+      await poll()
+      const report = await readReport(store)
+      const isSeen = report?.version === await fileVersion(diskListFile(store))
+      const packs = await editor.packsToMove(path)
+      const left = isSeen ? packs : undefined
+      // The second look finds a pack that the store was about to create when it saw the request.
+      if (left === 0 && before === 0) return
+      onProgress(left)
+      idle = left === before ? idle + 1 : 0
+      before = left
+      if (isSeen && idle >= pollsWithProblem && report.problems.length > 0) throw new Error(report.problems.join('; '))
+      if (idle >= maxIdlePolls) throw new Error('no pack was moved for 30 minutes. Check the log and the free space')
+    }
+  }
+
+  if (await isFolderLocked(peer)) {
+    await wait(async () => {
+      if (!await isFolderLocked(peer)) throw new Error('the peer has stopped. Run the command again to continue')
+    })
+  } else {
+    const lock = await reserves.withRoom(async () => await lockFolder(peer))
+    await openStore({ ...components, lose: asError }, { storageMax: BigInt(Number.MAX_SAFE_INTEGER) })
+      .then(async ({ poll, close }) => await wait(poll).finally(close))
+      .finally(lock.release)
+  }
+  await editor.forget(path, true)
+  await rm(join(path, reserveName), { force: true })
+}
