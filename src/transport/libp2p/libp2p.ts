@@ -312,6 +312,9 @@ class NodeTransport implements Libp2pTransport {
       maxOutboundStreams: 4096,
       runOnLimitedConnection: true,
       ...signal === undefined ? {} : { signal }
+    }).catch((cause: unknown) => {
+      // libp2p rejects with an event if the connection closes meanwhile, as it does when the remote peer refuses it.
+      throw cause instanceof Error ? cause : new Error(`${peer.toString()} closed the connection`, { cause })
     })
     return this.#byteStream(stream, connection, protocol)
   }

@@ -22,7 +22,7 @@ it.for([1, 2, 3])(
 
 it('the simulation finds a returning server that does not wait for the list', async () => {
   vi.spyOn(ChangeHold.prototype, 'holds').mockReturnValue(false)
-  const { failures } = await simulateContent(1, ['revocation'])
+  const { failures } = await simulateContent(2, ['revocation'])
   expect(failures.join()).toContain("took a revoked peer's change")
 })
 

@@ -116,8 +116,8 @@ function stepsOf (
 /** Runs one seed. `chosen` replaces the features that the seed would draw. */
 export async function simulateContent (seed: number, chosen?: readonly Feature[]): Promise<Outcome> {
   const dice = new RandomSource(seed)
-  // Revocation takes no random number, so that the other seeds keep their events.
-  const drawn = features.filter((name) => name === 'revocation' ? seed % 4 === 0 : dice.chance(0.25))
+  // Revocation takes no random number, so that the recorded seeds keep their events.
+  const drawn = features.filter((name) => name === 'revocation' ? [2, 8].includes(seed % 10) : dice.chance(0.25))
   const used = chosen ?? drawn
   const [members, steps] = [dice.between(3, 6), dice.between(15, 40)]
   const batching = used.includes('batching') ? { maxBatchSize: 100, maxBatchAge: 5_000 } : undefined
