@@ -70,12 +70,17 @@ export class Issuer implements InvitationListener, Startable {
     await this.#tasks.stop()
   }
 
-  /** Returns the valid invitations. Changing the secret or joining another cluster ends all earlier ones. */
+  /** Returns the unexpired invitations. Changing the secret or joining another cluster ends all earlier ones. */
   list (): readonly StoredInvitation[] {
     const { cluster, clock } = this.#components
     return this.#stored.filter(({ clusterKey, expiresAt = Infinity }) =>
       clusterKey === cluster.key && expiresAt > clock.now()
     )
+  }
+
+  /** Like `list`, but omits the invitations that a revocation has ended. */
+  unrevoked (): readonly StoredInvitation[] {
+    return this.list().filter((each) => !this.#isRevoked(each))
   }
 
   get hasPublic (): boolean {
@@ -88,7 +93,9 @@ export class Issuer implements InvitationListener, Startable {
     if (reason !== undefined) throw new ApiError(409, reason)
     return await this.#lock.run(async () => {
       const valid = this.list()
-      const evicted = valid.length < maxInvitations ? undefined : valid.find(isUsedUp)
+      const evicted = valid.length < maxInvitations
+        ? undefined
+        : valid.find((each) => isUsedUp(each) || this.#isRevoked(each))
       const kept = valid.filter((each) => each !== evicted)
       if (kept.length >= maxInvitations) {
         throw new ApiError(
@@ -148,8 +155,7 @@ export class Issuer implements InvitationListener, Startable {
     const { role, uses, joined } = invitation
     const id = peer.toString()
     const isRetry = joined.includes(id)
-    // A revoked peer still has its invitation, and could use it again under a new identity.
-    if (cluster.isRevoked(id) || (!isRetry && joined.some(cluster.isRevoked))) return 'revoked'
+    if (cluster.isRevoked(id) || (!isRetry && this.#isRevoked(invitation))) return 'revoked'
     if (!isRetry && isUsedUp(invitation)) return 'used'
     if (await cluster.whyNot(invitation) !== undefined) return 'denied'
     if (uses !== undefined) {
@@ -160,6 +166,11 @@ export class Issuer implements InvitationListener, Startable {
       await cluster.list(peer, name, role)
     }
     return cluster.welcome(role)
+  }
+
+  /** A revoked peer still has its invitation, and could otherwise use it again under a new identity. */
+  #isRevoked ({ joined }: StoredInvitation): boolean {
+    return joined.some(this.#components.cluster.isRevoked)
   }
 
   async #save (invitations: readonly StoredInvitation[]): Promise<void> {

@@ -42,7 +42,7 @@ function termsOf (
 export const invitationRoutes = (
   { issuer, settings, serverAddresses, isEnforced }: InvitationHost
 ): readonly RestRoute[] => [
-  handle(invitationsApi.invitations, () => issuer.list(), requireInviter),
+  handle(invitationsApi.invitations, () => issuer.unrevoked(), requireInviter),
   handle(invitationsApi.invitationCreate, async ({ clock }, { body }) => {
     const link = await settings()
     const terms = termsOf(body, link.payer, clock.now())

@@ -6,6 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { base64url } from 'multiformats/bases/base64'
 import { addressOfText, peerIdOfText } from '../encoding/parse-address.ts'
+import { isListKey } from '../encoding/peer-ids.ts'
 
 /**
  * The role of a joining peer. A `member` may change the pinset if it is a trusted peer. A `reader` only receives the
@@ -130,6 +131,10 @@ export function decodeJoinLink (text: string, assumeLink = false): JoinLink | un
     throw new InvalidJoinLinkError('the secret in the join link is not 64 hexadecimal characters')
   }
   if (role !== 'member' && role !== 'reader') throw new InvalidJoinLinkError('the join link has an invalid role')
+  const { m: memberListKey } = fields
+  if (memberListKey !== undefined && (typeof memberListKey !== 'string' || !isListKey(memberListKey))) {
+    throw new InvalidJoinLinkError(damaged)
+  }
   return {
     clusterName,
     secret,
@@ -137,7 +142,7 @@ export function decodeJoinLink (text: string, assumeLink = false): JoinLink | un
     allowLightPeers: light === true,
     ...version === 2 ? { isRaft: true } : {},
     ...version === 3 ? { invitation: invitationKeyOf(fields) } : {},
-    ...fields['m'] === undefined ? {} : { memberListKey: list([fields['m']], 'keys', 1, peerIdOfText).join() },
+    ...memberListKey === undefined ? {} : { memberListKey },
     ...payer === undefined ? {} : { payer: list([payer], 'payers', 1, peerIdOfText).join() },
     ...e === 1 || e === 2 ? { replication: e === 1 ? 'repair' : 'rebalance' } : {},
     ...isPair(c) ? { copies: c } : {},

@@ -175,11 +175,12 @@ it('neither admits a peer nor spends the invitation if the use cannot be recorde
 
 it('refuses a revoked peer, also under a new identity', async () => {
   const revoked = new Set<string>()
-  const { invite, use } = await startIssuer('TCP', { isRevoked: (peer) => revoked.has(peer) })
+  const { invite, use, issuer } = await startIssuer('TCP', { isRevoked: (peer) => revoked.has(peer) })
   const { key } = await invite(5)
   const peer = await newcomer()
   expect(await use(key, peer)).toBe(secret)
   revoked.add(idOf(peer))
+  expect(issuer.unrevoked()).toEqual([])
   expect(await use(key)).toContain('was revoked')
   expect(await use((await invite()).key, peer)).toContain('was revoked')
 })

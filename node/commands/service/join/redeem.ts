@@ -34,6 +34,7 @@ export async function redeemInvitation (
   const { folder, environment } = context
   const config = await currentConfig(context)
   const { identity } = await storeIdentity(folder, environment)
+  // As at a start, the environment overrides the stored identity.
   const { privateKey, peerId } = await loadIdentity(folder.identity, environment) ?? identity
   const name = config?.cluster.peername ?? (environment['CLUSTER_PEERNAME'] || defaultPeerName())
   if (addresses.some((address) => address.toString().endsWith(`/p2p/${peerId.toString()}`))) {
@@ -44,7 +45,14 @@ export async function redeemInvitation (
       { privateKey, transports: [tcp(), webSockets()] },
       { key: invitation.key, addresses, name }
     )
-    if (link.memberListKey !== undefined) await (await loadMemberList(folder, link.memberListKey)).import(members)
+    if (link.memberListKey === undefined) return link
+    const list = await loadMemberList(folder, link.memberListKey)
+    await list.import(members)
+    if (link.role === 'member' && list.roleOf(peerId.toString()) === 'reader') {
+      context.err(
+        `This machine stays listed as a reader. To change that, run on a manager:\n  pinswarm peers set ${peerId.toString()} --role member\n`
+      )
+    }
     return link
   } catch (error) {
     // `pinswarm join` may be the command that starts the peer, so it must keep working after the invitation has ended.

@@ -127,6 +127,10 @@ export function Invitations (
     run('Could not create the invitation', async (api) => setCreated(await api.invitationCreate({ body })))
   const cancel = (id: string): void =>
     run('Could not cancel the invitation', async (api) => await api.invitationCancel({ id }))
+  const showAll = (): void => {
+    setCreated(undefined)
+    reloadList()
+  }
 
   const joinPage = valueOf(page)
   const pageSwitch = joinPage && <JoinPageSwitch session={session} state={joinPage} onChange={reloadPage} />
@@ -142,7 +146,7 @@ export function Invitations (
         <Links links={links} />
         {created.text !== undefined && <ServerCommand text={created.text} />}
         <div class="view-actions">
-          <Button onClick={() => setCreated(undefined)}>All invitations</Button>
+          <Button onClick={showAll}>All invitations</Button>
         </div>
       </>
     )
@@ -164,7 +168,7 @@ export function Invitations (
               <p>
                 <span class="mono muted">{each.id}</span> {termsText(each)}
               </p>
-              <Button disabled={isBusy} onClick={() => cancel(each.id)}>Cancel</Button>
+              <Button disabled={isBusy} onClick={() => cancel(each.id)}>Cancel invitation</Button>
             </li>
           ))}
         </ul>
