@@ -27,15 +27,20 @@ export class Admission {
   /** Returns undefined if a block does not fit now. Throws if it would exceed the limit even without dead bytes. */
   diskFor (size: number, growth: number): Disk | undefined {
     const { disks } = this.#context
-    const needed = this.size + growth
-    if (growth > 0 && needed > this.#limit()) throw new LimitReachedError(BigInt(this.size), this.#limit())
-    if (growth > 0 && needed + disks.total('dead') > this.#limit()) return undefined
+    if (this.#exceedsLimit(growth)) throw new LimitReachedError(BigInt(this.size), this.#limit())
+    if (this.#exceedsLimit(growth, disks.total('dead'))) return undefined
     return disks.choose(size + maxPrefixLength)
   }
 
+  #exceedsLimit (growth: number, dead = 0): boolean {
+    return growth > 0 && this.size + growth + dead > this.#limit()
+  }
+
+  /** Resolves when it is worth calling `diskFor` again. */
   async waitForRoom (size: number, growth: number): Promise<void> {
     const { disks, signal } = this.#context
-    const fits = (): boolean => this.diskFor(size, growth) !== undefined
+    // A block that exceeds the limit by now must not fail the other writes that share its compaction.
+    const fits = (): boolean => this.#exceedsLimit(growth) || this.diskFor(size, growth) !== undefined
     await this.#tasks.singleFlight('measure', async () => {
       await disks.measure()
       await this.#maintenance.restoreReserves()

@@ -20,6 +20,8 @@ export class Audit {
   /** The paths of packs that also exist on another disk. Only the longest file is used. */
   strayCopies: readonly string[] = []
   readonly #context: ScanContext
+  /** The `gap` that each pack had after its last scan. Another scan would only find the same duplicates or damage. */
+  #scannedGaps = new WeakMap<Pack, number>()
 
   constructor (context: ScanContext) {
     this.#context = context
@@ -31,8 +33,8 @@ export class Audit {
     await this.compareLengths()
     await index.recount(signal)
     for (const pack of [...index.packs.values()]) {
-      if (!pack.isPresent || pack.state.isOpen) continue
-      if (pack.gap === 0 || pack.gap === pack.scannedGap || await this.#scan(pack, 0)) pack.scannedGap = pack.gap
+      if (!pack.isPresent || pack.state.isOpen || pack.gap === 0 || pack.gap === this.#scannedGaps.get(pack)) continue
+      if (await this.#scan(pack, 0)) this.#scannedGaps.set(pack, pack.gap)
     }
   }
 
@@ -58,6 +60,8 @@ export class Audit {
     // A pack that was not found may be on a missing disk, and then keeps its entries and marks.
     const hasAllDisks = disks.all.every((disk) => disk.failure === undefined && listed.includes(disk))
     const lost = packs.filter((pack) => pack.isPresent ? excess(pack) < 0 : hasAllDisks)
+    // A duplicate may now be the only copy of its block.
+    if (lost.length > 0) this.#scannedGaps = new WeakMap()
     const acceptLosses = async (): Promise<void> => {
       for (const pack of lost) await (pack.isPresent ? index.commit(pack, pack.state.size) : index.forget(pack))
     }

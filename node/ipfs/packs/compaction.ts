@@ -47,7 +47,6 @@ export async function compact (context: CompactionContext, pack: Pack, destinati
   await writer.seal((open) => open === pack)
   const { isDamaged, readError } = await scan(context, pack, 0, { onLive: move, onDuplicate: relyOn })
   const rest = isDamaged || pack.state.used !== 0 ? await moveIndexed(context, pack, move) : { corrupt: [] }
-  pack.scannedGap = pack.gap
   const cause = readError ?? rest.readError
   if (cause !== undefined) throw new Error(`a part of ${pack.path} is unreadable: ${errorText(cause)}`, { cause })
 

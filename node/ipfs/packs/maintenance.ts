@@ -1,6 +1,7 @@
 /** Decides which packs to compact, and runs one audit or compaction at a time. */
 import { Mutex } from '../../../src/async/mutex.ts'
 import { type AbortOptions, asError } from '../../../src/component.ts'
+import { codeOf } from '../../system/files.ts'
 import { isDiskFull } from '../disk-full.ts'
 import { Audit, type ScanProgress } from './audit.ts'
 import { compact, type CompactionContext, type Destination, toOpenPack } from './compaction.ts'
@@ -9,9 +10,9 @@ import { noteFailure } from './scan.ts'
 
 type Selection = (pack: Pack) => boolean
 
-/** Selects the packs of which at least this fraction is dead, and those that are empty or not explained by a scan. */
-export const deadBy = (fraction: number): Selection => ({ dead, recordBytes, scannedGap, state }) =>
-  (dead > 0 && dead >= fraction * recordBytes) || (recordBytes === 0 && !state.isOpen) || scannedGap !== 0
+/** Selects the packs of which at least this fraction is dead, and those that are empty, failed or have a gap. */
+export const deadBy = (fraction: number): Selection => ({ dead, recordBytes, gap, state }) =>
+  (dead > 0 && dead >= fraction * recordBytes) || (!state.isOpen && (recordBytes === 0 || gap !== 0))
   || state.failure !== undefined
 
 const liveFraction = ({ state, recordBytes }: Pack): number => state.used / (recordBytes || 1)
@@ -58,6 +59,8 @@ export class Maintenance {
     await this.#exclusive(async () => {
       await disks.check()
       await disks.reattach()
+      // A scan does not see uncommitted blocks, and would count an older copy of one as well.
+      await writer.commit()
       await this.#audit.run()
       // The open pack cannot be scanned, so it is sealed if the index does not explain it, or if its file is gone.
       const open = writer.openPack
@@ -137,6 +140,7 @@ export class Maintenance {
       return undefined
     } catch (error) {
       if (this.#context.index.damage !== undefined) throw error
+      if (codeOf(error) === 'ENOENT') this.#context.requestAudit()
       noteFailure(this.#context, pack, error)
       return asError(error)
     }

@@ -28,8 +28,8 @@ export interface PackState extends Usage {
 
 export class Pack {
   readonly id: string
-  /** The value of `gap` after the last scan. */
-  scannedGap = 0
+  /** The offsets of records that had a read error. They keep their entries, because it may be temporary. */
+  readonly unreadable = new Set<number>()
   #state: PackState = { ...noUsage, indexed: undefined, disk: undefined, size: 0, isOpen: false, failure: undefined }
 
   constructor (id: string, state: Partial<PackState> = {}) {

@@ -59,13 +59,17 @@ export class PackReader {
       const pack = this.#context.index.packs.get(id)
       if (pack === undefined) throw new Error(`pack ${id} is missing`)
       const { file, reads } = this.#handles.get(pack) ?? this.#open(pack)
-      return await reads.track(file.then(async (open) => await readRange(open, offset + length - size, size)))
+      const bytes = await reads.track(file.then(async (open) => await readRange(open, offset + length - size, size)))
         .catch((error: unknown) => {
           void this.close([pack])
           throw error
         })
+      pack.unreadable.delete(offset)
+      return bytes
     } finally {
       this.#reads.release()
+      // The store does not wait for reads when it closes.
+      if (this.#context.signal.aborted) await this.close()
     }
   }
 

@@ -66,6 +66,8 @@ async function makeDurable ({ fs, index }: ScanContext, pack: Pack, size: number
     else await rewrite(file, indexed, size, readSize)
     await file.sync()
   })
+  // The pack may just have been copied from a backup.
+  await fs.syncFolder(pack.disk.folder)
 }
 
 /** Writes a range again, unchanged. It skips unreadable pages, which cannot be in the page cache. */

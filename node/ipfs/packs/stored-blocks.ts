@@ -12,12 +12,12 @@ import type { CompactionContext } from './compaction.ts'
 import { type Entry, isSameLocation } from './index-values.ts'
 import { fitsInRecord } from './records.ts'
 
+type ReadFault = 'corrupt' | { readonly error: unknown }
+
 export class StoredBlocks {
   readonly #context: CompactionContext
   readonly #admission: Admission
   readonly #locks = new KeyedLock()
-  /** Blocks that had a read error. They count as missing, but keep their entries, because it may be temporary. */
-  readonly #unreadable = new Set<string>()
   /** Blocks whose deletion failed. They count as missing, because LevelDB may still apply a failed batch. */
   readonly #halfDeleted = new Set<string>()
 
@@ -28,8 +28,8 @@ export class StoredBlocks {
 
   async peek (cid: CID): Promise<BlockInfo | undefined> {
     const key = blockKey(cid)
-    if (this.#unreadable.has(key) || this.#halfDeleted.has(key)) return undefined
-    return await this.#locate(key)
+    const entry = this.#halfDeleted.has(key) ? undefined : await this.#locate(key)
+    return entry === undefined || this.#isUnreadable(entry) ? undefined : entry
   }
 
   /** Returns the valid entry of a block. */
@@ -43,20 +43,19 @@ export class StoredBlocks {
 
   async get (cid: CID): Promise<Uint8Array | undefined> {
     const key = blockKey(cid)
-    for (let entry = this.#halfDeleted.has(key) ? undefined : await this.#locate(key); entry !== undefined;) {
+    let failed: Entry | undefined
+    for (;;) {
+      const entry = this.#halfDeleted.has(key) ? undefined : await this.#locate(key)
+      if (entry === undefined) return undefined
       const result = await this.#read(cid, entry)
-      if (result instanceof Uint8Array) {
-        this.#unreadable.delete(key)
-        return result
-      }
-      const current = await this.#locate(key)
-      if (isSameLocation(current, entry)) return await this.#reportDamage(cid, entry, result)
-      entry = current
+      if (result instanceof Uint8Array) return result
+      // One failure proves nothing: compaction may have moved the block, or its disk may have been mounted again.
+      if (isSameLocation(failed, entry)) return await this.#reportDamage(cid, entry, result)
+      failed = entry
     }
-    return undefined
   }
 
-  async #read (cid: CID, entry: Entry): Promise<Uint8Array | 'corrupt' | { readonly error: unknown }> {
+  async #read (cid: CID, entry: Entry): Promise<Uint8Array | ReadFault> {
     try {
       const bytes = await this.#context.reader.read(entry)
       return await matchesCid(cid, bytes) ? bytes : 'corrupt'
@@ -66,22 +65,24 @@ export class StoredBlocks {
     }
   }
 
-  async #reportDamage (cid: CID, entry: Entry, fault: 'corrupt' | { readonly error: unknown }): Promise<undefined> {
-    const { index, writer, log, onDamage } = this.#context
+  async #reportDamage (cid: CID, entry: Entry, fault: ReadFault): Promise<undefined> {
+    const { index, reader, writer, log, onDamage } = this.#context
     const key = blockKey(cid)
-    if (fault !== 'corrupt' && this.#unreadable.has(key)) return
-    // The lock keeps a `put` from replacing the block between the check and the change.
-    await onDamage(async () =>
-      await this.#withLock(key, async () => {
-        if (!isSameLocation(await this.#locate(key), entry)) return
-        this.#unreadable.add(key)
-        if (fault !== 'corrupt') return log.warn('failed to read block %s: %s', cid, errorText(fault.error))
-        if (writer.pending.has(key)) await writer.commit()
-        await index.drop([{ key, entry }])
-        this.#unreadable.delete(key)
-        log.warn('removed corrupt block %s from disk', cid)
-      })
-    )
+    // The reader reports a missing pack, whose blocks are available again as soon as it returns.
+    if (this.#isUnreadable(entry) || !await reader.isValid(entry, 0)) return
+    await onDamage(async () => {
+      const pack = index.packs.get(entry.pack)
+      pack?.unreadable.add(entry.offset)
+      if (fault !== 'corrupt') return log.warn('failed to read block %s: %s', cid, errorText(fault.error))
+      if (writer.pending.has(key)) await writer.commit()
+      await index.drop([{ key, entry }])
+      pack?.unreadable.delete(entry.offset)
+      log.warn('removed corrupt block %s from disk', cid)
+    })
+  }
+
+  #isUnreadable ({ pack, offset }: Entry): boolean {
+    return this.#context.index.packs.get(pack)?.unreadable.has(offset) === true
   }
 
   async put (block: Block): Promise<void> {
@@ -106,7 +107,6 @@ export class StoredBlocks {
       if (disk === undefined) return growth
       await writer.append({ key, cid, bytes, disk, growth })
     }
-    this.#unreadable.delete(key)
     this.#halfDeleted.delete(key)
     return undefined
   }
@@ -120,7 +120,6 @@ export class StoredBlocks {
       this.#halfDeleted.add(key)
       const existed = await index.delete(key)
       this.#halfDeleted.delete(key)
-      this.#unreadable.delete(key)
       return existed
     })
   }

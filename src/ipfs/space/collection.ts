@@ -181,7 +181,7 @@ export async function erase (
     for (let isPurged = storage.purge === undefined; !isPurged;) {
       await storage.purge?.()
       isPurged = true
-      for (const cid of visited.flat()) if (await storage.has(cid) && await remove(cid)) isPurged = false
+      for (const cid of visited.flat()) if (await remove(cid)) isPurged = false
     }
     return results
   })
