@@ -105,6 +105,7 @@ import { pieces, readAll } from './decoder.ts'
 import { dhtDecoders } from './dht.ts'
 import { levelFiles, tableAround } from './level-files.ts'
 import { nameDecoders } from './names.ts'
+import { packDecoders } from './packs.ts'
 import { raftDecoders } from './raft.ts'
 import { relayDecoders } from './relay.ts'
 import { rewardsDecoders } from './rewards.ts'
@@ -826,6 +827,7 @@ export const decoders: readonly Decoder[] = [
   ageDecoder,
   ...linkDecoders,
   ...nameDecoders,
+  ...packDecoders,
   ...raftDecoders,
   ...relayDecoders,
   ...rewardsDecoders,

@@ -79,7 +79,8 @@ const withModuleMocks = ['node/commands/ctl/get']
 const slow = [
   'node/gateway-memory',
   'node/{commands/service,transport}/invitations',
-  'node/project/{bench,container,docs-shell,raft-builds,replication-builds}',
+  'node/project/{bench,container,docs-shell,pack-builds,raft-builds,replication-builds}',
+  'node/ipfs/packs/faults',
   'node/{member-list,private-links,raft,rewards/cheats,rewards/rewards}',
   'e2e/servers/{access,faults,full-disk,repair,safety,space,store-disk}',
   'interop/{kubo/removals,website}',

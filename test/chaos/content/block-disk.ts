@@ -36,7 +36,7 @@ export class BlockDisk {
   readonly #blocks = new Map<string, Block>()
   readonly #unsynced = new Set<string>()
   /** The blocks that were damaged and not written since. The peer cannot know of that without reading them. */
-  readonly #damaged = new Set<string>()
+  protected readonly damaged = new Set<string>()
 
   get size (): number {
     return [...this.#blocks.values()].reduce((sum, { bytes }) => sum + bytes.length, 0)
@@ -49,7 +49,7 @@ export class BlockDisk {
   }
 
   isDamaged (key: string): boolean {
-    return this.#damaged.has(key)
+    return this.damaged.has(key)
   }
 
   snapshot (): ReadonlyMap<string, Block> {
@@ -58,28 +58,33 @@ export class BlockDisk {
 
   restore (snapshot: ReadonlyMap<string, Block>): void {
     for (const key of new Set([...this.#blocks.keys(), ...snapshot.keys()])) {
-      this.#replace(key, snapshot.get(key), 'damaged')
+      this.replace(key, snapshot.get(key), 'damaged')
     }
   }
 
   /** Stands for a replaced or unmounted disk, which a peer can notice without reading its blocks. */
   empty (cause: LossCause): void {
-    for (const key of this.#blocks.keys()) this.#replace(key, undefined, cause)
-    this.#damaged.clear()
+    for (const key of this.#blocks.keys()) this.replace(key, undefined, cause)
+    this.damaged.clear()
     this.isUnknown = true
   }
 
   corrupt (key: string): void {
     const block = this.#blocks.get(key)
     if (block !== undefined) {
-      this.#replace(key, { cid: block.cid, bytes: new Uint8Array(block.bytes.length) }, 'damaged')
+      this.replace(key, { cid: block.cid, bytes: new Uint8Array(block.bytes.length) }, 'damaged')
     }
   }
 
   cutPower (random: () => number): void {
-    for (const key of this.#unsynced) if (random() < 0.5) this.#replace(key, undefined, 'unsynced')
+    for (const key of this.#unsynced) if (random() < 0.5) this.replace(key, undefined, 'unsynced')
     this.#unsynced.clear()
     this.onPowerLoss()
+  }
+
+  heal (): void {
+    this.capacity = largeDisk
+    this.state = 'working'
   }
 
   /** Returns a storage for one process. It treats corrupt and unreadable blocks as the storage of a Node.js peer does. */
@@ -134,7 +139,7 @@ export class BlockDisk {
         }
         blocks.set(key, { cid, bytes: bytes.slice() })
         this.#unsynced.add(key)
-        this.#damaged.delete(key)
+        this.damaged.delete(key)
         this.changes++
       },
       sync: async () => {
@@ -147,7 +152,7 @@ export class BlockDisk {
       delete: async (cid) => {
         await requireWorking()
         if (!blocks.has(blockKey(cid))) return false
-        this.#replace(blockKey(cid), undefined, 'deleted')
+        this.replace(blockKey(cid), undefined, 'deleted')
         this.changes++
         return true
       },
@@ -163,12 +168,12 @@ export class BlockDisk {
     return storage
   }
 
-  #replace (key: string, block: Block | undefined, cause: LossCause): void {
+  protected replace (key: string, block: Block | undefined, cause: LossCause): void {
     const wasIntact = this.isIntact(key)
     if (block === undefined) this.#blocks.delete(key)
     else this.#blocks.set(key, block)
     if (!wasIntact || this.isIntact(key)) return
-    if (cause === 'damaged') this.#damaged.add(key)
+    if (cause === 'damaged') this.damaged.add(key)
     this.onLoss(key, cause)
   }
 }

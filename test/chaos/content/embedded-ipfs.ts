@@ -18,7 +18,7 @@ import { collect } from '../../contract/values.ts'
 import { silentNetwork } from '../../doubles/silent-network.ts'
 import { Disk, FragileStore } from '../simulation/fragile-store.ts'
 import type { SimIpfs, SimProcess } from '../simulation/sim-member.ts'
-import { BlockDisk, largeDisk } from './block-disk.ts'
+import { BlockDisk } from './block-disk.ts'
 import { SimMembership } from './sim-membership.ts'
 
 /** Shorter than the defaults of an hour and a month, so that a seed covers several of each. In ms. */
@@ -26,7 +26,7 @@ export const gracePeriod = 10 * 60_000
 export const scrubInterval = 20 * 60_000
 
 export class EmbeddedIpfs implements SimIpfs {
-  readonly blocks = new BlockDisk()
+  readonly blocks: BlockDisk
   /** The disk of the store's pin records. */
   readonly records: Disk
   /** The settings for the next start. A budget of 0 means none. */
@@ -51,7 +51,8 @@ export class EmbeddedIpfs implements SimIpfs {
   #membership: SimMembership | undefined
   #links: PrivateLinks | undefined
 
-  constructor (clock: Clock, random: () => number) {
+  constructor (clock: Clock, random: () => number, blocks = new BlockDisk()) {
+    this.blocks = blocks
     this.records = new Disk(clock, random)
   }
 
@@ -177,7 +178,6 @@ export class EmbeddedIpfs implements SimIpfs {
   }
 
   heal (): void {
-    this.blocks.capacity = largeDisk
-    this.blocks.state = 'working'
+    this.blocks.heal()
   }
 }

@@ -12,6 +12,7 @@ export class SimDevice {
   foreignBytes = 0
   /** While false, its paths do not exist, and its open files fail. */
   isAttached = true
+  detachments = 0
   /** The files by path. */
   readonly files = new Map<string, SimFile>()
   /** The folder entries that are certain to survive a power loss. */
@@ -51,6 +52,13 @@ export class SimDevice {
       file.cutPower(survival, random)
       this.files.set(path, file)
     }
+  }
+
+  /** Pulls the cable. Unsynced pages are lost, and the open files keep failing after the disk has returned. */
+  detach (): void {
+    this.isAttached = false
+    this.detachments++
+    for (const file of this.files.values()) file.cutPower(0, () => 0)
   }
 
   backUp (): ReadonlyMap<string, Uint8Array> {
@@ -144,15 +152,18 @@ export class SimFileSystem {
 
   #descriptor (dispatch: Dispatch, path: string, isWritable: boolean): OpenFile {
     const [device, file] = [this.deviceOf(path), this.fileAt(path)]
+    const { detachments } = device
     const call = <T>(name: string, effect: (limit: (length: number) => number) => T): Promise<T> =>
       dispatch({ name, path }, (injected) => {
         if (!device.descriptors.has(descriptor) || (name === 'write' && !isWritable)) {
           this.onMisuse(`${name} on a closed or read-only descriptor of ${path}`)
           throw systemError('EBADF', path)
         }
-        const fault = device.isAttached ? injected : 'EIO'
+        const fault = device.isAttached && device.detachments === detachments ? injected : 'EIO'
         if (name === 'close') device.descriptors.delete(descriptor)
         if (name === 'sync' && fault !== undefined && fault !== 'short') file.failSync()
+        // A read fails only if it has to go to the disk.
+        if (name === 'read' && fault === 'EIO') file.evict()
         throwIfFailed(fault, path)
         return effect((length) => fault === 'short' ? Math.ceil(length / 2) : length)
       })
