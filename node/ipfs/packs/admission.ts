@@ -49,9 +49,11 @@ export class Admission {
     const hasProgress = disks.capacity() >= size + maxPrefixLength
       && await this.#tasks.singleFlight('reclaim', async () => {
         for (const disk of disks.present) await disk.waitForSpace(signal)
-        const hasCompacted = await this.#maintenance.compactNext(({ dead }) => dead > 0 && !fits())
+        // Another write can take the space again, which is no reason to give up.
+        let hasFitted = false
+        const hasCompacted = await this.#maintenance.compactNext(({ dead }) => !(hasFitted ||= fits()) && dead > 0)
         if (!hasCompacted) await this.#maintenance.restoreReserves()
-        return hasCompacted || fits()
+        return hasCompacted || hasFitted || fits()
       })
     if (hasProgress || fits()) return
     throw this.diskFull(this.#maintenance.problems()[0] ?? 'no space left on the disk')

@@ -24,6 +24,8 @@ import { PackWriter } from './writer.ts'
 export interface PackComponents {
   /** The database of the index. The caller closes it. */
   readonly index: Store
+  /** The pin database, in which one key tells the current index from a restored copy. @default none */
+  readonly records?: Store | undefined
   readonly disks: readonly DiskSettings[]
   readonly log: Logger
   readonly fs?: FileSystem | undefined
@@ -103,6 +105,7 @@ export class PackBlocks implements BlockStorage {
       await disks.set(components.disks)
       disks.requireAny()
       await index.load()
+      if (components.records !== undefined) await index.dropOutdatedMarks(components.records)
       const isNewIndex = index.packs.size === 0
       await raceSignal(blocks.#run(async () => await blocks.#maintenance.recover(options.onProgress)), options.signal)
       disks.requireAny()

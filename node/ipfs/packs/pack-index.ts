@@ -2,6 +2,7 @@
  * The index, which locates blocks in packs. It is written without syncs and can be wrong, so a missing entry never
  * justifies removing bytes. All changes pass through one queue.
  */
+import { randomBytes } from 'node:crypto'
 import { Mutex } from '../../../src/async/mutex.ts'
 import { StoreError } from '../../../src/store/errors.ts'
 import { prefixRange, type Store, type StoreOperation, type StoreRange } from '../../../src/store/store.ts'
@@ -32,6 +33,8 @@ export interface Appended extends Keyed {
 
 /** The number of values that a recount reads while changes wait. */
 const recountChunk = 4000
+/** It sorts after the keys that a recount reads. */
+const tokenKey = 'start/token'
 
 const entryUsage = ({ size, length }: Entry, sign = 1): Usage => ({ live: sign * size, used: sign * length, marked: 0 })
 const markUsage = ({ length }: Location): Usage => ({ live: 0, used: 0, marked: length })
@@ -90,6 +93,22 @@ export class PackIndex {
         const [id, value] = [key.slice(packPrefix.length), decodePack(key, bytes)]
         if (value !== undefined) this.packs.set(id, new Pack(id, value))
       }
+    }
+  }
+
+  /**
+   * Removes all marks unless this is the index of the last start, which left the same token here and in `records`.
+   * Another index may have revived a marked record meanwhile, and a pin may rely on it.
+   */
+  async dropOutdatedMarks (records: Store): Promise<void> {
+    const [own, last] = [await this.#store.get(tokenKey).catch(this.#rethrow), await records.get(tokenKey)]
+    if (own?.join() !== last?.join()) await this.#deleteAll(markPrefix)
+    const renewal = [{ type: 'put', key: tokenKey, value: randomBytes(8) }] as const
+    try {
+      for (const store of [this.#store, records]) await store.batch(renewal, { sync: true })
+    } catch (error) {
+      // The store must also open on a full disk.
+      if (!isDiskFull(error)) throw error
     }
   }
 
@@ -165,16 +184,20 @@ export class PackIndex {
 
   /** Removes the marks and the key of a pack whose file is gone. */
   async forget ({ id }: Pack): Promise<void> {
-    for await (const chunk of this.#read(prefixRange(`${markPrefix}${id}/`))) {
-      await this.#change([], ({ operations }) => {
-        for (const [key] of chunk) operations.push({ type: 'del', key })
-      })
-    }
+    await this.#deleteAll(`${markPrefix}${id}/`)
     await this.#change(
       [],
       ({ operations }) => operations.push({ type: 'del', key: packPrefix + id }),
       () => this.packs.delete(id)
     )
+  }
+
+  async #deleteAll (prefix: string): Promise<void> {
+    for await (const chunk of this.#read(prefixRange(prefix))) {
+      await this.#change([], ({ operations }) => {
+        for (const [key] of chunk) operations.push({ type: 'del', key })
+      })
+    }
   }
 
   /** Corrects the sums of all packs while changes continue, and removes corrupt values and those without a record. */

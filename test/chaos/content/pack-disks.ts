@@ -32,6 +32,7 @@ export class PackDisks extends BlockDisk {
   store: PackBlocks | undefined
   readonly #clock: Clock
   readonly #random: () => number
+  readonly #records = new SimIndex(() => this.#random())
   readonly #fs = new SimFileSystem()
   readonly #disks: [SimDevice, SimDevice] = [this.#mount(), this.#mount()]
   #draining: SimDevice | undefined
@@ -178,6 +179,7 @@ export class PackDisks extends BlockDisk {
     return this.store = await PackBlocks.open(
       {
         index: this.index.open(dispatch),
+        records: this.#records.open(dispatch),
         fs: this.#fs.open(dispatch),
         disks: this.#settings(),
         clock: this.#clock,

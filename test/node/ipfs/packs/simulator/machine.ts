@@ -56,6 +56,7 @@ export class Machine {
   /** Returns the time in ms that passes before, and again after, the effect of a call. */
   delay: (call: Call) => number = () => 0
   life = new ProcessState()
+  readonly #records = new SimIndex(() => this.dice.number())
   readonly #observer: MachineObserver
   #store: Promise<PackBlocks> | undefined
   #calls = 0
@@ -145,6 +146,7 @@ export class Machine {
     return await PackBlocks.open(
       {
         index: this.index.open(dispatch),
+        records: this.#records.open(dispatch),
         fs: this.fs.open(dispatch),
         disks: this.disks,
         clock: this.clock,

@@ -130,6 +130,50 @@ export const scenarios = {
     )
     assert(await world.run('compact'))
   }),
+  'ignores the marks of a restored index, because a rebuild has revived their blocks': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    const old = world.machine.index.backUp()
+    await world.replaceIndex()
+    await world.add([c])
+    await world.replaceIndex(old)
+    assert(await world.run('purge'))
+  }),
+  'keeps its marks across a restart': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    for (let round = 0; round < 5; round++) {
+      world.machine.crash('power loss')
+      await world.verify()
+    }
+    assert.deepEqual(await available(world, [a, c]), [a])
+  }),
+  'moves a block that only the index can find, also if its sums are lost': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    const [{ file, offset }, { index }] = [locate(world, a), world.machine]
+    await world.delete([b])
+    await world.machine.stop()
+    file.flipBit(8 * (offset + 10))
+    index.restore(index.backUp().map((batch) => batch.filter(({ key }) => !key.startsWith('pack/'))))
+    assert(await world.run('compact'))
+  }),
+  'moves a block that a scan once found inside another block': scenario({}, async (world) => {
+    const [outer, inner] = await Promise.all([packAsBlock('p'), testBlock('in p 0', 40)])
+    await world.add([outer])
+    const { file, offset } = locate(world, outer)
+    await world.replaceIndex()
+    file.flipBit(8 * (offset + 10))
+    await world.add([inner])
+    // The disk returned wrong bytes only once.
+    file.flipBit(8 * (offset + 10))
+    assert(await world.run('compact'))
+  }),
+  'reports a corrupt block before and after compaction removes it': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    world.damage('corrupt a', () => locate(world, a).file.flipBit(800))
+    world.machine.delay = ({ name }) => name === 'index read' || name === 'size' ? 0 : 10
+    const compaction = world.run('compact')
+    for (let time = 0; time < 1000; time += 5) await Promise.all([world.checkPins(), world.machine.clock.sleep(5)])
+    assert(await compaction)
+  }),
   'keeps a duplicate whose other copy is corrupt': scenario({}, async (world) => {
     await prepareDuplicates(world)
     locate(world, a).file.flipBit(800)
@@ -141,6 +185,29 @@ export const scenarios = {
     await world.run('compact')
     assert.deepEqual(await available(world, [a, b]), [])
     assert(await world.run('compact'))
+  }),
+  'keeps a pack whose copies cannot be synced': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    world.machine.inject = ({ name }) => name === 'sync' ? 'EIO' : undefined
+    assert(!await world.run('compact'))
+    world.machine.inject = () => undefined
+  }),
+  'keeps an unreadable pack that has no entries': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    await world.replaceIndex()
+    const { file } = locate(world, a)
+    file.badByte = 100
+    assert(!await world.run('purge'))
+    file.badByte = undefined
+    assert(await world.run('compact'))
+  }),
+  'keeps a pack that becomes unreadable after its scan': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    const { file, offset } = locate(world, a)
+    file.flipBit(8 * (offset + 10))
+    duringCommit(world, () => file.badByte = 100)
+    assert(!await world.run('compact'))
+    file.badByte = undefined
   }),
   'keeps a pack whose copies disappear': scenario({}, async (world) => {
     await prepareCompaction(world)

@@ -1,0 +1,98 @@
+/** Builds the pack store without one of its safeguards, to show that a test notices. */
+import { build } from 'esbuild'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { scenarios } from './scenarios.ts'
+import type { sweeps } from './sweep.ts'
+
+type TestName = keyof typeof scenarios | keyof typeof sweeps
+
+/** `code` must occur exactly once in the file. */
+export type PlantedBug = readonly [file: string, code: string, replacement: string, failingTest: TestName]
+
+export const sourceFolder = join(import.meta.dirname, '../../../../../node/ipfs/packs')
+
+const copied = 'syncs a pack that was just copied into the store'
+const unlinks = 'closes a pack before it unlinks it, and unlinks it durably'
+const onlyIndexed = 'moves a block that only the index can find'
+const badSector = 'keeps a pack with a bad sector, moves its other blocks, and raises an alert'
+const openDuplicate = 'keeps a duplicate whose other copy was deleted while it was open'
+
+export const removedSyncs: readonly PlantedBug[] = [
+  ['writer', 'await file.sync()', '', 'writes'],
+  ['writer', 'await fs.syncFolder(disk.folder)', '', 'writes'],
+  ['scan', 'await file.sync()', '', copied],
+  ['scan', 'await fs.syncFolder(pack.disk.folder)', '', copied],
+  ['disk', 'await this.#fs.syncFolder(this.folder)', '', unlinks],
+  ['maintenance', 'await fs.syncFolder(folder)', '{}', 'completes an erasure that was killed after its unlink']
+]
+
+export const removedChecks: readonly PlantedBug[] = [
+  ['pack-blocks', 'this.#waitsForSync ? writer.commit()', 'false ? 0', 'writes'],
+  ['pack-blocks', 'writer.requireNoLossSince(loss)', '', 'writes'],
+  ['writer', 'await this.commit()', '', 'writes'],
+  ['writer', 'await fs.size(pack.path) < size', 'false', 'acknowledges nothing in a pack that was deleted'],
+  ['scan', 'else await rewrite(file, indexed, size, readSize)', '', 'the recovery from a failed sync'],
+  ['scan', 'await matchesCid(cid, bytes)', 'true', 'keeps a duplicate whose other copy is corrupt'],
+  ['scan', 'await reader.isValid(entry)', 'true', openDuplicate],
+  ['scan', 'else live.push(record)', 'else if (known) live.push(record)', 'moves a block that only a scan can find'],
+  [
+    'records',
+    'await matchesCid(cid, bytes)',
+    'true',
+    'moves a block that only the index can find, also if its sums are lost'
+  ],
+  ['index-values', ', crc32(key))', ')', 'ignores a corrupt mark'],
+  [
+    'pack-index',
+    'own?.join() !== last?.join()',
+    'false',
+    'ignores the marks of a restored index, because a rebuild has revived their blocks'
+  ],
+  ['pack-index', '{ sync: true }', '{}', 'keeps its marks across a restart'],
+  ['compaction', 'await writer.commit()', '', 'a compaction'],
+  ['compaction', 'writer.requireNoLossSince(loss)', '', 'keeps a pack whose copies cannot be synced'],
+  ['compaction', 'await writer.seal((open) => open === pack)', '', 'compacts a half-dead open pack in the background'],
+  ['compaction', 'isDamaged || pack.state.used', 'pack.state.used', `${onlyIndexed}, also if its sums are lost`],
+  ['compaction', ' || pack.state.used !== 0', '', 'moves a block that a scan once found inside another block'],
+  ['compaction', 'cause !== undefined', 'false', badSector],
+  ['compaction', 'readError ?? rest.readError', 'rest.readError', 'keeps an unreadable pack that has no entries'],
+  ['compaction', 'readError ?? rest.readError', 'readError', 'keeps a pack that becomes unreadable after its scan'],
+  ['compaction', 'await disks.check()', '', 'keeps a pack whose copies are on a disk that fails its check'],
+  ['compaction', '!await reader.isValid(copy, 0)', 'false', 'keeps a pack whose copies disappear'],
+  ['compaction', 'isValid(copy, 0)', 'isValid(copy)', openDuplicate],
+  ['compaction', ', onDuplicate: relyOn', '', openDuplicate],
+  ['compaction', 'await reader.close([pack])', '', unlinks],
+  ['compaction', 'onDamage(remove)', 'remove()', 'reports a corrupt block before and after compaction removes it']
+]
+
+const entry = `
+  import { scenarios } from './scenarios.ts'
+  import { sweep, sweeps } from './sweep.ts'
+  export const run = (name) => scenarios[name]?.() ?? sweep(sweeps[name])
+`
+
+/** Runs the test of a bug on a build that has it. */
+export async function runWith ([file, code, replacement, failingTest]: PlantedBug): Promise<void> {
+  const parts = (await readFile(join(sourceFolder, `${file}.ts`), 'utf8')).split(code)
+  if (parts.length !== 2) throw new Error(`"${code}" no longer fits ${file}.ts`)
+  const { outputFiles: [output] } = await build({
+    stdin: { contents: entry, resolveDir: import.meta.dirname },
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    write: false,
+    footer: { js: '//# sourceURL=planted-bug.js' },
+    plugins: [{
+      name: 'planted bug',
+      setup: (bundler) => {
+        const filter = new RegExp(`packs.${file}\\.ts$`)
+        bundler.onLoad({ filter }, () => ({ contents: parts.join(replacement), loader: 'ts' }))
+        // All builds share the dependencies, which saves most of the time.
+        bundler.onResolve({ filter: /^[@a-z]/ }, ({ path }) => ({ path: import.meta.resolve(path), external: true }))
+      }
+    }]
+  })
+  const url = `data:text/javascript;base64,${Buffer.from(output?.text ?? '').toString('base64')}`
+  await (await import(url) as { run: (name: TestName) => Promise<void> }).run(failingTest)
+}
