@@ -154,7 +154,8 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
     await schedulePinCheck(records)
     await remove()
   }
-  const { blocks, close } = await openPacks(store, { disks: disks.map(settingsOf), reserves, log, onDamage }, options)
+  const components = { disks: disks.map(settingsOf), records, reserves, log, onDamage }
+  const { blocks, close } = await openPacks(store, components, options)
 
   const tasks = new TaskGroup({ log }, 'debug')
   let listProblems: readonly string[] = []

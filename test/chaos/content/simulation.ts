@@ -16,6 +16,8 @@ import { HealthCheck } from './health-check.ts'
 import { LinkActions } from './links.ts'
 import { NameActions } from './names.ts'
 import { Oracle, type Rule, type Violate } from './oracle.ts'
+import { firstPackSeed, packSteps } from './pack-actions.ts'
+import { PackDisks } from './pack-disks.ts'
 import { inviteAll, Revocations, useMemberList } from './revocation.ts'
 import { Rotation } from './rotation.ts'
 
@@ -51,7 +53,8 @@ export const features = [
   'backup',
   'names',
   'links',
-  'revocation'
+  'revocation',
+  'packs'
 ] as const
 export type Feature = typeof features[number]
 
@@ -78,6 +81,7 @@ function stepsOf (
       (member) => names.removeCurrent(member),
       (member) => names.restore(member)
     ],
+    packs: packSteps(cluster, actions),
     links: [(member) => links.create(member), (member) => links.create(member), (member) => links.revoke(member)],
     revocation: [async (member) => await revocations.revoke(member)],
     set: [(member) => actions.set(member)],
@@ -116,13 +120,23 @@ function stepsOf (
 /** Runs one seed. `chosen` replaces the features that the seed would draw. */
 export async function simulateContent (seed: number, chosen?: readonly Feature[]): Promise<Outcome> {
   const dice = new RandomSource(seed)
-  // Revocation takes no random number, so that the recorded seeds keep their events.
-  const drawn = features.filter((name) => name === 'revocation' ? [2, 8].includes(seed % 10) : dice.chance(0.25))
+  // These features take no random number, so that the recorded seeds keep their events.
+  const fixed: Partial<Record<Feature, boolean>> = {
+    revocation: [2, 8].includes(seed % 10),
+    packs: seed >= firstPackSeed
+  }
+  const drawn = features.filter((name) => fixed[name] ?? dice.chance(0.25))
   const used = chosen ?? drawn
   const [members, steps] = [dice.between(3, 6), dice.between(15, 40)]
   const batching = used.includes('batching') ? { maxBatchSize: 100, maxBatchAge: 5_000 } : undefined
   const scenario = { members, crdtOf: () => ({ sync: true, batching }) }
-  const cluster = new SimCluster(seed, dice, scenario, ({ clock, random }) => new EmbeddedIpfs(clock, random))
+  const cluster = new SimCluster(
+    seed,
+    dice,
+    scenario,
+    ({ clock, random }) =>
+      new EmbeddedIpfs(clock, random, used.includes('packs') ? new PackDisks(clock, random) : undefined)
+  )
   if (!used.includes('slow-links')) cluster.healNetwork()
   const kinds = ['recursive', ...used.filter((name) => name === 'sharded' || name === 'direct')] as const
   const files = await Promise.all(
