@@ -7,7 +7,7 @@ import { systemClock } from '../component.ts'
 import type { Caller, Login } from './auth/auth.ts'
 import { hasScope, isUploadToken } from './auth/scopes.ts'
 import type { TokenGate } from './auth/token-gate.ts'
-import { type Grant, uploadPrefix } from './auth/tokens.ts'
+import { type Grant, isScopedToken, uploadPrefix } from './auth/tokens.ts'
 import { withoutDetails } from './auth/upload-errors.ts'
 import type { CorsOptions } from './http/cors.ts'
 import { createCors } from './http/cors.ts'
@@ -117,7 +117,11 @@ export function createService<C> (
       const page = await pages?.(request, path).catch((error: unknown) => errorResponse(problem, error))
       if (page !== undefined) return page.with(extra)
       const checked = auth === undefined ? {} : await auth.check(request, path)
-      if (checked instanceof ApiResponse) return checked.with(extra)
+      if (checked instanceof ApiResponse) {
+        // Go sends no CORS headers with a 401. A page needs them to tell an expired token from a network failure.
+        const hasToken = isScopedToken(request.headers.get('authorization')?.replace(/^bearer\s+/i, '') ?? '')
+        return checked.with([...extra, ...hasToken ? cors.headers(request) : []])
+      }
       const preflight = cors.preflight(request)
       if (preflight !== undefined) return new ApiResponse({ status: 204, headers: preflight })
       const response = cors.isForbidden(request)

@@ -19,6 +19,8 @@ export interface PrivateLinkRequest {
 export interface PrivateLink {
   readonly id: string
   readonly cid: string
+  /** The name of the pin. */
+  readonly name: string
   readonly path: string
   readonly label: string
   readonly createdAt: number

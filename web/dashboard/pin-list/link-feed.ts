@@ -1,5 +1,4 @@
 /** Tracks which files have private links. Links are not part of the pinset, so no pin event reports them. */
-import { decodedLines } from '../../../src/api/client/route-call.ts'
 import { toArray } from '../../../src/async/to-array.ts'
 import { fileKey, type Shareable } from '../../../src/sharing/titles.ts'
 import type { Session } from '../session/session.ts'
@@ -36,11 +35,7 @@ export class LinkFeed {
     this.#load(signal).catch(() => {})
   }
 
-  /** Imports the route on demand, to keep it out of the first page. */
   async #load (signal: AbortSignal): Promise<void> {
-    const { linksApi: { links: route } } = await import('../../../src/api/definitions/links.ts')
-    this.set(
-      await toArray(decodedLines(route, this.#session.client.json.requestLines(route.method, route.path, { signal })))
-    )
+    this.set(await toArray(this.#session.client.links.list({ signal })))
   }
 }
