@@ -9,7 +9,7 @@ import { ensureBuilt } from '../../built.ts'
 const root = join(import.meta.dirname, '../../..')
 
 /** Source folders, keyed by the name they are served under. */
-const pages = { lab: join(root, 'test/e2e/page'), photos: join(root, 'test/examples/shared-photos') } as const
+const pages = { lab: join(root, 'test/e2e/page') } as const
 
 /** The environment variable that holds the path of the built pages. */
 export const pagesVariable = 'PINSWARM_TEST_PAGES'
