@@ -22,7 +22,7 @@ const signatures: ReadonlyArray<readonly [RegExp, Media['kind'], string]> = [
   [/^OggS/, 'audio', 'audio/ogg'],
   [/^fLaC/, 'audio', 'audio/flac'],
   [/^RIFF....WAVE/s, 'audio', 'audio/wav'],
-  [/^\s*(?:<\?xml[^>]*>\s*)?(?:<!--[\s\S]*?-->\s*)?<svg[\s>]/, 'image', svgType]
+  [/^\s*(?:<\?xml[^>]*>\s*)?(?:<!--[\s\S]*?-->\s*)?(?:<!DOCTYPE svg[^>]*>\s*)?<svg[\s>]/, 'image', svgType]
 ]
 
 /** Returns true if the bytes are valid UTF-8 without control characters. The last character may be truncated. */

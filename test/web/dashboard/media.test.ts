@@ -11,6 +11,7 @@ it('appends an extension if the name has no known extension', () => {
     fileNameOf('bill.final', pdf),
     fileNameOf('bill.pdf', pdf)
   ]).toEqual(['Holiday.jpg', 'photo.jpeg', 'bill.final.pdf', 'bill.pdf'])
+  expect(fileNameOf('logo', bytes('<?xml version="1.0"?>\n<!DOCTYPE svg PUBLIC "a" "b">\n<svg>'))).toBe('logo.svg')
   expect([fileNameOf('Makefile', bytes('all: build')), fileNameOf('data', bytes('\0\x01'))]).toEqual([
     'Makefile.txt',
     'data'
