@@ -152,7 +152,11 @@ export class PackDisks extends BlockDisk {
       compact: async (options) => await (await opened()).compact(options),
       purge: async () => await (await opened()).purge(),
       size: async () => await (await opened()).size(),
-      diskFree: async () => await (await opened()).diskFree(),
+      diskFree: async () => {
+        const free = await (await opened()).diskFree()
+        // A peer would always regard disks of this size as nearly full.
+        return this.state === 'full' ? free : undefined
+      },
       all: async function* () {
         yield* (await opened()).all()
       },

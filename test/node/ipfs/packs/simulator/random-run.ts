@@ -113,6 +113,8 @@ export async function runSeed (seed: number): Promise<readonly string[]> {
       machine.inject = () => undefined
       for (const device of machine.fs.devices) Object.assign(device, { isAttached: true, foreignBytes: 0 })
       await world.verify()
+      // If the store did not notice the absence of a disk, the next write to its open pack fails.
+      if (used.includes('disks')) await machine.stop()
     }
     await world.finish()
   })
