@@ -1,0 +1,5 @@
+/** The content simulation with the real pack store. */
+import { firstPackSeed } from './pack-actions.ts'
+import { expectSeeds } from './seeds.ts'
+
+expectSeeds(firstPackSeed, firstPackSeed + 11)
