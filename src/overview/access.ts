@@ -33,6 +33,9 @@ const modeEffects: Readonly<Record<Mode, string>> = {
   closed: 'only listed machines can connect, and only members can change files'
 }
 
+export const adviceWithoutList =
+  'A machine that lacks this member list should be a reader, or stay unlisted until it joins with a new invitation.'
+
 export const nameOf = ({ id, name }: ListedPeer): string => machineName(id, name)
 
 const namesOf = (peers: readonly ListedPeer[]): string => listText(peers.slice(0, 20).map(nameOf), peers.length)

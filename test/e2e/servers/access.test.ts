@@ -7,10 +7,15 @@ import { type Machine, Machines } from '../support/machines.ts'
 vi.setConfig({ testTimeout: 400_000 })
 const wait = { timeout: 120_000, interval: 500 }
 
-async function threeMachines () {
+function newMachines (): Machines {
   const machines = new Machines()
   onTestFailed(() => machines.printLogs())
   onTestFinished(async () => await machines.remove())
+  return machines
+}
+
+async function threeMachines () {
+  const machines = newMachines()
   const first = await machines.start('first')
   const [second, third] = [await machines.join('second', first), await machines.join('third', first)]
   await expect.poll(first.servers, wait).toBe(3)
@@ -77,4 +82,17 @@ test('changing the secret locks out a machine that keeps running', async () => {
   await expectReplication(first, second, 'after')
   await expect.poll(first.servers, wait).toBe(2)
   expect([await first.files(), await third.files()]).toEqual([['after', 'during'], []])
+})
+
+test.runIf(process.platform === 'linux')('a terminal asks before the mode changes, and shows the roles', async () => {
+  const machines = newMachines()
+  const first = await machines.start('first')
+  const second = await machines.start('second', 'join', await first.pinswarm('invite'))
+  await expect.poll(first.roles, wait).toHaveProperty('second')
+  expect(await first.onTerminal('peers mode closed', 'm\nn\n')).toMatch(/second \(online\).*nothing was changed/s)
+  expect(await first.pinswarm('peers mode restricted --unlisted second')).toContain('is now restricted')
+  expect(await first.onTerminal('peers mode closed', 'what\nr\ny\n')).toContain('is now closed')
+  await second.stop()
+  expect(await first.onTerminal('peers rm --force second')).toContain(`peers rm --revoke ${await second.id()}`)
+  expect(await first.onTerminal('peers ls')).toMatch(/second +reader/)
 })

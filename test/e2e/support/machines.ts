@@ -1,5 +1,6 @@
 /** Runs machines as the manual describes: with plain `pinswarm` and `pinswarm join`, and all default timers. */
 import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -54,6 +55,16 @@ async function createMachine (name: string) {
         child.stdout.on('data', (data: Buffer) => data.includes('is ready') && resolve())
         child.on('close', (code) => reject(new Error(`${name} exited with ${code}: ${log}`)))
       })
+    },
+    /** Runs a command on a terminal, which the `script` program provides, and returns what it shows. */
+    onTerminal: async (line: string, typed = ''): Promise<string> => {
+      const command = `stty cols 80; '${process.execPath}' '${programPath('pinswarm')}' ${line}`
+      const child = spawn('script', ['-qec', command, '/dev/null'], { env: { ...process.env, ...env } })
+      let shown = ''
+      child.stdout.on('data', (data: Buffer) => shown += data.toString())
+      child.stdin.write(typed)
+      await once(child, 'close')
+      return shown
     },
     stop: async (signal?: NodeJS.Signals) => daemon && await end(daemon, signal),
     /** Adds a file whose content is its name, and returns its CID. */

@@ -4,10 +4,17 @@ import { useState } from 'preact/hooks'
 import type { ClientOf } from '../../../../src/api/client/client-of.ts'
 import type { ListedPeer, memberListApi, MemberListChange } from '../../../../src/api/definitions/member-list.ts'
 import { errorCodeOf } from '../../../../src/error-codes.ts'
-import { type AccessChange, nameOf, previewNotes, requestChange, resultNotes } from '../../../../src/overview/access.ts'
+import {
+  type AccessChange,
+  adviceWithoutList,
+  nameOf,
+  previewNotes,
+  requestChange,
+  resultNotes
+} from '../../../../src/overview/access.ts'
 import type { Session } from '../../session/session.ts'
 import { Select } from '../../ui/field.tsx'
-import { Badge, Button, Checkbox, Dialog, Failure, Loading, Notice, useLoaded, valueOf } from '../../ui/index.ts'
+import { Button, Checkbox, Dialog, Failure, Loading, Notice, Tag, useLoaded, valueOf } from '../../ui/index.ts'
 
 export interface Pending {
   /** The routes, with admin rights. */
@@ -32,7 +39,7 @@ export function PeerRow (
   return (
     <li>
       <div class="role-name">
-        <strong dir="auto">{nameOf(peer)}</strong> <Badge tone={role === 'revoked' ? 'bad' : 'idle'}>{role}</Badge>
+        <strong dir="auto">{nameOf(peer)}</strong> <Tag>{role}</Tag>
         <p class="muted" title={id}>{facts.filter(Boolean).join(', ')}</p>
       </div>
       <div>{children}</div>
@@ -109,7 +116,8 @@ export function ChangeDialog (
       )}
       {result === undefined && undecided.length > 0 && (
         <>
-          <p>Choose a role for each unlisted machine. One that lacks the list should be a reader.</p>
+          <p>Choose a role for each unlisted machine.</p>
+          {undecided.some(({ list }) => list === 'none') && <p>{adviceWithoutList}</p>}
           <ul class="roles" aria-label="Unlisted machines">
             {undecided.map((peer) => (
               <PeerRow key={peer.id} peer={peer}>

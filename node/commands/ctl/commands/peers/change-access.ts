@@ -12,6 +12,7 @@ import { printable } from '../../../../../src/encoding/printable.ts'
 import { machineName } from '../../../../../src/history/machines.ts'
 import {
   type AccessChange,
+  adviceWithoutList,
   nameOf,
   previewNotes,
   requestChange,
@@ -58,7 +59,7 @@ export const formatRoles = (peers: readonly ListedPeer[]): string =>
 
 async function askForGroup ({ err, signal }: CtlContext, peer: ListedPeer): Promise<Group> {
   err(`\n${printable(nameOf(peer))} (${peer.online ? 'online' : 'offline'}) is not listed.\n  ID: ${peer.id}\n`)
-  if (peer.list === 'none') err('  It lacks the member list, so it should be a reader.\n')
+  if (peer.list === 'none') err(wrapped(`  It lacks the list. ${adviceWithoutList}`))
   for (;;) {
     err('  Make it a member or a reader, or leave it unlisted? [m/r/u] ')
     const answer = (await raceSignal(nextLine(process), signal))?.trim().toLowerCase()

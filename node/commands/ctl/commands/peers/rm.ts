@@ -72,7 +72,7 @@ A removed peer keeps its access, unless you pass --revoke on a manager, with adm
   ],
   flags: {
     force: toggle(
-      'remove the peer even if content would be lost, or too few Raft voters would remain reachable to form a majority'
+      'remove the peer even if content would be lost, or too few Raft voters would remain reachable to form a majority. With --revoke, also skip the checks of new members'
     ),
     revoke: toggle('also end its access to the cluster'),
     ...decisionFlags
