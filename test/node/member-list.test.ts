@@ -1,4 +1,6 @@
 /** Tests the member list and its routes with real peers. */
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { tcp } from '@libp2p/tcp'
 import { multiaddr } from '@multiformats/multiaddr'
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -9,6 +11,8 @@ import { createNodePeer, type NodePeer } from '../../node/peer.ts'
 import { clientOf } from '../../src/api/client/client-of.ts'
 import { JsonClient } from '../../src/api/client/json-client.ts'
 import { memberListApi } from '../../src/api/definitions/member-list.ts'
+import { silentLogger } from '../../src/component.ts'
+import { createLibp2pTransport, type Libp2pTransport } from '../../src/transport/libp2p/libp2p.ts'
 import { collect, testPeer } from '../contract/values.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 
@@ -149,6 +153,28 @@ it('replaces a lost key without a restart, and does not start with a damaged lis
   const path = b.folder.at(`members-${key}.json`)
   await writeFile(path, (await readFile(path, 'utf8')).replace('revoked', 'member'))
   await expect(run(b.folder)).rejects.toThrow('is damaged')
+}, 120_000)
+
+it('a refused peer stops redialing a peer that it trusts', async () => {
+  const open = async (): Promise<Libp2pTransport> => {
+    const components = { privateKey: await generateKeyPair('Ed25519'), logger: silentLogger, transports: [tcp()] }
+    const transport = await createLibp2pTransport(components, { listen: [multiaddr(anyPort)], secret: 'ab'.repeat(32) })
+    onTestFinished(async () => await transport.stop())
+    await transport.start()
+    return transport
+  }
+  const [manager, revoked] = [await open(), await open()]
+  const redials = async (): Promise<boolean> =>
+    (await revoked.node.peerStore.get(manager.peerId)).tags.has('keep-alive-pinswarm')
+  await revoked.remember(manager.addresses())
+  await revoked.connect(manager.peerId)
+  revoked.protect(manager.peerId)
+  await soon(async () => expect([await redials(), manager.connectedPeers().length]).toEqual([true, 1]))
+  manager.refuse?.(() => true)
+  await soon(async () => expect([await redials(), revoked.connectedPeers()]).toEqual([false, []]))
+  manager.refuse?.(() => false)
+  await revoked.connect(manager.peerId)
+  await soon(async () => expect(await redials()).toBe(true))
 }, 120_000)
 
 it('is refused with Raft', async () => {

@@ -109,6 +109,8 @@ class NodeTransport implements Libp2pTransport {
    * peer store.
    */
   readonly #forgotten = new LruMap<string, true>(1000)
+  /** The connections on which the remote peer has responded. */
+  readonly #identified = new WeakSet<object>()
   readonly #tasks = new TaskGroup()
   readonly #clearTimers: () => void
 
@@ -183,7 +185,15 @@ class NodeTransport implements Libp2pTransport {
       if (connection !== undefined) this.#watch.forget(connection.remoteAddr)
       this.#named.set(peer.toString(), true)
       this.#forgotten.delete(peer.toString())
-      if (this.#connections.isProtected(peer)) void this.#tasks.track(this.#tag(peer))
+      if (this.#connections.isProtected(peer)) {
+        void this.#tasks.track(this.#tag(peer, this.#identified.has(connection ?? {})))
+      }
+    })
+    // A dial to a peer that refuses this one succeeds at first. libp2p would repeat it without a pause, so it may redial
+    // only after the peer has responded.
+    node.addEventListener('peer:identify', ({ detail: { peerId, connection } }) => {
+      this.#identified.add(connection)
+      if (this.#connections.isProtected(peerId)) void this.#tasks.track(this.#tag(peerId))
     })
   }
 
@@ -392,13 +402,13 @@ class NodeTransport implements Libp2pTransport {
   }
 
   /**
-   * Tags a peer in the peer store, so that libp2p keeps the connection to it open and redials it a few times if the
-   * connection drops.
+   * Tags a peer in the peer store, so that libp2p keeps the connection to it open. With `redials`, it also dials the peer
+   * a few times if the connection drops.
    */
-  async #tag (peer: PeerId): Promise<void> {
+  async #tag (peer: PeerId, redials = true): Promise<void> {
     try {
       await this.node.peerStore.merge(peer, {
-        tags: { 'pinswarm-protected': { value: 100 }, [`${KEEP_ALIVE}-pinswarm`]: { value: 1 } }
+        tags: { 'pinswarm-protected': { value: 100 }, [`${KEEP_ALIVE}-pinswarm`]: redials ? { value: 1 } : undefined }
       })
     } catch (error) {
       this.#log.warn('failed to mark the connection to %s as one to keep open: %s', peer, errorText(error))

@@ -10,6 +10,7 @@ import { ping } from '@libp2p/ping'
 import type { Datastore } from 'interface-datastore'
 import type { Libp2p } from 'libp2p'
 import { createLibp2p } from 'libp2p'
+import { systemClock } from '../../component.ts'
 import { hiddenBy, listenOrder } from '../addresses.ts'
 import { DialOrder } from '../dial/dial-order.ts'
 import { longestDial, withDialTimeout } from '../dial/dial-timeout.ts'
@@ -28,6 +29,8 @@ import type { StreamWrapper } from './stream.ts'
 /** Maximum receive window and read buffer size of one stream, in bytes. */
 const streamWindow = 2_097_152
 const streamBuffer = 8_388_608
+/** How long a peer that the member list excludes waits for its refusal, in ms. */
+const refusalDelay = 1000
 const day = 86_400_000
 
 export type PeerNode = Libp2p<{ pubsub: GossipSub, identify: Identify, dataConnections?: StreamWrapper }>
@@ -36,7 +39,7 @@ export type PeerNode = Libp2p<{ pubsub: GossipSub, identify: Identify, dataConne
 export async function createNode (
   components: Libp2pComponents,
   options: Libp2pTransportOptions,
-  { watch, bans }: { readonly watch: SecretWatch, readonly bans: Pick<PeerBans, 'isRefused'> }
+  { watch, bans }: { readonly watch: SecretWatch, readonly bans: Pick<PeerBans, 'isRefused' | 'isExcluded'> }
 ): Promise<PeerNode> {
   const secret = parseSecret(options.secret)
   const previous = (options.previousSecrets ?? []).flatMap((text) => parseSecret(text) ?? [])
@@ -73,8 +76,11 @@ export async function createNode (
       denyDialMultiaddr: (address) => watch.isPaused(address),
       denyDialPeer: (peer) => bans.isRefused(peer),
       filterMultiaddrForPeer: () => true,
-      denyInboundEncryptedConnection: async (peer, connection) =>
-        bans.isRefused(peer) || await denyInboundEncryptedConnection?.(peer, connection) === true,
+      denyInboundEncryptedConnection: async (peer, connection) => {
+        // Earlier releases redial at once, and the record of a newcomer may be about to arrive.
+        if (bans.isExcluded(peer)) await systemClock.sleep(refusalDelay)
+        return bans.isRefused(peer) || await denyInboundEncryptedConnection?.(peer, connection) === true
+      },
       denyOutboundEncryptedConnection: async (peer, connection) =>
         bans.isRefused(peer) || await denyOutboundEncryptedConnection?.(peer, connection) === true
     },
