@@ -195,6 +195,7 @@ class TabPeer implements WebPeer {
 
   add (...[entries, { pin, ...options } = {}]: Parameters<WebPeer['add']>): ReturnType<WebPeer['add']> {
     return warnIfOnlyAwaited(this.#localOnly.add(entriesOf(entries), { ...pin, ...options }), (message) => {
+      // oxlint-disable-next-line no-console -- the developer must see this, and the default logger is silent
       console.error(`${message}, or call \`await peer.put(file)\``)
     })
   }

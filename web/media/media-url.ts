@@ -26,6 +26,7 @@ export async function mediaUrl (
       return await streamUrl(client, { cid, size, type }, worker, signal)
     } catch (error) {
       signal?.throwIfAborted()
+      // oxlint-disable-next-line no-console -- the developer must see this, and the default logger is silent
       console.warn(`pinswarm: reading all of ${cid}, because the media worker is unavailable: ${errorText(error)}`)
     }
   }
