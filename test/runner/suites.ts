@@ -145,6 +145,7 @@ export const suites: readonly Suite[] = [
   },
   { ...playwright, name: 'pages', tier: 'ci', include: mainFlows },
   { ...vitest, name: 'slow', tier: 'all', include: slow },
+  { ...vitest, name: 'packs', tier: 'all', include: ['e2e/servers/packs/*'] },
   { ...vitest, name: 'go', tier: 'all', include: ['interop/{go-programs,mixed}/*'], sharesModules: true },
   { ...playwright, name: 'more-pages', tier: 'all', include: ['e2e/**/*'], exclude: [...mainFlows, ...crowds] },
   { ...playwright, name: 'crowds', tier: 'all', include: crowds, runsAlone: true },
