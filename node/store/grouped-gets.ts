@@ -9,11 +9,13 @@ interface Waiting<K, V> {
 }
 
 const maxSyncReads = 64
-/**
- * Threshold in ms above which a synchronous read is assumed to have waited for the disk. After such a read, all reads
- * go to worker threads for `asyncPeriod` ms.
- */
+/** Threshold in ms above which a synchronous read may have waited for the disk. */
 const slowReadTime = 1
+/**
+ * Once slow reads have taken this many ms within `asyncPeriod`, all reads go to worker threads for that period. A single
+ * one proves little, because a busy machine also interrupts reads of cached data.
+ */
+const slowReadBudget = 20
 const asyncPeriod = 1000
 
 export class GroupedGets<K, V> {
@@ -27,6 +29,7 @@ export class GroupedGets<K, V> {
    */
   #wasBusy = false
   #isSlow = false
+  #slowReads = { since: -Infinity, time: 0 }
 
   /**
    * @param getNow reads one value synchronously
@@ -73,13 +76,16 @@ export class GroupedGets<K, V> {
     try {
       return this.#getNow(key)
     } finally {
-      if (performance.now() - begin >= slowReadTime) {
-        this.#isSlow = true
-        setTimeout(() => {
-          this.#isSlow = false
-        }, asyncPeriod).unref()
-      }
+      const time = performance.now() - begin
+      if (time >= slowReadTime) this.#countSlowRead(begin, time)
     }
+  }
+
+  #countSlowRead (begin: number, time: number): void {
+    if (begin - this.#slowReads.since >= asyncPeriod) this.#slowReads = { since: begin, time: 0 }
+    if ((this.#slowReads.time += time) < slowReadBudget) return
+    this.#isSlow = true
+    setTimeout(() => this.#isSlow = false, asyncPeriod).unref()
   }
 
   async #readMany (group: ReadonlyArray<Waiting<K, V>>): Promise<void> {

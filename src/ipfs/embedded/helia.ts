@@ -6,6 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { batches } from '../../async/batches.ts'
+import { pauseFor } from '../../async/signals.ts'
 import { TaskGroup } from '../../async/task-group.ts'
 import type { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
@@ -77,7 +78,9 @@ const defaultRequestTimeout = 300_000
 /** Maximum bytes of blocks written concurrently. */
 const putBatch = 4 * 1024 * 1024
 /** Maximum bytes that an upload writes while its earlier blocks are being synced. */
-const syncBatch = 64 * 1024 * 1024
+const syncBatch = 256 * 1024 * 1024
+/** The pause in ms between the syncs of a running upload. A fast disk would otherwise sync after every few blocks. */
+const syncPause = 250
 /**
  * Timeout in ms for fetching a missing block of a pin during garbage collection. `pinTimeout` applies instead if it is
  * shorter.
@@ -98,6 +101,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   protected members: MemberBlocks | undefined
   /** @internal */
   protected readonly pinTimeout: number
+  /** @internal */
+  protected readonly clock: Clock
   readonly #storage: BlockStorage
   readonly #store: Store
   readonly #pins: PinRecords
@@ -131,6 +136,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   ) {
     this.#storage = storage
     this.#store = store
+    this.clock = clock
     this.#pins = new PinRecords(store)
     this.#network = network
     this.members = members
@@ -369,15 +375,19 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     const keys = this.uploads.begin()
     const sync = beginWrites(this.#storage)
     let roots: readonly string[] = []
+    const ended = new AbortController()
+    const written = this.#written(blocks, upload, keys, { signal, onEnd: () => ended.abort(null) })
     this.#measures.blockPuts++
     try {
-      for await (const batch of batches(this.#written(blocks, upload, keys, signal), ({ size }) => size, syncBatch)) {
+      for await (const batch of batches(written, ({ size }) => size, syncBatch)) {
         await sync()
         for (const { cid, size } of batch) {
           this.#measures.blocksAdded++
           this.#measures.bytesAdded += size
           yield cid
         }
+        // A caller that sends one block at a time may be waiting for each CID.
+        if (batch.length > 1 && this.#storage.sync !== undefined) await pauseFor(this.clock, syncPause, ended.signal)
       }
       roots = upload.roots()
       if (caller !== undefined) await this.#awaitPin(roots, keys)
@@ -402,15 +412,19 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     blocks: AsyncIterable<Block>,
     upload: Upload,
     keys: FingerprintSet,
-    signal?: AbortSignal
+    { signal, onEnd }: AbortOptions & { readonly onEnd: () => void }
   ): AsyncGenerator<{ readonly cid: CID, readonly size: number }> {
-    for await (const batch of batches(blocks, ({ bytes }) => bytes.length, putBatch)) {
-      signal?.throwIfAborted()
-      for (const { cid } of batch) keys.add(blockKey(cid))
-      upload.add(batch)
-      await this.uploadBlocks(batch)
-      for (const block of batch) this.uploads.stored(block)
-      yield* batch.map(({ cid, bytes }) => ({ cid, size: bytes.length }))
+    try {
+      for await (const batch of batches(blocks, ({ bytes }) => bytes.length, putBatch)) {
+        signal?.throwIfAborted()
+        for (const { cid } of batch) keys.add(blockKey(cid))
+        upload.add(batch)
+        await this.uploadBlocks(batch)
+        for (const block of batch) this.uploads.stored(block)
+        yield* batch.map(({ cid, bytes }) => ({ cid, size: bytes.length }))
+      }
+    } finally {
+      onEnd()
     }
   }
 

@@ -3,14 +3,12 @@
  */
 import type { CID } from 'multiformats/cid'
 import { withTimeout } from '../../async/signals.ts'
-import type { AbortOptions, Clock } from '../../component.ts'
-import { systemClock } from '../../component.ts'
+import type { AbortOptions } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { FetchOptions } from '../block-exchange.ts'
 import { isSupportedCodec, linksOf } from '../block.ts'
 import { isStorageFull } from '../errors.ts'
 import type { Block } from '../ipfs.ts'
-import type { HeliaComponents, HeliaOptions } from './helia.ts'
 import { HeliaConnector } from './helia.ts'
 
 /** How long the fetches of one call may go without progress, in ms. The tracker cannot tell whether a batch stalls. */
@@ -18,15 +16,8 @@ const timeLimit = 10_000
 
 /** The embedded store with `IpfsConnector.pinSingleBlocks`. */
 export class BatchingConnector extends HeliaConnector {
-  readonly #clock: Clock
-
-  constructor (components: HeliaComponents, options?: HeliaOptions) {
-    super(components, options)
-    this.#clock = components.clock ?? systemClock
-  }
-
   readonly pinSingleBlocks = async (pins: readonly Pin[], outer: AbortOptions = {}): Promise<readonly boolean[]> => {
-    const leaves = await withTimeout(this.#clock, timeLimit, outer, async (options, onBytes) => {
+    const leaves = await withTimeout(this.clock, timeLimit, outer, async (options, onBytes) => {
       const results = await Promise.allSettled(
         pins.map(async (pin) => await this.#leafOf(pin, { ...options, onBytes }))
       )

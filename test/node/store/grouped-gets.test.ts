@@ -53,7 +53,7 @@ test('moves all reads to worker threads while the disk is slow', async () => {
   const { all } = setup(() => {
     vi.advanceTimersByTime(duration)
   })
-  expect(await all(3)).toEqual(['0 at once', '1 by a thread', '2 by a thread'])
+  expect((await all(12)).slice(9)).toEqual(['9 at once', '10 by a thread', '11 by a thread'])
   await turn()
   expect(await all(2)).toEqual(['0 by a thread', '1 by a thread'])
   duration = 0
