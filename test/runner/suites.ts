@@ -119,7 +119,13 @@ export const suites: readonly Suite[] = [
     sharesModules: true
   },
   // This simulation replaces the global timers, so it cannot share a process with other tests.
-  { ...vitest, name: 'content', tier: 'quick', include: ['chaos/content/*'], exclude: [...moreContent, ...revocation] },
+  {
+    ...vitest,
+    name: 'content',
+    tier: 'quick',
+    include: ['chaos/content/*'],
+    exclude: [...moreContent, ...revocation, ...slow]
+  },
   { ...vitest, name: 'revocation', tier: 'all', include: revocation },
   { ...vitest, name: 'more-content', tier: 'ci', include: moreContent },
   {

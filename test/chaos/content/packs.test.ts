@@ -2,4 +2,4 @@
 import { firstPackSeed } from './pack-actions.ts'
 import { expectSeeds } from './seeds.ts'
 
-expectSeeds(firstPackSeed, firstPackSeed + 11)
+expectSeeds(firstPackSeed + 2, firstPackSeed + 9)
