@@ -11,6 +11,7 @@ import { gzipSync } from 'node:zlib'
 import { decodeIndex } from '../../node/backup/car-index.ts'
 import { readInvitation } from '../../node/commands/service/join/invitation-text.ts'
 import { decodeInvitations, encodeInvitations } from '../../node/invitations/invitations-file.ts'
+import { decodeDiskList, decodeDiskReport } from '../../node/ipfs/store/disk-list.ts'
 import { readManifest } from '../../node/store/level-manifest.ts'
 import { readTable as readLevelTable } from '../../node/store/level-table.ts'
 import { uncompress } from '../../node/store/snappy.ts'
@@ -468,6 +469,18 @@ const kuboResponse: Decoder = {
 
 /** Decoders for file formats and API request bodies. */
 const files: readonly Decoder[] = [
+  {
+    name: 'disk-list',
+    errors: ['SyntaxError', ...decodeError, ...invalidValue],
+    seeds: () => [encoder.encode('[{"folder":"blocks/packs","emptying":true},{"folder":"/b","added_by":"/a"}]')],
+    decode: (bytes) => decodeDiskList(new TextDecoder().decode(bytes))
+  },
+  {
+    name: 'disk-report',
+    errors: ['SyntaxError', ...decodeError, ...invalidValue],
+    seeds: () => [encoder.encode('{"version":"1 2 3 4","problems":["full"]}')],
+    decode: (bytes) => decodeDiskReport(new TextDecoder().decode(bytes))
+  },
   {
     name: 'car',
     errors: decodeError,

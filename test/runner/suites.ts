@@ -81,9 +81,10 @@ const slow = [
   'node/{commands/service,transport}/invitations',
   'node/project/{bench,container,docs-shell,pack-builds,raft-builds,replication-builds}',
   'node/ipfs/packs/faults',
+  'node/ipfs/store/*',
   'chaos/content/packs',
   'node/{member-list,private-links,raft,rewards/cheats,rewards/rewards}',
-  'e2e/servers/{access,faults,full-disk,repair,safety,space,store-disk}',
+  'e2e/servers/{access,disks,faults,full-disk,repair,safety,space,store-disk}',
   'interop/{kubo/removals,website}',
   'chaos/processes/*'
 ]
