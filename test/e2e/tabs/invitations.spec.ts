@@ -20,7 +20,7 @@ for (const [name, port] of [['WebSocket', 'tcp/0/ws'], ['WebRTC', 'udp/0/webrtc-
     const node = await cluster.peer('node', { env: { CLUSTER_LISTENMULTIADDRESS: `/ip4/127.0.0.1/${port}` } })
     const { fragment: join } = await post(node, '/invitations') as { fragment: string }
     const page = await tabs.open(browser)
-    const stores = [...'abcdefgh']
+    const stores = Array.from({ length: 8 }, (_, index) => `peer-${index}`)
     const results = await page.evaluate(
       async ({ join, stores }) =>
         await Promise.all(stores.map(async (store) => await lab.join({ join, store }).catch(String))),
