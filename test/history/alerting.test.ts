@@ -6,6 +6,7 @@ import { silentLogger } from '../../src/component.ts'
 import { Alerting } from '../../src/history/alerting.ts'
 import { Alerts } from '../../src/history/alerts.ts'
 import { History } from '../../src/history/history.ts'
+import type { ProblemSources } from '../../src/history/problems.ts'
 import { repairRecorder } from '../../src/history/repairs.ts'
 import { Webhook, type WebhookComponents } from '../../src/history/webhook.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
@@ -34,7 +35,7 @@ function running (loop: { readonly run: (signal: AbortSignal) => Promise<void> }
 }
 
 /** Starts two peers. The first one watches, and the second one holds the only copy of a pin. */
-async function watching (unservedSites = async (): Promise<string | undefined> => undefined) {
+async function watching (sources: Pick<ProblemSources, 'unservedSites' | 'diskProblems'> = {}) {
   const cluster = new TestCluster()
   const [a, b] = [cluster.create(), cluster.create()]
   await cluster.start()
@@ -44,7 +45,7 @@ async function watching (unservedSites = async (): Promise<string | undefined> =
     ...peer.context,
     history: new History({ store: a.store, clock: cluster.clock }),
     events: peer,
-    unservedSites,
+    ...sources,
     members: () => peer.members(),
     report: async (isFresh) => await replication.report(isFresh),
     url: () => 'https://hooks.invalid/secret',
@@ -102,10 +103,18 @@ it('a dead server and its unreachable pin raise alerts, which end when it return
 
 it('a website that is not served raises an alert', async () => {
   let problem: string | undefined = 'The website example.com is not served'
-  const { receives } = await watching(async () => problem)
+  const { receives } = await watching({ unservedSites: async () => problem })
   await receives(`firing: ${problem}`)
   problem = undefined
   await receives('resolved: peer-1 serves all of its configured websites again')
+})
+
+it('a problem of a store that still works raises an alert', async () => {
+  const problems = ['/mnt/b is missing', '/mnt/c is missing']
+  const { receives } = await watching({ diskProblems: () => problems })
+  await receives('firing: A disk of peer-1 needs attention: /mnt/b is missing (and 1 more problem)')
+  problems.length = 0
+  await receives('resolved: The disks of peer-1 no longer need attention')
 })
 
 it('a full disk and a dead disk raise alerts, and a disk that dies while full does not count as freed', async () => {

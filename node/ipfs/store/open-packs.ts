@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { errorText } from '../../../src/component.ts'
 import { StoreError } from '../../../src/store/errors.ts'
+import type { Store } from '../../../src/store/store.ts'
 import { namesIn } from '../../store/level-folder.ts'
 import { openLevelStore } from '../../store/level-store.ts'
 import { isStoreFile } from '../../store/replace-store.ts'
@@ -12,6 +13,7 @@ import { indexFolder } from './layout.ts'
 import type { Reserves } from './reserves.ts'
 
 export interface OpenPacksComponents extends Omit<PackComponents, 'index'> {
+  readonly records: Store
   readonly reserves: Reserves
 }
 
@@ -31,7 +33,7 @@ export async function deleteIndex (store: string): Promise<void> {
   }
 }
 
-/** The caller must have the pin database open, whose lock keeps other processes out. */
+/** The lock of the open pin database keeps other processes out while the index is replaced. */
 export async function openPacks (
   store: string,
   components: OpenPacksComponents,

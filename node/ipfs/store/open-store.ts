@@ -34,6 +34,8 @@ export interface OpenStoreComponents {
   readonly log: Logger
   /** Called when the store can no longer be used. Returns the error for its callers. */
   readonly lose: (cause: unknown) => Error
+  /** Called when a disk with packs has returned or was added. */
+  readonly onMoreBlocks?: (() => void) | undefined
 }
 
 export interface OpenStoreOptions extends Omit<PackOptions, 'databaseFolders'> {
@@ -161,6 +163,14 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
   let listProblems: readonly string[] = []
   let isIndexDamaged = false
   const problems = (): readonly string[] => [...listProblems, ...blocks.problems()]
+  const presentDisks = (): readonly string[] =>
+    blocks.disks().flatMap(({ folder, state, used }) => state === 'missing' || used === 0 ? [] : folder)
+  let present = presentDisks()
+  const noticeMoreBlocks = (): void => {
+    const before = present
+    present = presentDisks()
+    if (present.some((folder) => !before.includes(folder))) context.onMoreBlocks?.()
+  }
   const applyDiskList = async (): Promise<void> => {
     try {
       const current = await fileVersion(diskListFile(store))
@@ -186,6 +196,7 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
         throw lacksDescriptors(error) ? error : lose(error)
       })
       tasks.spawn('applying the list of disks', async () => await tasks.singleFlight('disks', applyDiskList))
+      noticeMoreBlocks()
       tasks.spawn('maintaining the packs', async () => await blocks.maintain())
     },
     close: async () => {

@@ -40,6 +40,8 @@ class RebuildingError extends Error {
 type Load = (options?: AbortOptions) => Promise<void>
 
 export class StoreDisk {
+  /** Called when a disk with packs has returned or was added. */
+  onMoreBlocks: (() => void) | undefined
   readonly #folders: StoreFolders
   readonly #log: Logger
   readonly #options: StoreDiskOptions
@@ -192,6 +194,7 @@ export class StoreDisk {
         folders: this.#folders,
         reserves: this.#reserves,
         log: this.#log,
+        onMoreBlocks: () => this.onMoreBlocks?.(),
         lose: (cause) => failure ??= this.#lose(cause)
       },
       { ...this.#options, storageMax: this.#storageMax, signal: this.#tasks.signal, onProgress }

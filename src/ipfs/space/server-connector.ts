@@ -105,6 +105,13 @@ export class ServerConnector extends BatchingConnector {
     this.#spaceListeners.push(listener)
   }
 
+  /** Asks the tracker for another attempt at each pin that lacks blocks. */
+  protected async retryIncomplete (): Promise<void> {
+    const cids: CID[] = []
+    for await (const { cid, isIncomplete } of this.#collection.records.all(this.tasks)) if (isIncomplete) cids.push(cid)
+    if (cids.length > 0) { for (const listener of this.#spaceListeners) listener(cids) }
+  }
+
   #announceSpace (stat: RepoStat): void {
     const free = Number(freeSpaceOf(stat))
     const cids = this.#fit.takeFitting(free)

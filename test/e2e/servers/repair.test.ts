@@ -1,11 +1,9 @@
 /** Tests that clusters of real daemons keep their content through failures, full stores and new peers. */
-import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { Content, Server } from '../support/servers.ts'
 import {
   add,
   allocations,
-  blockPath,
   createServers,
   eventually,
   factor,
@@ -16,6 +14,7 @@ import {
   startServers,
   stores
 } from '../support/servers.ts'
+import { corrupt } from '../support/stored-bytes.ts'
 
 const limit = { timeout: 900_000 }
 const small = 5000
@@ -59,7 +58,7 @@ test.concurrent(
     })
 
     // The scrub repairs 20 rotten blocks, so they survive the death of the other holder.
-    await Promise.all(rotting.map(async (content) => await writeFile(blockPath(a2, content), Buffer.alloc(small))))
+    await Promise.all(rotting.map(async (content) => await corrupt(a2.folder, content)))
     await measured(context, 'rot to repair, scrub interval 3 s', async () =>
       await eventually(async () => {
         for (const content of rotting) expect(await stores(a2, content)).toBe(true)

@@ -12,7 +12,6 @@ import { fastFailureDetection, run } from '../../processes.ts'
 import {
   add,
   allocations,
-  blockPath,
   createServers,
   eventually,
   factor,
@@ -23,6 +22,7 @@ import {
   startServers,
   stores
 } from '../support/servers.ts'
+import { corrupt } from '../support/stored-bytes.ts'
 
 const timeout = 300_000
 const quick = { ...fastFailureDetection, CLUSTER_DISK_METRICTTL: '6s', CLUSTER_REPLICATION_GRACEPERIOD: '24s' }
@@ -50,7 +50,7 @@ it('drains a peer only after the other one has its blocks again', { timeout }, a
   await eventually(async () => expect(await hasAll(a)).toBe(true))
   // After this restart, only hashing shows that the blocks have rotted.
   await a.stop()
-  for (const content of contents) await writeFile(blockPath(a, content), randomBytes(20_000))
+  for (const content of contents) await corrupt(a.folder, content)
   await a.start()
   expect((await a.ctl('peers', 'drain', '--wait', b.id)).code).toBe(0)
   expect((await a.ctl('peers', 'rm', b.id)).code).toBe(0)

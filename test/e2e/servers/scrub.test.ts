@@ -1,16 +1,15 @@
 /** Rots the blocks of 20 pins on the disks of real daemons: one with the embedded store, and one with kubo. */
 import { CID } from 'multiformats/cid'
 import { randomBytes } from 'node:crypto'
-import { readFile, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { readFile, writeFile } from 'node:fs/promises'
 import { expect, it, onTestFinished } from 'vitest'
-import { blockKey } from '../../../src/ipfs/block.ts'
 import { createKubo } from '../../interop/programs.ts'
 import { blockFile } from '../../kubo/peers.ts'
 import { freePort } from '../../ports.ts'
 import { has, needs } from '../../prerequisites.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { createPeerProcess } from '../../processes.ts'
+import { copiesOf, corrupt } from '../support/stored-bytes.ts'
 
 const eventually = { timeout: 30_000, interval: 50 }
 
@@ -51,24 +50,20 @@ it.runIf(has('kubo'))(`the scrub repairs the embedded store, and reports damage 
       const body = new FormData()
       body.append('file', new Blob([bytes]), 'file')
       const added = await request(embedded, '/add?cid-version=1&raw-leaves=true', { method: 'POST', body })
-      const cid = CID.parse((JSON.parse(added) as { cid: string }).cid)
-      const key = blockKey(cid)
-      return { cid, bytes, path: join(embedded.folder, 'helia/blocks', key.slice(-3, -1), key) }
+      return { cid: (JSON.parse(added) as { cid: string }).cid, bytes }
     })
   )
   for (const peer of [embedded, withKubo]) await expect.poll(() => statuses(peer), eventually).toEqual(all('pinned'))
 
   // Read the files directly, because a read through the peer would also detect the damage.
-  await Promise.all(files.map(({ path }, index) => index % 2 === 0 ? flipBit(path) : rm(path)))
-  for (const { path, bytes } of files) {
-    await expect.poll(() => readFile(path).then((found) => found.equals(bytes), () => false), eventually).toBe(true)
-  }
+  for (const file of files) await corrupt(embedded.folder, file)
+  for (const file of files) await expect.poll(() => copiesOf(embedded.folder, file), eventually).not.toEqual([])
   await expect.poll(() => statuses(embedded), eventually).toEqual(all('pinned'))
   expect(embedded.log()).toMatch(/scrub found damage in pin/)
   const scrape = async (): Promise<string> => await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text()
   await expect.poll(scrape, eventually).toMatch(/_timestamp_seconds\S* [1-9][^]*scrub_damaged_pins\S* [1-9]/)
 
-  const paths = await Promise.all(files.map(({ cid }) => blockFile(kubo, cid)))
+  const paths = await Promise.all(files.map(({ cid }) => blockFile(kubo, CID.parse(cid))))
   await Promise.all(paths.map(flipBit))
   await expect.poll(() => statuses(withKubo), eventually).toEqual(all('pin_error'))
   await expect.poll(withKubo.log, eventually).toMatch(/scrub completed: 20 pins .* 20 damaged/)

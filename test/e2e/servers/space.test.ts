@@ -43,7 +43,8 @@ function mountStore (test: TestContext, { folder }: Server, mebibytes: number): 
 it.for(['limit', 'disk'])('rotates a backup through ten times a small %s', { timeout }, async (bound, test) => {
   const shared = { CLUSTER_HELIA_SYNC: 'true', ...bound === 'limit' ? { CLUSTER_HELIA_STORAGEMAX: '40MB' } : {} }
   const { a, b, c } = await createServers(test, shared, { a: {}, b: {}, c: {} })
-  if (bound === 'disk') { for (const server of [a, b, c]) mountStore(test, server, 42) }
+  // An eighth of each disk is its reserve.
+  if (bound === 'disk') { for (const server of [a, b, c]) mountStore(test, server, 48) }
   await a.start()
   await startServers(a, [b, c])
   const kept: Array<Awaited<ReturnType<typeof add>>> = []

@@ -68,7 +68,7 @@ it('creates nothing while its disk is not mounted, and uses the disk once it is'
   await eventually(async () => expect((await a.ctl('status', cid)).stdout.toString()).toContain('PINNED'))
 })
 
-it('keeps a file that was added after a killed fetch through a power loss', { timeout }, async (test) => {
+it('keeps block files that were added after a killed fetch through a power loss', { timeout }, async (test) => {
   const works = (command: string, ...args: string[]): boolean => spawnSync(command, args).status === 0
   const folder = await temporaryFolder()
   const [image, copy, mount] = [join(folder, 'image'), join(folder, 'copy'), join(folder, 'mount')]
@@ -81,7 +81,7 @@ it('keeps a file that was added after a killed fetch through a power loss', { ti
   test.onTestFinished(() => void works('umount', '-l', mount))
   const { a, b } = await createServers(
     test,
-    {},
+    { CLUSTER_HELIA_FORMAT: 'files' },
     { a: {}, b: { CLUSTER_HELIA_FOLDER: mount, CLUSTER_HELIA_SYNC: 'true' } }
   )
   const [file, bytes] = [join(folder, 'file'), randomBytes(12 << 20)]

@@ -1,21 +1,17 @@
-/** Real daemons with the embedded store, and checks that read their block files instead of trusting their status. */
+/** Real daemons with the embedded store, and checks that read their disks instead of trusting their status. */
 import { CID } from 'multiformats/cid'
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, type TestContext, vi } from 'vitest'
-import { blockKey } from '../../../src/ipfs/block.ts'
 import { createPeerProcess, type PeerProcess } from '../../processes.ts'
+import { type Content, copiesOf } from './stored-bytes.ts'
 
 export interface Server extends PeerProcess {
   readonly id: string
 }
 
-/** A file of one raw block. It must be large enough for the store to give it a file of its own. */
-export interface Content {
-  readonly cid: string
-  readonly bytes: Buffer<ArrayBuffer>
-}
+export type { Content }
 
 export const eventually = async <T>(check: () => Promise<T>): Promise<T> =>
   await vi.waitFor(check, { timeout: 240_000, interval: 500 })
@@ -100,13 +96,8 @@ export const allocations = async (server: Server): Promise<ReadonlyMap<string, r
     ) => [pin.cid, pin.allocations])
   )
 
-export function blockPath ({ folder }: Server, { cid }: Content): string {
-  const key = blockKey(CID.parse(cid))
-  return join(folder, 'helia/blocks', key.slice(-3, -1), key)
-}
-
 export const stores = async (server: Server, content: Content): Promise<boolean> =>
-  await readFile(blockPath(server, content)).then((found) => found.equals(content.bytes), () => false)
+  (await copiesOf(server.folder, content)).length > 0
 
 /**
  * Waits until every pin is allocated to exactly `count` of the `running` servers and to no other peer, and each holder

@@ -17,10 +17,14 @@ import { documented } from './manual.ts'
 export const factor = 3
 
 /**
- * These two settings are the only deviations from the manual. An epoch takes a minute instead of a day, and the small
+ * These settings are the only deviations from the manual. An epoch takes a minute instead of a day, and the small
  * test content earns about 7 EUR per epoch, so that some owners reach the minimum payout.
  */
-const shortGracePeriod = { CLUSTER_REPLICATION_GRACEPERIOD: '60s' }
+const settings = {
+  CLUSTER_REPLICATION_GRACEPERIOD: '60s',
+  // The replicas are counted on the disks, where a pack would still show a deleted block.
+  CLUSTER_HELIA_FORMAT: 'files'
+}
 const shortTerms = {
   rateMicroPerTiB: 3_333_333_333_333,
   slots: 6,
@@ -78,7 +82,7 @@ export class Community {
 
   /** Starts the payer as in "Pay for storage". */
   static async create (internet: Internet, contents: readonly Content[]): Promise<Community> {
-    const daemon = new Daemon(internet, (await internet.server('payer')).host, shortGracePeriod)
+    const daemon = new Daemon(internet, (await internet.server('payer')).host, settings)
     await daemon.run(documented('community', 'pinswarm service init'))
     await daemon.run(documented('community', 'rewards init'))
     const terms = { ...JSON.parse(await daemon.file('rewards.json')) as Terms, ...shortTerms, start: Date.now() }
@@ -91,7 +95,7 @@ export class Community {
   /** Starts a peer as in "Offer storage". */
   async join (host: Host): Promise<Server> {
     const [invitation = ''] = /\beyJ[\w-]+/.exec(await this.payer.daemon.run(documented('community', 'invite'))) ?? []
-    const daemon = new Daemon(this.internet, host, shortGracePeriod)
+    const daemon = new Daemon(this.internet, host, settings)
     const values = { 'eyJ2Ijox…': invitation, 'iban:DE89370400440532013000': addressOf(host) }
     await daemon.launchCommand(documented('rewards', 'pinswarm join', values))
     await daemon.ready()

@@ -77,10 +77,11 @@ it('recomputes its size after an unclean shutdown', async () => {
 it('treats a truncated file as a missing block and refetches it', async () => {
   const folder = await temporaryFolder()
   const block = await rawBlock('torn '.repeat(1000))
-  const ipfs = await openHelia(folder, {
-    logger: silentLogger,
-    members: { fetchNow: async () => block.bytes, fetch: async () => block.bytes }
-  })
+  const ipfs = await openHelia(
+    folder,
+    { logger: silentLogger, members: { fetchNow: async () => block.bytes, fetch: async () => block.bytes } },
+    { format: 'files' }
+  )
   onTestFinished(() => ipfs.stop())
   await putAll(ipfs, [block])
   const key = blockKey(block.cid)

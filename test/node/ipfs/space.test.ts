@@ -8,14 +8,16 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { FileBlocks } from '../../../node/ipfs/files/file-blocks.ts'
 import { openHelia } from '../../../node/ipfs/helia-node.ts'
+import { PackBlocks } from '../../../node/ipfs/packs/pack-blocks.ts'
+import type { StoreFormat } from '../../../node/ipfs/store/layout.ts'
 import { silentLogger } from '../../../src/component.ts'
 import type { Block, IpfsConnector } from '../../../src/ipfs/ipfs.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { nodeBlock, putAll } from '../../contract/ipfs-connector.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
-async function open (folder: string): Promise<IpfsConnector> {
-  const ipfs = await openHelia(folder, { logger: silentLogger }, { sync: false })
+async function open (folder: string, format: StoreFormat): Promise<IpfsConnector> {
+  const ipfs = await openHelia(folder, { logger: silentLogger }, { sync: false, format })
   onTestFinished(async () => await ipfs.stop())
   await ipfs.start()
   return ipfs
@@ -31,11 +33,11 @@ async function add (ipfs: IpfsConnector, Data: Uint8Array): Promise<{ root: Bloc
   return { root, leaf }
 }
 
-it('measures and empties the bin without reading file content', async () => {
-  const ipfs = await open(await temporaryFolder())
+it.each(['files', 'packs'] as const)('measures and empties the bin without reading content from %s', async (format) => {
+  const ipfs = await open(await temporaryFolder(), format)
   const [kept, removed] = [await add(ipfs, randomBytes(100_000)), await add(ipfs, randomBytes(100_000))]
   const size = BigInt(removed.root.bytes.length + removed.leaf.bytes.length)
-  const get = vi.spyOn(FileBlocks.prototype, 'get')
+  const get = vi.spyOn((format === 'files' ? FileBlocks : PackBlocks).prototype, 'get')
   onTestFinished(() => get.mockRestore())
   await ipfs.unpin(removed.root.cid, { isRemoved: true })
   await expect.poll(async () => (await ipfs.repoStat()).binSize).toBe(size)
@@ -44,18 +46,25 @@ it('measures and empties the bin without reading file content', async () => {
   expect(new Set(get.mock.calls.map(String))).toEqual(new Set([kept.root.cid, removed.root.cid].map(String)))
 })
 
-it.each([false, true])('erases a small block from the files of the database (restarted: %s)', async (restarts) => {
-  const [folder, secret] = [await temporaryFolder(), randomBytes(200)]
-  const isOnDisk = async (): Promise<boolean> => {
-    const names = await readdir(join(folder, 'pins'))
-    const files = await Promise.all(names.map(async (name) => await readFile(join(folder, 'pins', name))))
-    return files.some((bytes) => bytes.includes(secret.subarray(80, 112)))
+it.each([['files', false], ['files', true], ['packs', false], ['packs', true]] as const)(
+  'erases a small block from a store with %s (restarted: %s)',
+  async (format, restarts) => {
+    const [folder, secret] = [await temporaryFolder(), randomBytes(200)]
+    const isOnDisk = async (): Promise<boolean> => {
+      const entries = (await readdir(folder, { recursive: true, withFileTypes: true })).filter((entry) =>
+        entry.isFile()
+      )
+      const files = await Promise.all(
+        entries.map(async ({ parentPath, name }) => await readFile(join(parentPath, name)))
+      )
+      return files.some((bytes) => bytes.includes(secret.subarray(80, 112)))
+    }
+    let ipfs = await open(folder, format)
+    const { root } = await add(ipfs, secret)
+    await ipfs.unpin(root.cid, { isRemoved: true })
+    if (restarts) ipfs = await ipfs.stop().then(async () => await open(folder, format))
+    expect(await isOnDisk()).toBe(true)
+    await ipfs.erase?.([pinWith(root.cid)])
+    expect(await isOnDisk()).toBe(false)
   }
-  let ipfs = await open(folder)
-  const { root } = await add(ipfs, secret)
-  await ipfs.unpin(root.cid, { isRemoved: true })
-  if (restarts) ipfs = await ipfs.stop().then(async () => await open(folder))
-  expect(await isOnDisk()).toBe(true)
-  await ipfs.erase?.([pinWith(root.cid)])
-  expect(await isOnDisk()).toBe(false)
-})
+)

@@ -1,14 +1,18 @@
 /** Opens peer folders with the embedded store that released versions have written (`make.ts`). */
 import { unixfs } from '@helia/unixfs'
+import { Key } from 'interface-datastore'
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { runService } from '../../../node/commands/service/program.ts'
+import { formatOf } from '../../../node/ipfs/store/layout.ts'
 import { createNodePeer, type NodePeer } from '../../../node/peer.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { PinRecords } from '../../../src/ipfs/embedded/pin-records.ts'
 import { textOf } from '../../contract/helia.ts'
 import { collect } from '../../contract/values.ts'
+import { runInProcess } from '../commands/run-in-process.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { largeText, metadata, optionsFor, smallFiles, unpinnedText } from './content.ts'
 
@@ -39,7 +43,7 @@ async function expectComplete (peer: NodePeer): Promise<void> {
 }
 
 it.for(['0.1.0', '0.2.0', '0.3.0'])(
-  'keeps the pins and content of version %s through gc and a restart',
+  'keeps the pins and content of version %s through gc, a restart and both conversions',
   async (version) => {
     const folder = await temporaryFolder()
     await promisify(execFile)('tar', ['-xzf', join(import.meta.dirname, `${version}.tar.gz`), '-C', folder])
@@ -62,8 +66,19 @@ it.for(['0.1.0', '0.2.0', '0.3.0'])(
     await helia.gc()
     const after = await storedTexts()
     expect(before.filter((text) => !after.includes(text))).toEqual([expect.stringContaining(unpinnedText)])
+    const key = new Key('/note')
+    await helia.datastore.put(key, Uint8Array.of(7))
     await peer.stop()
 
-    await expectComplete(await start(folder))
+    for (const format of ['files', 'packs', 'files']) {
+      const converted = await runInProcess(runService, ['store', 'convert', format], {
+        env: { IPFS_CLUSTER_PATH: folder }
+      })
+      expect([converted.code, await formatOf(join(folder, 'helia'))]).toEqual([0, format])
+      const again = await start(folder)
+      await expectComplete(again)
+      expect([...await (await again.helia()).datastore.get(key)]).toEqual([7])
+      await again.stop()
+    }
   }
 )

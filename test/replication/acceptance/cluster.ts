@@ -172,6 +172,8 @@ export class Cluster {
       CLUSTER_DISK_METRICTTL: `${2 * grace}s`,
       CLUSTER_TAGS_METRICTTL: `${2 * grace}s`,
       CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY: '1s',
+      // The replicas are counted on the disks, where a pack would still show a deleted block.
+      CLUSTER_HELIA_FORMAT: 'files',
       CLUSTER_DISABLEREPINNING: 'true',
       CLUSTER_FOLLOWERMODE: String(kind === 'follower'),
       CLUSTER_DIALPEERTIMEOUT: `${grace}s`,

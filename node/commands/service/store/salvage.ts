@@ -24,7 +24,7 @@ export async function salvage (
       context,
       async (progress) => await salvageAll(sources, output, progress)
     )
-    if (blocks === 0) throw new Error('no block was saved')
+    if (blocks === 0) throw new Error('no block was saved. Name pack files, or a folder such as helia/blocks/packs')
     context.out(wrapped(`Saved ${plural(blocks, 'block')} in ${output}.`))
     return problems === 0 ? 0 : damageFound
   }

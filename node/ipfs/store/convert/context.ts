@@ -30,7 +30,7 @@ export interface ConversionContext {
   readonly store: string
   readonly fs: FolderSystem
   readonly openRecords: (folder: string) => Promise<Store>
-  readonly openPacks: () => Promise<OpenPacks>
+  readonly openPacks: (records: Store) => Promise<OpenPacks>
   /** Receives the number of blocks that are left to move. */
   readonly onTotal: (blocks: number) => void
   /** Receives the number of blocks and of bytes in each batch that was moved. */

@@ -6,6 +6,7 @@ import { namesIn } from '../../../store/level-folder.ts'
 import { openLevelStore } from '../../../store/level-store.ts'
 import type { ScanProgress } from '../../packs/audit.ts'
 import { reserveName } from '../../packs/disk.ts'
+import { IndexDamagedError } from '../../packs/pack-index.ts'
 import { diskListFile, diskReportFile, hasAddedDisks, readDisks } from '../disk-list.ts'
 import type { StoreFolders, StoreFormat } from '../layout.ts'
 import {
@@ -50,9 +51,11 @@ export async function convertStore (
     store,
     fs: nodeFolderSystem,
     openRecords: async (path) => await openLevelStore(path, { writeBufferSize: 4 << 20 }),
-    openPacks: async () => await openPacks(store, { disks, reserves, log }, { storageMax: unlimited, onProgress })
-  }, target).catch((cause: unknown) => {
-    throw new Error(`${errorText(cause)}. Then run \`store convert\` again, with either format`, { cause })
+    openPacks: async (records) =>
+      await openPacks(store, { disks, records, reserves, log }, { storageMax: unlimited, onProgress })
+  }, target).catch(async (cause: unknown) => {
+    if (cause instanceof IndexDamagedError) await deleteIndex(store)
+    throw new Error(`${errorText(cause)}. To continue or to go back, run \`store convert\` again`, { cause })
   })
   if (target === 'files') await removePackFolders(store)
   return true

@@ -65,7 +65,7 @@ async function moveBlocks (context: ConversionContext, target: StoreFormat): Pro
   try {
     // No peer runs before the end, so this check also covers the damage that the conversion finds.
     await schedulePinCheck(records)
-    const { blocks: packs, close } = await context.openPacks()
+    const { blocks: packs, close } = await context.openPacks(records)
     await (target === 'packs' ? moveToPacks : moveToFiles)({ ...context, records, packs }).finally(close)
   } finally {
     await records.close()

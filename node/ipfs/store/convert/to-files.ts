@@ -26,6 +26,8 @@ export async function moveToFiles (context: MoveContext): Promise<void> {
     })
     moved += blocks.length
   }, { signal: failure.signal })
+  // A killed process may have unlinked the last pack without syncing its folder.
+  await context.fs.syncFolder(packsFolder(context.store))
   if (moved < total) {
     onSkipped(packsFolder(context.store), `${plural(total - moved, 'block was', 'blocks were')} corrupt`)
   }
