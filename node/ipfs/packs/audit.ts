@@ -1,6 +1,7 @@
 /** Compares the index with the packs, and scans those that it does not explain. */
 import { join } from 'node:path'
 import { forEachConcurrently } from '../../../src/async/concurrently.ts'
+import { isDiskFull } from '../disk-full.ts'
 import type { Disk } from './disk.ts'
 import { Pack } from './pack.ts'
 import { packIdOf } from './records.ts'
@@ -32,7 +33,7 @@ export class Audit {
     const { index, signal } = this.#context
     await this.compareLengths()
     await index.recount(signal)
-    for (const pack of [...index.packs.values()]) {
+    for (const pack of index.packs.values()) {
       if (!pack.isPresent || pack.state.isOpen || pack.gap === 0 || pack.gap === this.#scannedGaps.get(pack)) continue
       if (await this.#scan(pack, 0)) this.#scannedGaps.set(pack, pack.gap)
     }
@@ -126,6 +127,7 @@ export class Audit {
       return true
     } catch (error) {
       if (index.damage !== undefined) throw index.damage
+      if (isDiskFull(error)) await this.#context.disks.releaseReserves()
       noteFailure(this.#context, pack, error)
       if (pack.state.failure?.attempts === 1) await onDamage(async () => {})
       return false

@@ -73,7 +73,8 @@ function duringCommit ({ machine }: World, change: () => void): void {
     isSynced ||= name === 'sync'
     if (!isSynced || name !== 'index write') return undefined
     machine.inject = () => undefined
-    return void change()
+    change()
+    return undefined
   }
 }
 
@@ -306,6 +307,15 @@ export const scenarios = {
     assert(await world.add([a]))
     await world.run('maintain')
     assert(hasReserve(world))
+  }),
+  'spends its reserve when a copy-on-write disk has no space for the recovery': scenario(small, async (world) => {
+    await world.add(many.slice(0, 4))
+    await world.run('maintain')
+    await world.add([a], { sync: false })
+    world.machine.crash('kill')
+    world.machine.inject = ({ name }) => name === 'write' && hasReserve(world) ? 'ENOSPC' : undefined
+    await world.run('audit')
+    assert.deepEqual(await available(world, [a]), [a])
   }),
   'pauses compaction while a snapshot retains the packs': scenario(small, async (world) => {
     const [stored, device] = [await fill(world), world.machine.device(0)]
