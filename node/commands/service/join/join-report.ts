@@ -54,6 +54,7 @@ export const unreachedText = ({ addresses, cluster }: JoinReportOptions, errors:
       ]
       : [],
     '  - the cluster secret is correct, and has not changed since the invitation was made',
+    '  - the cluster has not been closed since then',
     ''
   ].join('\n')
 
