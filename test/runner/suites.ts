@@ -83,7 +83,7 @@ const slow = [
   'node/ipfs/packs/faults',
   'node/ipfs/store/*',
   'chaos/content/packs',
-  'node/{member-list,private-links,raft,rewards/cheats,rewards/rewards}',
+  'node/{member-list,private-links,raft,rewards/cheats,rewards/rewards,upload-tokens}',
   'e2e/servers/{access,disks,faults,full-disk,repair,safety,space,store-disk}',
   'interop/{kubo/removals,website}',
   'chaos/processes/*'

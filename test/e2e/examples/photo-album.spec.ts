@@ -22,6 +22,7 @@ type Album = Readonly<Record<'url' | 'api' | 'pinsvc' | 'proxy', string>> & { re
 
 const test = base.extend<{ album: Album }>({
   /** The album with a server that has all three APIs. CORS allows the page everything, so it hides no response. */
+  // eslint-disable-next-line no-empty-pattern -- Playwright requires a pattern here
   album: async ({}, use, info) => {
     const server = createServer().listen(0, '127.0.0.1')
     await once(server, 'listening')

@@ -76,7 +76,7 @@ export async function createBackend (
       response.writeHead(status, { 'Content-Type': `${type}; charset=utf-8`, 'Cache-Control': 'no-store' }).end(body)
     }
     replyTo(request).then(send, (error: unknown) => {
-      console.error(error)
+      process.stderr.write(`${String(error)}\n`)
       send([500, 'The album is unavailable. Try again later.'])
     })
   }

@@ -40,7 +40,7 @@ const api = `http://127.0.0.1:${peer.restAddresses()[0]?.split('/').at(-1)}`
 const sharing = await new ClusterClient({ url: api, credentials }).json.request('GET', '/sharing') as { url: string }
 const accountsFolder = join(folder, 'accounts')
 server.on('request', await createBackend({ api, gateway: sharing.url, credentials, accountsFolder }))
-console.log(`The album is at ${origin}\nIts data is in ${folder}\nPress Ctrl+C to stop.`)
+process.stdout.write(`The album is at ${origin}\nIts data is in ${folder}\nPress Ctrl+C to stop.\n`)
 
 // npm forwards Ctrl+C, so the signal can arrive twice.
 await new Promise((stop) => process.on('SIGINT', stop).on('SIGTERM', stop))
