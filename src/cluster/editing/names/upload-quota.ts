@@ -2,10 +2,10 @@
 import { KeyedLock } from '../../../async/keyed-lock.ts'
 import { Semaphore } from '../../../async/semaphore.ts'
 import type { AbortOptions } from '../../../component.ts'
+import { formatBytes } from '../../../encoding/format-number.ts'
 import { CodedError } from '../../../error-codes.ts'
 import { minVersionBytes, type PublishRestrictions, type PublishResult } from '../../../names/names.ts'
 import { readNames } from '../../../names/reader.ts'
-import { formatBytes } from '../../../overview/format.ts'
 import type { PinEditorComponents } from '../../components.ts'
 
 type Quota = NonNullable<PublishRestrictions['quota']>
