@@ -10,6 +10,7 @@ import type { WebPeerOptions } from '../../../web/web-peer.ts'
 import type { PeerProcess, PeerSettings } from '../../processes.ts'
 import { createPeerProcess } from '../../processes.ts'
 import { pagesVariable } from './build-pages.ts'
+import { Machines } from './machines.ts'
 import type { StaticSite } from './static-site.ts'
 import { serveFolder } from './static-site.ts'
 import type {} from '../page/main.ts'
@@ -74,7 +75,7 @@ export async function joinTab (page: Page, options: WebPeerOptions): Promise<str
   return id
 }
 
-export const test = base.extend<{ cluster: Cluster, tabs: Tabs }, { site: StaticSite }>({
+export const test = base.extend<{ cluster: Cluster, machines: Machines, tabs: Tabs }, { site: StaticSite }>({
   site: [async ({}, use) => {
     const site = await serveFolder(process.env[pagesVariable] ?? '')
     await use(site)
@@ -111,6 +112,12 @@ export const test = base.extend<{ cluster: Cluster, tabs: Tabs }, { site: Static
     })
     for (const peer of peers) await peer.stop()
     for (const peer of peers) await peer.remove()
+  },
+  machines: async ({}, use, info) => {
+    const machines = new Machines()
+    await use(machines)
+    if (info.status !== 'passed') machines.printLogs()
+    await machines.remove()
   },
   tabs: async ({ site }, use) => {
     const opened: Page[] = []
