@@ -1,5 +1,5 @@
 /**
- * The index, which locates blocks in packs. It is written without syncs and can be wrong, so a missing entry never
+ * The index, which locates blocks in packs. It is rarely synced and can be wrong, so a missing entry never
  * justifies removing bytes. All changes pass through one queue.
  */
 import { randomBytes } from 'node:crypto'
@@ -48,6 +48,7 @@ const addTo = (sums: Map<string, Usage>, pack: string, usage: Usage): unknown =>
 
 /** One batch of the index, and its effect on the sums of the packs. */
 class Batch {
+  isSynced = false
   readonly operations: StoreOperation[] = []
   readonly effects: Array<{ readonly key: string, readonly pack: string, readonly usage: Usage }> = []
   readonly packs = new Map<Pack, Partial<PackValue>>()
@@ -141,6 +142,14 @@ export class PackIndex {
       }
     }
     return marks
+  }
+
+  /** Writes the key of a new pack. Safety does not need the sync, which limits the scan after a power loss to one pack. */
+  async add (pack: Pack): Promise<void> {
+    await this.#change([], (batch) => {
+      batch.packs.set(pack, { indexed: 0 })
+      batch.isSynced = true
+    })
   }
 
   /** Indexes synced records, up to the length `indexed`. `onApplied` runs at the moment when the sums include them. */
@@ -261,7 +270,8 @@ export class PackIndex {
       const result = await build(batch)
       const values = this.#packValues(batch)
       const operations = [...batch.operations, ...values.map(([{ id }, value]) => putPack(id, value))]
-      if (operations.length > 0) await this.#write(async () => await this.#store.batch(operations, { sync: false }))
+      const options = { sync: batch.isSynced }
+      if (operations.length > 0) await this.#write(async () => await this.#store.batch(operations, options))
       for (const [pack, value] of values) pack.update(value)
       if (this.#recount !== undefined) {
         const { cursor, sums } = this.#recount

@@ -181,7 +181,7 @@ export class PackWriter {
     await writeAll(this.#open.file, [packHeader], 0)
     pack.update({ size: packHeader.length })
     await fs.syncFolder(disk.folder)
-    await index.commit(pack, 0)
+    await index.add(pack)
     return this.#open
   }
 

@@ -7,9 +7,18 @@ import { addFile, createOnDisk, lostFiles, packPaths, removeFile, type StoredFil
 
 const timeout = 1_800_000
 const rounds = 50
-const keptFiles = 24
+const keptFiles = 16
 
-/** Kills the server at a random time after its first acknowledged add. `files` always lists what it must keep. */
+/** Resolves when compaction has deleted a pack. */
+async function untilCompacting (server: Server): Promise<void> {
+  for (const seen = new Set<string>();; await sleep(10)) {
+    const packs = await packPaths(server)
+    for (const path of packs) seen.add(path)
+    if (packs.length < seen.size) return
+  }
+}
+
+/** Kills the server at a random time while it adds and compacts. `files` always lists what it must keep. */
 async function workUntilKilled (server: Server, files: StoredFile[]): Promise<void> {
   const added = Promise.withResolvers<void>()
   let isKilled = false
@@ -29,37 +38,35 @@ async function workUntilKilled (server: Server, files: StoredFile[]): Promise<vo
   const collect = async (): Promise<unknown> => await request(server, '/ipfs/gc?local=true', { method: 'POST' })
   const kill = async (): Promise<void> => {
     await added.promise
-    await sleep(randomInt(1000))
+    await untilCompacting(server)
+    await sleep(randomInt(300))
     isKilled = true
     await server.stop('SIGKILL')
   }
   await Promise.all([repeat(replaceFile), repeat(replaceFile), repeat(collect), kill()])
 }
 
-/** Returns the files that the first harmful power loss destroyed, and the number of packs that were compacted. */
-async function losePower (test: TestContext, sync: boolean): Promise<{ lost: StoredFile[], compacted: number }> {
+/** Returns the files that the first harmful power loss destroyed. */
+async function losePower (test: TestContext, sync: boolean): Promise<StoredFile[]> {
   const { server, disk } = await createOnDisk(test, 192, { CLUSTER_HELIA_SYNC: String(sync) })
   const files: StoredFile[] = []
-  const packs = new Set<string>()
   let lost: StoredFile[] = []
   await server.start()
   for (let round = 0; round < rounds && lost.length === 0; round++) {
     await workUntilKilled(server, files)
     disk.cutPower()
-    for (const path of await packPaths(server)) packs.add(path)
     await server.start()
+    // A store that is still scanning its packs would look as if it had lost everything.
+    await request(server, '/storage')
     lost = await lostFiles(server, files)
   }
-  return { lost, compacted: packs.size - (await packPaths(server)).length }
+  return lost
 }
 
 it(`loses no acknowledged file in ${rounds} power losses`, { timeout }, async (test) => {
-  const { lost, compacted } = await losePower(test, true)
-  expect(lost).toEqual([])
-  expect(compacted).toBeGreaterThan(0)
-  await test.annotate(`at least ${compacted} packs were compacted`)
+  expect(await losePower(test, true)).toEqual([])
 })
 
 it('loses files in the same test with helia.sync turned off', { timeout }, async (test) => {
-  expect((await losePower(test, false)).lost).not.toEqual([])
+  expect(await losePower(test, false)).not.toEqual([])
 })
