@@ -183,6 +183,8 @@ export class Disk {
   async restoreReserve (signal: AbortSignal): Promise<void> {
     await this.#reserveLock.run(async () => {
       if (!this.#lacksReserve || !this.isWritable || this.free < this.#restoreSpace) return
+      // The reserve also looks missing if the disk was just unmounted.
+      await this.settings.check()
       const size = this.#reserveSize
       try {
         await withFile(this.#fs.open(this.#reservePath, 'create'), async (file) => {

@@ -204,7 +204,7 @@ it('passwords and unlimited admin tokens count as admin, but a password does not
 it('the storage reports an error while its block folder is missing, and the settings stay readable', async () => {
   const { folder, peer, admin } = await started()
   await rename(folder.at('helia/blocks'), folder.at('unmounted'))
-  await expect(peer.cluster.storage()).rejects.toThrow(/blocks has no store ID/)
+  await expect(peer.cluster.storage()).rejects.toThrow(/blocks(.packs)? has no store ID/)
   expect(await admin.settings()).not.toHaveProperty('storage_used')
   await rename(folder.at('unmounted'), folder.at('helia/blocks'))
   await expect.poll(async () => await admin.settings(), { timeout: 20_000 }).toHaveProperty('storage_used')
