@@ -106,7 +106,7 @@ export class PackIndex {
     if (own?.join() !== last?.join()) await this.#deleteAll(markPrefix)
     const renewal = [{ type: 'put', key: tokenKey, value: randomBytes(8) }] as const
     try {
-      for (const store of [this.#store, records]) await store.batch(renewal, { sync: true })
+      for (const store of [this.#store, records]) await this.#withRoom(() => store.batch(renewal, { sync: true }))
     } catch (error) {
       // The store must also open on a full disk.
       if (!isDiskFull(error)) throw error
@@ -292,13 +292,17 @@ export class PackIndex {
     })
   }
 
-  /** Repeats a write once after freeing space. That is safe, because a batch holds only absolute values. */
   async #write (write: () => Promise<void>): Promise<void> {
+    await this.#withRoom(write).catch(this.#rethrow)
+  }
+
+  /** Repeats a write once after freeing space. That is safe, because a batch holds only absolute values. */
+  async #withRoom (write: () => Promise<void>): Promise<void> {
     await write().catch(async (error: unknown) => {
       if (!isDiskFull(error)) throw error
       await this.#onFull()
       await write()
-    }).catch(this.#rethrow)
+    })
   }
 
   async #decodeMany<T> (

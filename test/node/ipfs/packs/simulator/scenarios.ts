@@ -135,6 +135,8 @@ export const scenarios = {
     await prepareCompaction(world)
     const old = world.machine.index.backUp()
     await world.replaceIndex()
+    // The start must be recorded even if that takes the reserve.
+    failNext(world, 'index write', 'ENOSPC')
     await world.add([c])
     await world.replaceIndex(old)
     assert(await world.run('purge'))
