@@ -88,7 +88,9 @@ export class DiskEditor {
   async #packsOf (disk: ListedDisk): Promise<readonly string[]> {
     const check = async (): Promise<void> => await requireDisk(this.#folders, disk, this.#id)
     await check()
-    return await packsIn(pathOfDisk(this.#store, disk)).finally(check)
+    const packs = await packsIn(pathOfDisk(this.#store, disk))
+    await check()
+    return packs
   }
 
   /** Adds a disk, or ends its emptying. With `force`, it also takes over the packs of another store. */

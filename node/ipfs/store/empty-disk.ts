@@ -52,9 +52,19 @@ export async function moveAllPacks (
     })
   } else {
     const lock = await reserves.withRoom(async () => await lockFolder(peer))
-    await openStore({ ...components, lose: asError }, { storageMax: BigInt(Number.MAX_SAFE_INTEGER) })
-      .then(async ({ poll, close }) => await wait(poll).finally(close))
-      .finally(lock.release)
+    try {
+      const { poll, close } = await openStore(
+        { ...components, lose: asError },
+        { storageMax: BigInt(Number.MAX_SAFE_INTEGER) }
+      )
+      try {
+        await wait(poll)
+      } finally {
+        await close()
+      }
+    } finally {
+      await lock.release()
+    }
   }
   await editor.forget(path, true)
   await rm(join(path, reserveName), { force: true })

@@ -63,7 +63,11 @@ async function openOnce (
     const blocks = reserves.blocks = await PackBlocks.open({ ...components, index }, { ...options, databaseFolders })
     const close = async (): Promise<void> => {
       reserves.blocks = undefined
-      await blocks.close().finally(async () => await index.close())
+      try {
+        await blocks.close()
+      } finally {
+        await index.close()
+      }
     }
     return { blocks, close }
   } catch (error) {

@@ -85,7 +85,14 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
     const context = { ...components, records, id: state === 'known' ? found : await saveId(components, parts, found) }
     const opened =
       await (format === 'packs' ? openPackBlocks(context, options) : openFileBlocks(context, parts, options))
-    return { ...opened, records, close: async () => await opened.close().finally(async () => await records.close()) }
+    const close = async (): Promise<void> => {
+      try {
+        await opened.close()
+      } finally {
+        await records.close()
+      }
+    }
+    return { ...opened, records, close }
   } catch (error) {
     await records.close()
     throw error
@@ -201,7 +208,11 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
     },
     close: async () => {
       tasks.abort()
-      await close().finally(async () => await tasks.idle())
+      try {
+        await close()
+      } finally {
+        await tasks.idle()
+      }
       if (isIndexDamaged) await deleteIndex(store)
     }
   }

@@ -42,5 +42,9 @@ export async function whileStopped<T> ({ peer, reserves }: Located, use: () => P
     'obtaining execution lock',
     async () => await reserves.withRoom(async () => await lockFolder(peer))
   )
-  return await use().finally(lock.release)
+  try {
+    return await use()
+  } finally {
+    await lock.release()
+  }
 }

@@ -66,7 +66,11 @@ async function moveBlocks (context: ConversionContext, target: StoreFormat): Pro
     // No peer runs before the end, so this check also covers the damage that the conversion finds.
     await schedulePinCheck(records)
     const { blocks: packs, close } = await context.openPacks(records)
-    await (target === 'packs' ? moveToPacks : moveToFiles)({ ...context, records, packs }).finally(close)
+    try {
+      await (target === 'packs' ? moveToPacks : moveToFiles)({ ...context, records, packs })
+    } finally {
+      await close()
+    }
   } finally {
     await records.close()
   }

@@ -40,7 +40,8 @@ function peerAt (peer: string) {
   }
   const missing = async (blocks: readonly Block[] = three): Promise<readonly Block[]> => {
     const disk = await open()
-    const found = await Promise.all(blocks.map(({ cid }) => disk.storage.get(cid))).finally(() => disk.close())
+    const found = await Promise.all(blocks.map(({ cid }) => disk.storage.get(cid)))
+    await disk.close()
     return blocks.filter((_, at) => found[at] === undefined)
   }
   const run = async (...args: string[]) => await service('store', ...args)
@@ -92,7 +93,8 @@ it('converts nothing while the peer runs, or while its disk is missing', async (
   const { peer, store, run } = await stored('files')
   expect(await run('convert', 'zip')).toMatchObject(failure('"packs" or "files"'))
   const lock = await lockFolder(peer)
-  expect(await run('convert', 'packs').finally(lock.release)).toMatchObject(failure('lock'))
+  expect(await run('convert', 'packs')).toMatchObject(failure('lock'))
+  await lock.release()
   await rename(join(store, 'blocks'), join(peer, 'unmounted'))
   expect(await run('convert', 'packs')).toMatchObject(failure('Mount the right disk'))
   expect(await readdir(store)).toEqual(['pins'])
