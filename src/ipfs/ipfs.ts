@@ -127,6 +127,8 @@ export interface IpfsConnector extends Startable {
    * without it, the storage counts as working while `id` succeeds.
    */
   checkStorage?: (() => Promise<void>) | undefined
+  /** Makes the finished unpins survive a power loss. It is not needed if `unpin` does that. */
+  syncUnpins?: (() => Promise<void>) | undefined
   /**
    * Pins a CID to the pin's depth. Rejects after `pin_timeout` without progress. Does nothing if already pinned in that
    * mode.

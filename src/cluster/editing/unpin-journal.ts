@@ -140,7 +140,7 @@ export class UnpinJournal {
 
   /** Ends at the first unpin that is still queued, because the tracker works in the same order. */
   async #sweep (isRetry: boolean, abort: AbortOptions): Promise<void> {
-    const { records, removals } = this.#components
+    const { records, removals, connector } = this.#components
     for await (const entries of this.#entries(abort)) {
       const states = new Map<Entry, State>()
       await forEachConcurrently(entries, concurrency, async (entry) => {
@@ -149,6 +149,7 @@ export class UnpinJournal {
       const { done, failed, queued } = Object.groupBy(entries, (entry) => states.get(entry) ?? 'queued')
       if (done !== undefined) {
         await removals.flush()
+        await connector.syncUnpins?.()
         await records.store.batch(done.map(({ name }) => ({ type: 'del', key: name })))
       }
       if (isRetry && failed !== undefined) await this.#queue(failed, abort)

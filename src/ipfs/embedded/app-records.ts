@@ -62,7 +62,7 @@ export class AppRecords {
   }
 
   async deletePin (cid: CID): Promise<void> {
-    await this.#store.batch([{ type: 'del', key: pinKey(cid) }])
+    await this.#store.batch([{ type: 'del', key: pinKey(cid) }], { sync: true })
   }
 
   async *pins (options: AbortOptions): AsyncGenerator<AppPin> {

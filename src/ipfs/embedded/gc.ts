@@ -4,6 +4,7 @@ import { forEachConcurrently } from '../../async/concurrently.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import { errorCodeOf } from '../../error-codes.ts'
 import { blockKey, mayHaveLinks } from '../block.ts'
 import { checkDag } from '../dag/check-dag.ts'
 import { walkDag } from '../dag/dag-walk.ts'
@@ -113,6 +114,10 @@ export async function mark (components: GcComponents, sweep: Sweep, options: Abo
   for await (const pin of app.pins(options)) await markPin(components, application, pin, sweep, options)
   // As in kubo, MFS may link to content that is not stored.
   for await (const cid of app.roots(options)) await markStored(cid)
+  // A pin record that returned after a power loss, without its blocks, would stop all later collections.
+  await records.syncDeletions().catch((error: unknown) => {
+    if (errorCodeOf(error) !== 'out_of_space') throw error
+  })
 }
 
 /** Calls `visit` for each block of a DAG that can be reached through stored blocks. Fetches nothing. */

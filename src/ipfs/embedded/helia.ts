@@ -270,6 +270,10 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     if (await this.#pins.delete(cid)) this.#measures.ipfsPins--
   }
 
+  async syncUnpins (): Promise<void> {
+    await this.#pins.syncDeletions()
+  }
+
   onIncomplete (listener: IncompletePinListener): void {
     this.#onIncomplete = listener
   }

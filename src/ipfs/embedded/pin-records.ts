@@ -51,6 +51,7 @@ export interface PinState {
 
 export class PinRecords {
   readonly #store: Store
+  readonly #deletions = { count: 0, synced: 0 }
   /** Contains the key of every pin record, and possibly other keys. Undefined until `load` has run. */
   #keys: FingerprintSet | undefined
 
@@ -118,8 +119,18 @@ export class PinRecords {
     const { maxDepth, fault } = await this.get(cid)
     if (maxDepth === undefined) return false
     const keys = fault === undefined ? [keyOf(cid)] : [keyOf(cid), incompleteKeyOf(cid)]
-    await this.#store.batch(keys.map((key) => ({ type: 'del', key })))
+    // The count changes twice, so that a sync during the write does not count as covering it.
+    this.#deletions.count++
+    await this.#store.batch(keys.map((key) => ({ type: 'del', key }))).finally(() => this.#deletions.count++)
     return true
+  }
+
+  /** Makes the deletions so far survive a power loss. One sync for each of them would make mass removals slow. */
+  async syncDeletions (): Promise<void> {
+    const { count, synced } = this.#deletions
+    if (count === synced) return
+    await this.#store.batch([{ type: 'del', key: prefix }], { sync: true })
+    this.#deletions.synced = count
   }
 
   /** Yields the records sorted by CID string. `after` resumes an earlier listing. */

@@ -47,6 +47,26 @@ it('unpins and records a removal if the process is killed right after its commit
   })
 })
 
+it('syncs an unpin before it leaves the journal, and before its blocks are deleted', async () => {
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    const synced = ({ ipfs }: Member): number => ipfs.records.syncedMark
+    await script.add(a, file)
+    await script.wait(minute)
+    await script.run(connectorOf(b).unpin(file.root))
+    const unpinnedOnB = b.ipfs.records.mark
+    const syncedAtDeletion: number[] = []
+    b.ipfs.blocks.onLoss = () => syncedAtDeletion.push(synced(b))
+    connectorOf(b).awaits?.(() => [])
+    await script.run(collect(connectorOf(b).repoGc()))
+    expect(syncedAtDeletion[0]).toBeGreaterThanOrEqual(unpinnedOnB)
+
+    const unpinnedOnA = new Promise<number>((resolve) => a.ipfs.onRemoved = () => resolve(a.ipfs.records.mark))
+    await script.run(a.peer.unpin(file.root))
+    await script.wait(500)
+    expect(synced(a)).toBeGreaterThanOrEqual(await unpinnedOnA)
+  })
+})
+
 it('retries a failed unpin without a restart', async () => {
   await scripted({ peers: 2 }, async (script, a) => {
     await script.add(a, file)
