@@ -16,7 +16,7 @@ export const defaultPublicListen: readonly Multiaddr[] = ['/ip4/0.0.0.0', '/ip6/
   multiaddr(`${host}/tcp/${defaultPublicPort}`)
 )
 
-export const defaultStoreFormat: 'files' | 'packs' = 'files'
+export const defaultStoreFormat: 'files' | 'packs' = 'packs'
 
 const defaultBootstrap: readonly Multiaddr[] = [
   '/dnsaddr/bootstrap.libp2p.io/p2p/QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezGAJN',
