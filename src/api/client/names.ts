@@ -13,6 +13,7 @@ import { ApiError } from '../errors.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
 import { clientOf } from './client-of.ts'
 import type { JsonClient } from './json-client.ts'
+import { newRequestId } from './request-id.ts'
 import { valueOf } from './responses.ts'
 import { decoded, requestOf } from './route-call.ts'
 import { uploadCall, type UploadEntries } from './upload.ts'
@@ -40,6 +41,24 @@ function partsOf (source: Exclude<NameSource<UploadEntries>, { readonly kind: 'p
   return Symbol.asyncIterator in entries ? all() : [first, ...entries]
 }
 
+const hasStatus = (error: unknown, ...codes: number[]): boolean =>
+  error instanceof ApiError && codes.includes(error.code)
+
+const probeLength = 16_384
+
+/**
+ * Firefox reads a response only after it has sent the whole body, so it reports an early refusal as a network error.
+ * Returns the start of the upload, which gets the same refusal. The server never publishes a truncated upload.
+ */
+function probeOf (
+  source: NameSource<UploadEntries>
+): { size: number, call: ReturnType<typeof uploadCall> } | undefined {
+  if (source.kind === 'path') return undefined
+  const { headers, body } = uploadCall(partsOf(source), undefined)
+  const isLarge = body instanceof Blob && body.size > 2 * probeLength
+  return isLarge ? { size: body.size, call: { headers, body: body.slice(0, probeLength) } } : undefined
+}
+
 export function nameCalls (client: JsonClient): NameCalls {
   const routes = (options?: AbortOptions) => clientOf(namesApi, client, options)
   return {
@@ -50,8 +69,9 @@ export function nameCalls (client: JsonClient): NameCalls {
         throw error
       }),
     publish: async (name, source, { signal, onUpload, ...options } = {}) => {
-      const request = requestOf(namesApi.namePublish, {
+      const input = {
         ...options,
+        request: options.request ?? newRequestId(),
         ...source.kind === 'path' ? { path: source.path } : { upload: source.kind },
         name: parseName(name),
         'keep-for': options.keepFor,
@@ -59,9 +79,17 @@ export function nameCalls (client: JsonClient): NameCalls {
         'max-size': options.maxSize,
         'replication-min': options.replicationFactorMin,
         'replication-max': options.replicationFactorMax
-      })
+      }
       const upload = source.kind === 'path' ? undefined : uploadCall(partsOf(source), onUpload)
-      const response = await client.requestBytes(...request, { signal, ...upload }, 409)
+      const send = async (size = options.size, call = upload) =>
+        await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)
+      const response = await send().catch(async (error: unknown) => {
+        const probe = hasStatus(error, 0) ? probeOf(source) : undefined
+        if (probe === undefined) throw error
+        return await send(probe.size, probe.call).catch((refusal: unknown) => {
+          throw hasStatus(refusal, 401, 403, 404) ? refusal : error
+        })
+      })
       const body = asObject(await valueOf(response, 409), 'response')
       if (response.status !== 409) return decoded(namesApi.namePublish, body)
       if ('heads' in body) throw new HeadsChangedError(listOf(versionJson).decode(body['heads'], 'heads'))

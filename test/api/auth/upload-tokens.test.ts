@@ -36,7 +36,7 @@ async function setUp (store = new MemoryStore()) {
     log: { ...silentLogger.forComponent('api'), warn }
   }
   const api = createApi(peer, { ...options, routes: nameRoutes })
-  async function user (owner: string, grant?: Partial<Grant>) {
+  async function user (owner: string, grant?: Partial<Grant>, transport = localTransport(api)) {
     const { token, record } = await newToken({ owner, scopes: ['publish'], maxBytes: 1_000_000, ...grant }, 0)
     records.set(record.id, record)
     const headers = new Headers({ authorization: `Bearer ${token}` })
@@ -44,9 +44,9 @@ async function setUp (store = new MemoryStore()) {
     const send = async (method: string, path: string, to = api): Promise<Response> =>
       (await to.fetch({ method, url: `http://x${path}`, headers, body: null, signal: new AbortController().signal }))
         .response
-    return { ...new ClusterClient({ transport: localTransport(api), credentials: { token } }).names, send }
+    return { ...new ClusterClient({ transport, credentials: { token } }).names, send }
   }
-  return { cluster, peer, options, warn, user, ana: await user('ana') }
+  return { api, cluster, peer, options, warn, user, ana: await user('ana') }
 }
 
 test('an upload token reaches only the routes of names and links', async () => {
@@ -235,4 +235,15 @@ test('a listing of names reads the pinset once, unless the pins exceed its memor
   expect(states.map(({ versions }) => versions.length)).toEqual([2, 2, 1])
   expect(listed).toHaveBeenCalledOnce()
   for (const maxHeld of [0, 1, 2, 3, 4]) expect(await collect(readNames(pinset, {}, maxHeld))).toEqual(states)
+})
+
+test('after a network error, the client finds out whether the server refused the upload', async () => {
+  const { api, user } = await setUp()
+  const ana = await user('ana', {}, async (request) => {
+    if (request.body instanceof Blob && request.body.size > 100_000) throw new TypeError('NetworkError')
+    return await localTransport(api)(request)
+  })
+  await expect(ana.publish('users/ana/a', new Uint8Array(2_000_000))).rejects.toMatchObject(quotaError('the quota'))
+  await expect(ana.publish('users/ana/a', new Uint8Array(200_000))).rejects.toThrow('NetworkError')
+  expect(await collect(ana.list())).toEqual([])
 })

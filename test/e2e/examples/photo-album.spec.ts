@@ -156,14 +156,15 @@ test('an upload beyond the quota stops with a clear error', { tag: '@firefox' },
   await addPhoto(page, 'huge.png', 400)
   await expect(page.getByRole('alert')).toContainText('Could not add huge.png: the upload exceeds the quota')
 
-  // With a false size, the server stops in the middle of the upload.
-  const refusal = await page.evaluate(async () => {
+  // With a false size, the server stops in the middle of the upload. Firefox reads the response to a plain
+  // `fetch` only if the server has discarded the rest.
+  const refusal = await page.evaluate(async (megabytes) => {
     const { api, token } = JSON.parse(sessionStorage['session'] as string) as Session
     const body = new FormData()
-    body.append('file', new Blob(Array<Blob>(400).fill(new Blob([new Uint8Array(1e6)]))))
+    body.append('file', new Blob(Array<Blob>(megabytes).fill(new Blob([new Uint8Array(1e6)]))))
     const headers = { Authorization: `Bearer ${token}` }
     return await (await fetch(`${api}/names/users%2Fana%2Fa?size=1`, { method: 'POST', headers, body })).text()
-  })
+  }, test.info().project.name.startsWith('firefox') ? 55 : 400)
   expect(refusal).toContain('quota_exceeded')
   await addPhoto(page, 'small.png')
   await expectOnlyPhoto(page, 'small.png')
