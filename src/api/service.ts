@@ -65,7 +65,11 @@ export interface Api {
 /** Returns the reason why a token may not use a route, or undefined if it may. */
 function whyRefused<C> (grant: Grant, [, , , scopes = ['admin'], uploadScopes]: Route<C>): string | undefined {
   const needed = isUploadToken(grant) ? uploadScopes : scopes
-  if (needed === undefined) return `an upload token can use only the names that begin with "${uploadPrefix(grant)}"`
+  if (needed === undefined) {
+    return `an upload token cannot use this route or read by CID. Publish and read by name, below "${
+      uploadPrefix(grant)
+    }", or use another token`
+  }
   const missing = needed.filter((scope) => !hasScope(grant, scope))
   return missing.length > 0 ? `this token lacks the scope ${missing.join(', ')}` : undefined
 }

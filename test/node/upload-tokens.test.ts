@@ -1,7 +1,8 @@
 /** Tests the creation, storage and private links of upload tokens with a real peer. */
-import { readFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { runClient } from '../../node/commands/client.ts'
 import { runService } from '../../node/commands/service/program.ts'
 import { folderAt } from '../../node/folder/folder.ts'
 import { readLocalToken } from '../../node/folder/local-tokens.ts'
@@ -59,6 +60,34 @@ it('keeps upload tokens out of the file that earlier releases read, and drops ex
   await admin.tokens.revoke(tokens.find(({ maxBytes }) => maxBytes === 1e9)?.id ?? '')
   await expect(as(token).names.get('users/ana/a')).rejects.toMatchObject({ code: 401 })
   expect(await (await user('ana')).names.get('users/ana/a')).toBeDefined()
+})
+
+it('publishes and reads on the command line', async () => {
+  const { folder, admin } = await start()
+  const env = { CLUSTER_CREDENTIALS: (await admin.tokens.create(grant)).token }
+  const run = async (...args: string[]) => await runInProcess(runClient, ['-c', folder, ...args], { env })
+  const succeed = async (...args: string[]): Promise<string> => {
+    const { stdout, ...rest } = await run(...args)
+    expect(rest).toEqual({ code: 0, stderr: '' })
+    return stdout
+  }
+  const [site, saved, name, file] = [await temporaryFolder(), await temporaryFolder(), 'users/ana/site', 'a b/1%?.txt']
+  await mkdir(join(site, 'a b'))
+  await writeFile(join(site, file), 'one')
+  const [, first] = /version (\w+)/.exec(await succeed('publish', site, '--name', name)) ?? []
+  expect(await succeed('publish', site, '--name', name)).toContain('unchanged')
+  await writeFile(join(site, file), 'two')
+  expect((await run('publish', site, '--name', name, '--wait')).stderr).toContain('--wait needs')
+  expect(await succeed('publish', site, '--name', name)).toContain('Published')
+  await succeed('publish', join(site, file), '--name', `${name}2`)
+  expect(await succeed('cat', `${name}@${first}/${file}`, `${name}/${file}`, `${name}2`)).toBe('onetwotwo')
+  await succeed('get', name, '-o', join(saved, 'site'))
+  expect(await readFile(join(saved, 'site', file), 'utf8')).toBe('two')
+  expect(await succeed('name', 'ls')).toContain(name)
+
+  const { version } = await admin.names.publish('users/ben/a', 'private')
+  expect((await run('cat', version.name)).stderr).toContain('this token has no file named')
+  expect((await run('cat', version.content)).stderr).toContain('read by CID')
 })
 
 it('refuses an upload token that is invalid, or that an open API would defeat', async () => {

@@ -89,13 +89,17 @@ async function makeFolder ({ path, existed }: Destination, { mode }: FileMetadat
 
 /**
  * Downloads a file or tree to `path`. Symlinks are created last, so that nothing is written through them. Returns the
- * entries that were skipped because of a name conflict.
+ * entries that were skipped because of a name conflict. With `byPath`, entries are requested by path, not by CID.
  */
 export async function download (
-  client: JsonClient,
+  client: Pick<JsonClient, 'content'>,
   target: string,
   path: string,
-  options: ContentOptions & { readonly signal: AbortSignal, readonly decrypt?: Decrypt | undefined }
+  options: ContentOptions & {
+    readonly signal: AbortSignal,
+    readonly decrypt?: Decrypt | undefined,
+    readonly byPath?: boolean
+  }
 ): Promise<readonly Destination[]> {
   // The first failure aborts the other downloads.
   const failed = new AbortController()
@@ -136,13 +140,14 @@ export async function download (
       if (sep === '\\' && /[\\:]/.test(name)) {
         throw new Error(`Windows cannot store the name ${JSON.stringify(name)} of ${cid}`)
       }
-      const child = { path: join(to.path, name), source: cid, existed: present.has(name) }
+      const source = options.byPath === true ? `${to.source}/${name}` : cid
+      const child = { path: join(to.path, name), source, existed: present.has(name) }
       if (names.has(name)) {
         skipped.push(child)
         continue
       }
       names.add(name)
-      if (type === 'directory') yield* write(await nodeAt(cid, 0), child)
+      if (type === 'directory') yield* write(await nodeAt(source, 0), child)
       else yield child
     }
     folders.push([to.path, { mode: node.mode, mtime: node.mtime }])

@@ -2,7 +2,7 @@
 import { nodeOf } from '../../../../src/api/client/content.ts'
 import { command, repeated, UsageError } from '../command.ts'
 import type { Decrypt } from '../encryption.ts'
-import { explainMissing, namesNote, resolveTargets } from '../names/resolve.ts'
+import { explainMissing, namesNote, resolveReadable } from '../names/resolve.ts'
 import { duration } from '../pin-options.ts'
 
 export const searchTimeout = duration('how long the peer searches for the content, such as 90s or 5m (default: 20s)')
@@ -26,9 +26,9 @@ export const cat = command({
   run: async (context) => {
     const { client, args, flags, out, signal } = context
     const decrypt = await decryptionOf(flags)
-    const targets = await resolveTargets(context, args.length === 0 ? [''] : args)
-    for (const [at, { path, pin }] of targets.entries()) {
-      const response = await client.content(path, { signal, timeout: timeoutOf(flags) })
+    const targets = await resolveReadable(context, args.length === 0 ? [''] : args)
+    for (const [at, { path, pin, reader = client }] of targets.entries()) {
+      const response = await reader.content(path, { signal, timeout: timeoutOf(flags) })
         .catch((error: unknown) => explainMissing(error, { path, pin }, args[at]))
       const node = await nodeOf(response)
       if (node.kind !== 'file') {

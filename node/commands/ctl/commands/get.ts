@@ -7,7 +7,7 @@ import { printable } from '../../../../src/encoding/printable.ts'
 import { command, type CtlContext, isForPerson, text, UsageError } from '../command.ts'
 import { type Destination, download } from '../download.ts'
 import { storedPath } from '../names/named-pins.ts'
-import { explainMissing, namesNote, resolveTargets, type Target } from '../names/resolve.ts'
+import { explainMissing, namesNote, resolveReadable, type Target } from '../names/resolve.ts'
 import { createNew, safeFileName } from '../new-file.ts'
 import { decryptionOf, identity, searchTimeout, timeoutOf } from './cat.ts'
 
@@ -74,7 +74,7 @@ With a NAME or with --format car, an existing file or directory is never changed
       throw new UsageError('--identity cannot be combined with --format car, which saves the blocks as they are stored')
     }
     const decrypt = await decryptionOf(flags)
-    const [target] = await resolveTargets(context, args)
+    const [target] = await resolveReadable(context, args)
     if (target === undefined) throw new UsageError('get needs a name, CID or path, as in: get bafy… -o photos')
     const [isCar, timeout, wanted] = [flags.format === 'car', timeoutOf(flags), flags.output || '.']
     const isNew = isCar || target.pin !== undefined
@@ -82,7 +82,8 @@ With a NAME or with --format car, an existing file or directory is never changed
     const path = await isFolder(wanted) ? join(wanted, name) : wanted
     const save = async (to: string): Promise<readonly Destination[]> => {
       if (isCar) return await saveCar(context, carPath(target), to, timeout).then(() => [])
-      const entries = await download(client, target.path, to, { signal, timeout, decrypt })
+      const byPath = target.reader !== undefined
+      const entries = await download(target.reader ?? client, target.path, to, { signal, timeout, decrypt, byPath })
       return entries.map((entry) => ({ ...entry, path: join(path, relative(to, entry.path)) }))
     }
     const skipped = await (isNew ? createNew(path, save, err) : save(path))

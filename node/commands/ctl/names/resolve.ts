@@ -3,6 +3,7 @@
  * tag is the end of the CID, so it keeps its meaning when other files are added or removed. A published name
  * can also be given as `/name/NAME`, and its tags select its versions.
  */
+import type { JsonClient } from '../../../../src/api/client/json-client.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
 import { toArray } from '../../../../src/async/to-array.ts'
 import { readContentName } from '../../../../src/encoding/content-name.ts'
@@ -26,6 +27,8 @@ export interface Target {
   readonly path: string
   /** Set if the argument was a name. */
   readonly pin?: NamedPin | undefined
+  /** Set if the token cannot read by CID. It reads `path`, and the paths below it. */
+  readonly reader?: Pick<JsonClient, 'content'> | undefined
 }
 
 /** The pins that an argument can mean, and the path that follows their name. */
@@ -94,14 +97,18 @@ const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
   tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => cid.endsWith(tag))
 
 /** Looks up all names at once. A name may contain slashes, so the longest one that exists is used. */
-export async function matchNames (context: PinSource, texts: readonly string[]): Promise<ReadonlyMap<string, Match>> {
+export async function matchNames (
+  context: PinSource,
+  texts: readonly string[],
+  list: (context: PinSource, filter?: { readonly name: string }) => AsyncIterable<NamedPin> = namedPins
+): Promise<ReadonlyMap<string, Match>> {
   const byName = new Map<string, NamedPin[]>(
     texts.flatMap(readingsOf).flatMap(({ selectors }) => selectors.map(({ name }) => [name, []]))
   )
   const names = new Set([...byName.keys()].flatMap((name) => [name, withoutPrefix(name)]))
   const filters = byName.size > maxQueries || byName.has('') ? [undefined] : Array.from(names, (name) => ({ name }))
   for (const filter of filters) {
-    for await (const pin of namedPins(context, filter)) {
+    for await (const pin of list(context, filter)) {
       byName.get(pin.name.normalize())?.push(pin)
       if (pin.published !== undefined) byName.get(publishedPrefix + pin.name)?.push(pin)
     }
@@ -172,6 +179,23 @@ export async function resolveTargets (context: NameContext, args: readonly strin
     return match === undefined ? { path: parseTarget(text) } : targetOf(context, text, match)
   })
 }
+
+/** Resolves arguments for reading, as `resolveTargets` does. It also works with an upload token. */
+export const resolveReadable = async (context: NameContext, args: readonly string[]): Promise<readonly Target[]> =>
+  await resolveTargets(context, args).catch(async (error: unknown) => {
+    const { isForbidden, nameReader, ownNames } = await import('./upload-token.ts')
+    if (!isForbidden(error) || !args.every(isName)) throw error
+    const matches = await matchNames(context, args, ownNames)
+    return args.map((text) => {
+      const match = matches.get(text)
+      if (match?.pins[0] === undefined) {
+        throw new UsageError(
+          `this token has no file named ${JSON.stringify(text)}. To list its files, run: ${context.program} name ls`
+        )
+      }
+      return { ...targetOf(context, text, match), reader: nameReader(context.client, match.pins[0]) }
+    })
+  })
 
 /**
  * Resolves the names of whole pins to CIDs, and passes these and all other arguments to `parse`. Throws UsageError

@@ -1,6 +1,5 @@
 /** `pinswarm publish`. */
 import { existsSync } from 'node:fs'
-import { ApiError } from '../../../../src/api/errors.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import { listText } from '../../../../src/format-list.ts'
 import { readSize } from '../../../../src/input/size.ts'
@@ -10,6 +9,7 @@ import { command, type CommandContext, optional, toggle, UsageError } from '../c
 import { parseTarget } from '../ids.ts'
 import { explainUnsupported, findName, sendVersion } from '../names/requests.ts'
 import { isName } from '../names/resolve.ts'
+import { isForbidden } from '../names/upload-token.ts'
 import type { OnModified } from '../upload/files.ts'
 import { exclusionsOf, filterFlags } from '../upload/filter.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
@@ -41,11 +41,17 @@ function nameOf ({ flags: { name, site } }: Context): string {
   return parseName(name ?? `${sitePrefix}${site}`)
 }
 
+const waitNeedsRead = '--wait needs a token with the scope read'
+
+/** Detects an upload token, which can read its names but cannot compare or edit their content. */
+const isUploadOnly = async ({ client, signal }: Context, name: string): Promise<boolean> =>
+  name.startsWith('users/') && await client.version({ signal }).then(() => false, isForbidden)
+
 /** Returns undefined for a new name, and for a token that may publish but not read. */
 const readableState = async (context: Context, name: string): Promise<NameState | undefined> =>
   await findName(context, name).catch((cause: unknown) => {
-    if (!(cause instanceof ApiError) || cause.code !== 403) throw cause
-    if (context.flags.wait) throw new UsageError('--wait needs a token with the scope read', { cause })
+    if (!isForbidden(cause)) throw cause
+    if (context.flags.wait) throw new UsageError(waitNeedsRead, { cause })
     return undefined
   })
 
@@ -72,6 +78,8 @@ async function publishLocal (context: Context, name: string, path: string): Prom
     throw new UsageError('--max-size applies only to a CID, an /ipfs/ path or an /ipns/ path')
   }
   const state = await readableState(context, name)
+  const uploadOnly = await isUploadOnly(context, name)
+  if (uploadOnly && flags.wait) throw new UsageError(waitNeedsRead)
   const content = await LocalContent.open(path, {
     isExcluded: await exclusionsOf(flags),
     allowedHidden: flags.share ? allowedHidden(flags, state) : undefined
@@ -96,7 +104,7 @@ async function publishLocal (context: Context, name: string, path: string): Prom
   const upload = { name, content, totals, options, onModified }
   await reportVersion(
     context,
-    await uploadVersion(context, upload, flags.full ? undefined : state).catch(explainUnsupported),
+    await uploadVersion(context, upload, flags.full || uploadOnly ? undefined : state).catch(explainUnsupported),
     state
   )
   if (modified.size > 0) {

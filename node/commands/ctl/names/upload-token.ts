@@ -1,0 +1,31 @@
+/** Lets commands work with an upload token, which reads its own names, but neither the pinset nor any CID. */
+import { escapedPath, type JsonClient } from '../../../../src/api/client/json-client.ts'
+import { nameCalls } from '../../../../src/api/client/names.ts'
+import { ApiError } from '../../../../src/api/errors.ts'
+import { statusLineType } from '../../../../src/api/http/stream.ts'
+import { type NamedPin, type PinSource, storedPath, versionPin } from './named-pins.ts'
+
+export const isForbidden = (error: unknown): boolean => error instanceof ApiError && error.code === 403
+
+/** Lists the published names that the token can read: all of them, or the one of the filter. */
+export async function* ownNames (
+  { client, signal }: PinSource,
+  filter?: { readonly name: string }
+): AsyncGenerator<NamedPin> {
+  const names = nameCalls(client)
+  for await (const { name } of names.list({ prefix: filter?.name, signal })) {
+    const published = filter === undefined || name === filter.name ? await names.get(name, { signal }) : undefined
+    if (published !== undefined) yield { ...versionPin(published.current), published }
+  }
+}
+
+/** Returns a reader for the paths that begin with the `storedPath` of a version. It requests them by name. */
+export const nameReader = (client: JsonClient, pin: NamedPin): Pick<JsonClient, 'content'> => ({
+  content: async (path, { signal, timeout } = {}) => {
+    const inside = escapedPath(path.toString().slice(storedPath(pin).length))
+    const query = new URLSearchParams({ version: pin.cid })
+    if (timeout !== undefined) query.set('timeout', `${Math.ceil(timeout)}ms`)
+    const call = { signal, query, headers: { Accept: statusLineType } }
+    return await client.requestBytes('GET', `/names/${encodeURIComponent(pin.name)}/content${inside}`, call)
+  }
+})
