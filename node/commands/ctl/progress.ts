@@ -34,10 +34,11 @@ export function progressBar (
       last = now()
       isShown = true
       const rate = `${humanBytes(bytes / Math.max(0.001, (last - begin) / 1000))}/s`
-      // Cap at 100 %, because the request body is slightly larger than its files.
-      const done = total === undefined || total === 0 ? undefined : Math.min(1, bytes / total)
+      // Cap at the total, because the request body is slightly larger than its files.
+      const sent = Math.min(bytes, total ?? Infinity)
+      const done = total === undefined || total === 0 ? undefined : sent / total
       write(
-        `${clearLine}${humanBytes(bytes)}${total === undefined ? '' : ` / ${humanBytes(total)}`} ${
+        `${clearLine}${humanBytes(sent)}${total === undefined ? '' : ` / ${humanBytes(total)}`} ${
           done === undefined ? '' : `${drawBar(done)} ${Math.floor(done * 100)}% `
         }${rate}`
       )

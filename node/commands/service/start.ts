@@ -266,6 +266,11 @@ const suggestible: Command = { ...startProgram, commands: { ...startProgram.comm
 export async function runStart (args: readonly string[], streams: ProcessContext): Promise<number> {
   return await runProgram(startProgram, args, streams, async (invoked) => {
     const { words, command: selected, args: [unknown], globals, givenGlobals, run } = invoked
+    if (words.length === 0 && unknown !== undefined && ['ctl', 'service', 'follow'].includes(unknown)) {
+      const message = `'${unknown}' must come before all options, as in: pinswarm ${unknown} [options] COMMAND`
+      streams.err(usageText(startProgram.name, [unknown], new UsageError(message)))
+      return 1
+    }
     if (selected.commands !== undefined && unknown !== undefined) {
       streams.err(unknownCommandText(words, words.length === 0 ? suggestible : selected, unknown))
       return 1

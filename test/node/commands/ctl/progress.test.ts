@@ -19,6 +19,12 @@ const cid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'
 const isInstalled = (name: string): boolean =>
   (process.env['PATH'] ?? '').split(delimiter).some((path) => existsSync(join(path, name)))
 
+test('an upload never shows more than its total', () => {
+  const shown: string[] = []
+  progressBar(4, (part) => shown.push(part), () => 1000).update(209)
+  expect(shown.join('')).toContain('4 B / 4 B')
+})
+
 test('progress bars show the current progress', () => {
   let time = 0
   let shown = ''
