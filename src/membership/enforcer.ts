@@ -79,9 +79,11 @@ export class ListEnforcer implements Startable, TrustPolicy {
   requireMember (): void {
     const { self } = this.#context
     if (this.isMember(self) !== false) return
-    const state = this.#list.refuses(self.toString()) ? 'has lost its access to the cluster' : 'is a reader'
+    const [state, role, next] = this.#list.refuses(self.toString())
+      ? ['has lost its access to the cluster', 'reader', ', and then make it a member']
+      : ['is a reader', 'member', '']
     throw new PinRefusedError(
-      `this peer ${state}, so it cannot make changes. To allow them, run \`pinswarm peers set ${self.toString()} --role member\` on a manager`,
+      `this peer ${state}, so it cannot make changes. To allow them, run \`pinswarm peers set ${self.toString()} --role ${role}\` on a manager${next}`,
       { errorCode: 'untrusted_peer' }
     )
   }

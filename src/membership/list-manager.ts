@@ -74,6 +74,8 @@ export class ListManager implements Startable {
   async status (): Promise<
     { key: string | undefined, mode: Mode, isManager: boolean, peers: readonly PeerStanding[] }
   > {
+    // The key may have been copied here since the last periodic check, which also logs any failure.
+    await this.#listSelf().catch(() => {})
     // A damaged key is logged, and must not hide the list from the user who wants to replace that key.
     const isManager = await this.#components.signer.isManager().catch(() => false)
     return { key: this.#list.key, mode: this.#list.mode, isManager, peers: this.#standings() }
@@ -184,7 +186,10 @@ export class ListManager implements Startable {
     }
     if (undecided.length > 0 && !dryRun) {
       const names = listText(undecided.slice(0, 5).map(({ id, name }) => name || id), undecided.length)
-      throw refusal('undecided_peers', `${names} would lose rights. Give each a role with --members or --readers`)
+      throw refusal(
+        'undecided_peers',
+        `${names} would lose rights. Make each a member or a reader, or choose to leave it unlisted`
+      )
     }
     return {
       changes: mode === previousMode ? changes : [...changes, { id: modeId, name: '', value: mode }],
@@ -205,7 +210,7 @@ export class ListManager implements Startable {
   async #requireSafeMember ({ id, name }: ListChange, standing: PeerStanding | undefined): Promise<void> {
     const { peer: { consensus }, headsOf } = this.#components
     const needsForce = (reason: string): CodedError =>
-      refusal('needs_force', `${name || id} ${reason}. Make it a reader, or use --force`)
+      refusal('needs_force', `${name || id} ${reason}. Make it a reader, or force the change`)
     if (standing?.access === 'write' && standing.role === 'member') return
     if (standing?.list === 'none') {
       throw needsForce('does not have the member list, so as a member it would pass on the changes of revoked peers')
@@ -218,7 +223,7 @@ export class ListManager implements Startable {
     }
     if (!await hasHeads(consensus, heads, this.#tasks)) {
       throw needsForce(
-        'has changes that would take effect, including any removals. `state cleanup` on it discards them'
+        'has changes that would take effect, including any removals. Running `pinswarm state cleanup` on it discards them'
       )
     }
   }
@@ -226,8 +231,9 @@ export class ListManager implements Startable {
   async #requireOtherReplicas (peer: PeerId, options: AbortOptions): Promise<void> {
     const last = await this.#components.peer.replication?.drains.lastReplicasOn(peer, options) ?? ''
     if (last === '') return
-    const remedy = `Run \`peers drain --wait ${peer.toString()}\` first. To lose this content, use --force`
-    throw refusal('needs_force', `the peer holds the last replica of ${last}. ${remedy}`)
+    const name = this.#standings().find(({ id }) => id === peer.toString())?.name || 'the machine'
+    const remedy = 'Drain it first, or force the change and lose this content'
+    throw refusal('needs_force', `${name} holds the last copy of ${last}. ${remedy}`)
   }
 
   /** Signs the changes, and sends them to the online peers. */

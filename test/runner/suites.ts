@@ -78,6 +78,7 @@ const withModuleMocks = ['node/commands/ctl/get']
 /** Long runs, the shell blocks of the docs, and the tests that plant bugs in the simulators. */
 const slow = [
   'node/gateway-memory',
+  'node/commands/ctl/access',
   'node/{commands/service,transport}/invitations',
   'node/project/{bench,container,docs-shell,pack-builds,raft-builds,replication-builds}',
   'node/ipfs/packs/faults',

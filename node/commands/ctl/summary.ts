@@ -70,22 +70,41 @@ function formatSummary ({ headline: { sentence, cause, notes }, machines, activi
   ].filter((paragraph) => paragraph !== '').join('\n')
 }
 
+const loadMemberList = async (context: CtlContext): Promise<MemberListStatus | undefined> =>
+  await unlessUnsupported(clientOf(memberListApi, context.client, context).memberList())
+
+/** Returns a notice if the others refuse this machine. They then seem to be offline, whatever their real state. */
+function lostAccessNotice (machines: readonly Machine[], list: MemberListStatus | undefined): string | undefined {
+  const self = machines.find(({ isSelf }) => isSelf)?.id
+  const own = list?.peers.find(({ id }) => id === self)
+  if (own?.access !== 'none') return undefined
+  const cause = own.role === 'revoked' ? 'it was revoked' : 'the cluster is closed to unlisted machines'
+  const text = wrapped(
+    `This machine has lost its access to the cluster, because ${cause}. It keeps its copies, but cannot change files, receive new ones, or see which machines are online.`,
+    'To let it back in, run on a manager:'
+  )
+  return `${text}pinswarm peers set ${own.id} --role reader\n`
+}
+
 /** Prints the summary. Returns false, and prints nothing, if the peer cannot provide it. */
 export async function printSummary (context: CtlContext): Promise<boolean> {
   const summary = await loadSummary(context)
-  if (summary !== undefined) await context.out.text(formatSummary(summary))
-  return summary !== undefined
+  if (summary === undefined) return false
+  await context.out.text(lostAccessNotice(summary.machines, await loadMemberList(context)) ?? formatSummary(summary))
+  return true
 }
 
 /** Prints the table of machines. Returns false, and prints nothing, if the peer cannot provide it. */
 export async function printMachines (context: CtlContext): Promise<boolean> {
   const machines = await loadMachines(context, await loadInventory(context))
   if (machines === undefined) return false
-  const list = await unlessUnsupported(clientOf(memberListApi, context.client, context).memberList())
+  const list = await loadMemberList(context)
   await context.out.text(
     list?.key === undefined
       ? formatMachines(machines)
-      : `${formatMachines(withListed(machines, list), Infinity, list)}\n${wrapped(...statusNotes(list))}`
+      : `${formatMachines(withListed(machines, list), Infinity, list)}\n${
+        lostAccessNotice(machines, list) ?? wrapped(...statusNotes(list))
+      }`
   )
   return true
 }

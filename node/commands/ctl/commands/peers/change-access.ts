@@ -69,6 +69,12 @@ async function askForGroup ({ err, signal }: CtlContext, peer: ListedPeer): Prom
   }
 }
 
+/** Rethrows an error, and names the flag that overrides it. The server does not, because the dashboard has no flags. */
+function explainForce (cause: unknown): never {
+  if (!(cause instanceof ApiError) || cause.errorCode !== 'needs_force') throw cause
+  throw new ApiError(cause.code, `${cause.message} (--force)`, { cause })
+}
+
 export async function changeAccess (
   context: CtlContext,
   list: MemberListStatus,
@@ -83,7 +89,9 @@ export async function changeAccess (
       if (text !== '') decisions[group].push(await resolveMachine(context, text.trim(), list))
     }
   }
-  const preview = await requestChange(calls, change, { ...decisions, force: options.force, dryRun: true })
+  const preview = await requestChange(calls, change, { ...decisions, force: options.force, dryRun: true }).catch(
+    explainForce
+  )
   if (preview.mode !== preview.previousMode && options.yes !== true && process.stdin.isTTY && process.stderr.isTTY) {
     err(wrapped(...previewNotes(preview)))
     for (const peer of preview.undecided) decisions[await askForGroup(context, peer)].push(peer.id)
@@ -94,7 +102,7 @@ export async function changeAccess (
       `nothing was changed, because these machines would lose rights in a ${preview.mode} cluster. Name each in --members, --readers or --unlisted`
     )
   }
-  const result = await requestChange(calls, change, { ...decisions, force: options.force })
+  const result = await requestChange(calls, change, { ...decisions, force: options.force }).catch(explainForce)
   await print(context, memberListApi.memberSet.response.encode(result), wrapped(...resultNotes(change, result)))
   if (result.warnings.length > 0) {
     throw new Error(`the change is incomplete: ${result.warnings.join('; ')}. Run the command again`)

@@ -6,6 +6,7 @@ import { drainJson, peersApi } from '../../../../../src/api/definitions/peers.ts
 import type { DrainStatus } from '../../../../../src/cluster/durability/drain-status.ts'
 import { every, systemClock } from '../../../../../src/component.ts'
 import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
+import { printable } from '../../../../../src/encoding/printable.ts'
 import { decodePingValue } from '../../../../../src/monitor/ping-value.ts'
 import { isPinswarm } from '../../../cli/command.ts'
 import { command, type CtlContext, toggle, UsageError } from '../../command.ts'
@@ -52,7 +53,10 @@ async function accessNote ({ client, signal, program }: CtlContext, peer: string
   const list = await clientOf(memberListApi, client, { signal }).memberList().catch(() => undefined)
   const note = 'The machine keeps its access to the cluster. To lock it out,'
   if (list?.key === undefined) return isPinswarm(program) ? `${note} see:\n  ${program} secret rotate --help\n` : ''
-  const access = list.peers.find(({ id }) => id === peer)?.access
+  const { access, role } = list.peers.find(({ id }) => id === peer) ?? {}
+  if (role === 'manager') {
+    return `The machine keeps its access and the manager key. If someone else may have it,\nreplace the key, and then revoke the machine. See:\n  ${program} peers manage --help\n`
+  }
   if (access === 'none' || (access === undefined && list.mode === 'closed')) return ''
   return `${note} run${list.isManager ? '' : ' on a manager'}:\n${program} peers rm --revoke ${peer}\n`
 }
@@ -88,6 +92,7 @@ A removed peer keeps its access, unless you pass --revoke on a manager, with adm
     const status = async (abort: AbortSignal | undefined): Promise<DrainStatus> =>
       drainJson.decode(await client.peerDrainStatus(peer, { signal: abort }), 'drain')
     await withProgress(context, status, client.peerRemove(peer, { signal, force: flags.force }))
+    if (isPinswarm(context.program)) err(`Removed ${printable(args[0] ?? peer)}.\n`)
     // The status costs a request for each pin, so skip it if there can be no note.
     if (!flags.force && await hasStatusOnlyServers(context).catch(() => true)) {
       err(await status(signal).then(statusOnlyNote, () => ''))

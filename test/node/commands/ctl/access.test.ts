@@ -1,0 +1,79 @@
+/** Tests what commands say and do about revoked machines and managers, with in-memory peers. */
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { expect, it, onTestFinished } from 'vitest'
+import { runClient } from '../../../../node/commands/client.ts'
+import type { SignerOptions } from '../../../../node/membership/open-signer.ts'
+import { serverMembership } from '../../../../node/membership/server-membership.ts'
+import { createApi } from '../../../../src/api/api.ts'
+import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
+import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
+import { ListEnforcer } from '../../../../src/membership/enforcer.ts'
+import { ListSigner, publicKeyOf } from '../../../../src/membership/list-signer.ts'
+import { listsInStore, MemberList } from '../../../../src/membership/member-list.ts'
+import { modeId } from '../../../../src/membership/records.ts'
+import type { Rewards } from '../../../../src/rewards/rewards.ts'
+import { MemoryStore } from '../../../../src/store/memory.ts'
+import { watched } from '../../../cluster/durability/watched.ts'
+import { runningCluster } from '../../../cluster/test-cluster.ts'
+import { testCid } from '../../../contract/values.ts'
+import { MemoryCommunity } from '../../../rewards/in-memory.ts'
+import { serveApi } from '../../http/serve-api.ts'
+import { runInProcess } from '../run-in-process.ts'
+
+/** Serves the first peer of a cluster. It has the manager key, but has not looked for it yet. */
+async function serve (size: number, rewards?: Rewards) {
+  const [cluster, key, store] = [await runningCluster(size), await generateKeyPair('Ed25519'), new MemoryStore()]
+  const [peer, storage] = [cluster.at(0).peer as ClusterPeer, listsInStore(store)]
+  const list = await new MemberList(storage).load(publicKeyOf(key))
+  const signer = new ListSigner({
+    list,
+    storage,
+    clock: cluster.clock,
+    readKey: async () => key,
+    saveKey: async () => {}
+  })
+  const enforcer = new ListEnforcer(peer.context, list)
+  const { routes } = serverMembership(
+    { config: () => ({ rewards: rewards && { payer: rewards.context.self } }) } as SignerOptions,
+    { peer, signer, enforcer, headsOf: async () => undefined, hasPublicInvitation: () => false },
+    () => rewards
+  )
+  const { host } = await serveApi(
+    createApi(peer, { routes: [...routes, ...replicationRoutes(await watched(cluster.at(0)))] })
+  )
+  const run = async (line: string) => await runInProcess(runClient, ['--host', host, ...line.split(' ')])
+  return { cluster, signer, run }
+}
+
+it('tells a revoked machine that it has lost its access, and to become a reader first', async () => {
+  const { cluster, signer, run } = await serve(1)
+  const id = cluster.at(0).id.toString()
+  expect((await run('status --summary')).stdout).toContain('MACHINE')
+  await signer.set([{ id, name: '', value: 'revoked' }, { id: modeId, name: '', value: 'closed' }])
+  const { stdout } = await run('status --summary')
+  expect(stdout).toMatch(/^This machine has lost its access.*--role reader/s)
+  expect(stdout).not.toContain('MACHINE')
+  expect((await run(`pin add ${testCid(1).toString()}`)).stderr).toContain(`peers set ${id} --role reader`)
+})
+
+it('shows a new manager at once, and advises a new key after the removal of a lost one', async () => {
+  const { cluster, signer, run } = await serve(2)
+  const id = cluster.at(1).id.toString()
+  await signer.set([{ id, name: '', value: 'manager' }])
+  expect((await run('peers mode')).stdout).toMatch(new RegExp(`manager\\s+${cluster.at(0).id.toString()}`))
+  await cluster.clock.advance(5000)
+  await cluster.at(1).peer.stop()
+  await cluster.clock.advance(60_000)
+  expect((await run(`peers rm ${id}`)).stderr).toMatch(/^Removed .*peers manage/s)
+})
+
+it("ends the pay of an owner's machine that the payer revokes", async () => {
+  const community = new MemoryCommunity()
+  onTestFinished(async () => await community.stop())
+  await community.found({ slots: 4, rules: 2 })
+  const { id } = await community.admit('owner')
+  const { run } = await serve(1, community.payer)
+  expect(await run(`peers rm --revoke ${id}`)).toMatchObject({ code: 0, stderr: '' })
+  const { owners } = await community.payer.overview(new Map(), {})
+  expect(owners.find(({ peer }) => peer === id)).toMatchObject({ standing: 'removed by the payer (revoked)' })
+})
