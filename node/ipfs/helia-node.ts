@@ -4,7 +4,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { BandwidthLimits } from '../../src/bandwidth/limits.ts'
-import { type AbortOptions, type ComponentLogger, systemClock } from '../../src/component.ts'
+import type { AbortOptions, ComponentLogger } from '../../src/component.ts'
 import type { HeliaConfig } from '../../src/config/sections/helia.ts'
 import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
 import type { BlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
@@ -48,14 +48,7 @@ class DiskConnector extends ServerConnector {
     super(components, options)
     this.#disk = disk
     // After a failure, the periodic recovery tries again.
-    disk.onMoreBlocks = () => void this.tasks.track(this.#retryPins()).catch(() => {})
-  }
-
-  async #retryPins (): Promise<void> {
-    await this.retryIncomplete()
-    // An attempt that was already searching other peers does not look at the disk again before it times out.
-    await systemClock.sleep(1.5 * this.pinTimeout, this.tasks)
-    await this.retryIncomplete()
+    disk.onMoreBlocks = () => void this.tasks.track(this.retryIncomplete()).catch(() => {})
   }
 
   override async start (options?: AbortOptions): Promise<void> {

@@ -54,6 +54,10 @@ export class Maintenance {
     await this.#exclusive(async () => await this.#audit.compareLengths(onProgress))
   }
 
+  async idle (): Promise<void> {
+    await this.#exclusive(async () => {})
+  }
+
   async audit (): Promise<void> {
     const { disks, writer } = this.#context
     await this.#exclusive(async () => {

@@ -245,6 +245,11 @@ export class PackBlocks implements BlockStorage {
     })
   }
 
+  /** Resolves when the running scans have indexed their packs. */
+  async scanned (): Promise<void> {
+    await this.#maintenance.idle()
+  }
+
   disks (): readonly DiskStatus[] {
     return this.#context.disks.all.map(({ folder, failure, settings, totals, isWritable, capacity }) => ({
       folder,

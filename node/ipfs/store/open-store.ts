@@ -173,10 +173,13 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
   const presentDisks = (): readonly string[] =>
     blocks.disks().flatMap(({ folder, state, used }) => state === 'missing' || used === 0 ? [] : folder)
   let present = presentDisks()
-  const noticeMoreBlocks = (): void => {
+  const noticeMoreBlocks = async (): Promise<void> => {
     const before = present
     present = presentDisks()
-    if (present.some((folder) => !before.includes(folder))) context.onMoreBlocks?.()
+    if (present.every((folder) => before.includes(folder))) return
+    // The blocks of an added disk appear one pack at a time.
+    await blocks.scanned()
+    context.onMoreBlocks?.()
   }
   const applyDiskList = async (): Promise<void> => {
     try {
@@ -203,7 +206,7 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
         throw lacksDescriptors(error) ? error : lose(error)
       })
       tasks.spawn('applying the list of disks', async () => await tasks.singleFlight('disks', applyDiskList))
-      noticeMoreBlocks()
+      tasks.spawn('looking for returned disks', noticeMoreBlocks)
       tasks.spawn('maintaining the packs', async () => await blocks.maintain())
     },
     close: async () => {

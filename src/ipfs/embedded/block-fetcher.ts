@@ -24,11 +24,8 @@ interface Components {
 
 export class BlockFetcher {
   readonly #components: Components
-  /**
-   * Maps the abort controller of each running fetch to its block key, so that an upload of the same block can abort the
-   * fetch.
-   */
-  readonly #fetching = new Map<AbortController, string>()
+  /** The running fetches for pins. One is aborted if its block reaches the store in another way. */
+  readonly #fetching = new Map<AbortController, { readonly cid: CID, readonly key: string }>()
 
   constructor (components: Components) {
     this.#components = components
@@ -53,12 +50,12 @@ export class BlockFetcher {
       if (inlineBlock(cid) === undefined) await this.#components.storage.reuse?.(cid)
       return local
     }
-    await wanted.pace?.({ signal: wanted.signal })
     const { allocations: from, origins, external, cid: root } = pin
     const abort = new AbortController()
     const unlink = abortWith(abort, wanted.signal)
-    this.#fetching.set(abort, blockKey(cid))
+    this.#fetching.set(abort, { cid, key: blockKey(cid) })
     try {
+      await wanted.pace?.({ signal: wanted.signal })
       const bytes = await this.#components.fetch(cid, {
         ...wanted,
         signal: abort.signal,
@@ -86,9 +83,14 @@ export class BlockFetcher {
   uploaded (blocks: readonly Block[]): void {
     if (this.#fetching.size === 0) return
     const keys = new Set(blocks.map(({ cid }) => blockKey(cid)))
-    for (const [fetch, key] of this.#fetching) {
+    for (const [fetch, { key }] of this.#fetching) {
       if (keys.has(key)) fetch.abort(new Error('the fetch was canceled because the block was uploaded to this peer'))
     }
+  }
+
+  /** Like `uploaded`, for all blocks that are in the store by now. */
+  async recheckStore (): Promise<void> {
+    for (const [fetch, { cid }] of [...this.#fetching]) if (await this.isStored(cid)) fetch.abort()
   }
 
   /**

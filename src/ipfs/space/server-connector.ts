@@ -105,8 +105,9 @@ export class ServerConnector extends BatchingConnector {
     this.#spaceListeners.push(listener)
   }
 
-  /** Asks the tracker for another attempt at each pin that lacks blocks. */
+  /** Wakes the pins that wait for blocks that have returned, and asks the tracker to retry the incomplete ones. */
   protected async retryIncomplete (): Promise<void> {
+    await this.fetcher.recheckStore()
     const cids: CID[] = []
     for await (const { cid, isIncomplete } of this.#collection.records.all(this.tasks)) if (isIncomplete) cids.push(cid)
     if (cids.length > 0) { for (const listener of this.#spaceListeners) listener(cids) }
