@@ -26,6 +26,9 @@ export interface DiskInfo {
 export const packsIn = async (folder: string): Promise<readonly string[]> =>
   (await readdir(folder)).filter((name) => packIdOf(name) !== undefined).map((name) => join(folder, name))
 
+const belongsOnDisk = (name: string): boolean =>
+  packIdOf(name) !== undefined || /^(\.|store-id|reserve$|lost\+found$)/.test(name)
+
 /** Resolves the links in the part of a path that exists. */
 const realPathOf = async (path: string): Promise<string> =>
   await realpath(path).catch(async () =>
@@ -93,8 +96,19 @@ export class DiskEditor {
     return packs
   }
 
-  /** Adds a disk, or ends its emptying. With `force`, it also takes over the packs of another store. */
-  async add (path: string, force: boolean): Promise<void> {
+  /** Returns true if the folder was a disk of this store, and has been emptied or given up. */
+  async isFormerDisk (path: string): Promise<boolean> {
+    // The configuration folder and the pin database have the same ID, but contain other files.
+    return await this.#find(await readDisks(this.#store), path) === undefined
+      && await readId(path).catch(() => undefined) === this.#id && (await namesIn(path)).every(belongsOnDisk)
+  }
+
+  /**
+   * Adds a disk, or ends its emptying. With `force`, it also takes over the packs of another store. Returns false if
+   * the disk was already active.
+   */
+  async add (path: string, force: boolean): Promise<boolean> {
+    const before = await this.#find(await readDisks(this.#store), path)
     await this.#edit(async (disks) => {
       const listed = await this.#find(disks, path)
       if (listed !== undefined) await this.#packsOf(listed)
@@ -102,6 +116,7 @@ export class DiskEditor {
       else return [...disks, await this.#claim(resolve(path), force)]
       return disks.map((disk) => disk === listed ? { ...disk, emptying: false } : disk)
     })
+    return before === undefined || before.emptying === true
   }
 
   async #claim (folder: string, force: boolean): Promise<ListedDisk> {
@@ -114,7 +129,7 @@ export class DiskEditor {
       throw new Error(`${dirname(folder)} does not exist. Mount the disk`)
     }
     const names = await namesIn(folder)
-    if (!names.every((name) => packIdOf(name) !== undefined || /^(\.|store-id|reserve$|lost\+found$)/.test(name))) {
+    if (!names.every(belongsOnDisk)) {
       throw new Error(`${folder} contains other files. Name a new folder inside it`)
     }
     const found = await readId(folder)
@@ -142,8 +157,12 @@ export class DiskEditor {
     return (await this.#packsOf(disk)).length
   }
 
-  /** Removes a disk from the list, and leaves its files alone. A disk that is present needs `force`. */
-  async forget (path: string, force: boolean): Promise<void> {
+  /**
+   * Removes a disk from the list, and leaves its files alone. A disk that is present needs `force`. Returns false if it
+   * was already removed.
+   */
+  async forget (path: string, force: boolean): Promise<boolean> {
+    if (await this.isFormerDisk(path)) return false
     await this.#edit(async (disks) => {
       const listed = await this.#require(disks, path)
       if (!force && (await this.#inspect(listed)).state !== 'missing') {
@@ -153,6 +172,7 @@ export class DiskEditor {
       }
       return disks.filter((disk) => disk !== listed)
     })
+    return true
   }
 
   async #find (disks: readonly ListedDisk[], path: string): Promise<ListedDisk | undefined> {
@@ -162,7 +182,9 @@ export class DiskEditor {
 
   async #require (disks: readonly ListedDisk[], path: string): Promise<ListedDisk> {
     const found = await this.#find(disks, path)
-    if (found === undefined) throw new Error(`${path} is not a disk of this store. \`store disk ls\` lists them`)
+    if (found === undefined) {
+      throw new Error(`${path} is not a disk of this store, or was already removed. See \`store disk ls\``)
+    }
     return found
   }
 

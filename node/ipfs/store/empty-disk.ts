@@ -6,7 +6,7 @@ import { asError } from '../../../src/component.ts'
 import { isFolderLocked, lockFolder } from '../../folder/lock.ts'
 import { fileVersion } from '../../system/files.ts'
 import { reserveName } from '../packs/disk.ts'
-import { DiskEditor } from './disk-editor.ts'
+import { DiskEditor, packsIn } from './disk-editor.ts'
 import { diskListFile, readReport } from './disk-list.ts'
 import { openStore, type OpenStoreComponents } from './open-store.ts'
 
@@ -27,6 +27,10 @@ export async function moveAllPacks (
 ): Promise<void> {
   const { folders, folders: { peer, store }, reserves } = components
   const editor = await DiskEditor.open(folders)
+  if (await editor.isFormerDisk(path)) {
+    if ((await packsIn(path)).length === 0) return
+    throw new Error(`${path} was given up, but still has packs. First take it back with \`store disk add\``)
+  }
   await editor.startEmptying(path)
 
   const wait = async (poll: () => Promise<void>): Promise<void> => {

@@ -1,6 +1,6 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { createApi } from '../../../src/api/api.ts'
 import { localTransport } from '../../../src/api/client.ts'
 import { JsonClient } from '../../../src/api/client/json-client.ts'
@@ -65,6 +65,12 @@ it('changes no existing pin, shares nothing, and skips expired files', async () 
   expect((await target.peer.pinGet(a)).metadata).toEqual({ kept: 'yes' })
   await target.ctl('restore', folder, '--include-expired')
   expect((await target.peer.pinGet(old)).expireAt).toBeUndefined()
+})
+
+it('reports repaired content first if no file was missing from the pinset', async () => {
+  const { peer, ctl, folder, a } = await backedUp()
+  vi.spyOn(peer, 'status').mockResolvedValue({ ...await peer.status(a), peerMap: new Map() })
+  expect((await ctl('restore', folder, 'a')).out).toBe('Restored the content of 1 file from snapshot 1.\n')
 })
 
 it('keeps the number of copies in a cluster that is too small, and exits with 4', async () => {

@@ -148,9 +148,12 @@ async function restoreFiles (
   }
   const line = (count: number, one: string, many: string, rest: string): string =>
     count === 0 ? '' : `${plural(count, one, many)} ${rest}\n`
+  const changes = result.restored === 0 && counts.repaired > 0
+    ? `Restored the content of ${plural(counts.repaired, 'file')} from snapshot ${result.snapshot}.\n`
+    : `Restored ${plural(result.restored, 'file')} from snapshot ${result.snapshot}.\n`
+      + line(counts.repaired, 'file had no copy, and has', 'files had no copy, and have', 'been repaired.')
   await out.value(result, () =>
-    `Restored ${plural(result.restored, 'file')} from snapshot ${result.snapshot}.\n`
-    + line(counts.repaired, 'file had no copy, and has', 'files had no copy, and have', 'been repaired.')
+    changes
     + line(counts.exists, 'file was', 'files were', 'already in the cluster.')
     + line(counts.expired, 'expired file was', 'expired files were', 'skipped. See --include-expired.'))
   err(line(unshared.size, 'shared file is', 'shared files are', `private now. To share again, use "${program} share".`))

@@ -30,7 +30,11 @@ export async function listDisks (
 }
 
 export async function addDisk (context: ServiceContext, path: string, flags: ForceFlags): Promise<void> {
-  await doing('adding the disk', async () => await (await editorOf(context, flags)).add(path, flags.force))
+  const isAdded = await doing(
+    'adding the disk',
+    async () => await (await editorOf(context, flags)).add(path, flags.force)
+  )
+  if (!isAdded) return context.out(wrapped(`Nothing to add: the store already uses ${path}.`))
   context.out(wrapped(
     `Added ${path}. A running peer uses it within seconds.`,
     'To raise the limit, run `pinswarm settings set storage-limit=SIZE`.'
@@ -38,7 +42,11 @@ export async function addDisk (context: ServiceContext, path: string, flags: For
 }
 
 export async function forgetDisk (context: ServiceContext, path: string, flags: ForceFlags): Promise<void> {
-  await doing('giving up the disk', async () => await (await editorOf(context, flags)).forget(path, flags.force))
+  const isRemoved = await doing(
+    'giving up the disk',
+    async () => await (await editorOf(context, flags)).forget(path, flags.force)
+  )
+  if (!isRemoved) return context.out(wrapped(`Nothing to give up: the store no longer uses ${path}.`))
   context.out(wrapped(`Gave up ${path}. The peer fetches what is missing, now or at its next start.`))
 }
 

@@ -1,8 +1,8 @@
 /** Finds and locks the embedded store for a command. */
-import { lockFolder } from '../../../folder/lock.ts'
+import { FolderLockedError, lockFolder } from '../../../folder/lock.ts'
 import type { StoreFolders, StoreFormat } from '../../../ipfs/store/layout.ts'
 import { peerReserves, Reserves } from '../../../ipfs/store/reserves.ts'
-import { CommandError, doing, type ServiceContext } from '../context.ts'
+import { CommandError, type ServiceContext } from '../context.ts'
 import { loadConfig } from '../folder-access.ts'
 
 export interface StoreFlags {
@@ -38,10 +38,13 @@ export async function locateStore (
 
 /** Runs `use` while holding the lock of the peer's folder, even if its disk is full. */
 export async function whileStopped<T> ({ peer, reserves }: Located, use: () => Promise<T>): Promise<T> {
-  const lock = await doing(
-    'obtaining execution lock',
-    async () => await reserves.withRoom(async () => await lockFolder(peer))
-  )
+  const lock = await reserves.withRoom(async () => await lockFolder(peer)).catch((error: unknown) => {
+    const isHeld = error instanceof FolderLockedError && error.cause === undefined
+    throw new CommandError(
+      'obtaining execution lock',
+      isHeld ? `a server or another command is using ${peer}. Stop the server, or wait for that command` : error
+    )
+  })
   try {
     return await use()
   } finally {

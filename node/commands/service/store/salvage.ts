@@ -62,7 +62,7 @@ async function salvageAll (
   )
   const packs = (await Promise.all(lists)).flat()
   for (const [index, path] of packs.entries()) {
-    update(`Read ${formatCount(index)} of ${plural(packs.length, 'pack')}`)
+    update(`Reading pack ${formatCount(index + 1)} of ${formatCount(packs.length)}`)
     try {
       const { blocks, skipped } = await salvagePack(path, output)
       count.blocks += blocks

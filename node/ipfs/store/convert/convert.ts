@@ -7,7 +7,7 @@ import { openLevelStore } from '../../../store/level-store.ts'
 import type { ScanProgress } from '../../packs/audit.ts'
 import { reserveName } from '../../packs/disk.ts'
 import { IndexDamagedError } from '../../packs/pack-index.ts'
-import { diskListFile, diskReportFile, hasAddedDisks, readDisks } from '../disk-list.ts'
+import { diskListFile, diskReportFile, firstDisk, hasAddedDisks, type ListedDisk, readDisks } from '../disk-list.ts'
 import type { StoreFolders, StoreFormat } from '../layout.ts'
 import {
   blocksFolder,
@@ -71,17 +71,22 @@ async function prepare ({ peer, store }: StoreFolders, target: StoreFormat): Pro
     // Block files that an earlier conversion could not read get another attempt.
     const hasBlockFiles = (await namesIn(blocksFolder(store))).some(({ length }) => length === 2)
     if (format === target && (target === 'files' || !hasBlockFiles || hasAddedDisks(disks))) return undefined
-    if (hasAddedDisks(disks)) {
-      throw new Error(
-        `block files use one disk. First move all packs to ${packsFolder(store)} with \`store disk empty\``
-      )
-    }
+    if (hasAddedDisks(disks)) throw tooManyDisks(store, disks)
     if (format === 'packs') await stopEarlierReleases(store)
     await requireMovable(store, recordsFolder(store, format))
   }
   if (id === undefined) await writeId(peer, id = await assignId(peer, parts))
   for (const folder of conversionParts(store, format)) if (!parts.includes(folder)) await writeId(folder, id)
   return id
+}
+
+function tooManyDisks (store: string, disks: readonly ListedDisk[]): Error {
+  const usesFirst = disks.some(({ folder, emptying }) => folder === firstDisk && emptying !== true)
+  const commands = [
+    ...usesFirst ? [] : [`add ${packsFolder(store)}`],
+    ...disks.filter(({ folder }) => folder !== firstDisk).map(({ folder }) => `empty ${folder}`)
+  ].map((command) => `\`store disk ${command}\``)
+  return new Error(`block files use only the first disk. Before you convert, run ${commands.join(', then ')}`)
 }
 
 async function requireMovable (store: string, database: string): Promise<void> {

@@ -93,7 +93,8 @@ it('converts nothing while the peer runs, or while its disk is missing', async (
   const { peer, store, run } = await stored('files')
   expect(await run('convert', 'zip')).toMatchObject(failure('"packs" or "files"'))
   const lock = await lockFolder(peer)
-  expect(await run('convert', 'packs')).toMatchObject(failure('lock'))
+  expect(await run('convert', 'packs')).toMatchObject(failure('Stop the server'))
+  expect(await run('salvage', join(peer, 'rescued'))).toMatchObject(failure('Stop the server'))
   await lock.release()
   await rename(join(store, 'blocks'), join(peer, 'unmounted'))
   expect(await run('convert', 'packs')).toMatchObject(failure('Mount the right disk'))
@@ -132,7 +133,7 @@ it('converts on a disk that only has its reserve left, and refuses a mounted pin
 
 it('salvages the intact blocks of a damaged pack into a CAR file', async () => {
   const { peer, packs, run } = await stored('packs')
-  expect(await run('salvage', join(peer, 'whole'))).toMatchObject(success)
+  expect(await run('salvage', join(peer, 'whole'))).toMatchObject({ code: 0, stderr: 'Reading pack 1 of 1\n' })
   expect(await run('salvage', packs)).toMatchObject(failure('not empty'))
   expect(await run('salvage', join(peer, 'none'), peer)).toMatchObject(failure('no block was saved'))
   await damageFirstBlock(packs)
@@ -208,7 +209,24 @@ it('refuses the disk changes that would endanger content', async () => {
   for (const path of [second, join(peer, 'alias')]) expect(await run('disk', 'add', path)).toMatchObject(success)
   expect(JSON.parse((await run('disk', 'ls', '--json')).stdout)).toMatchObject([{ packs: 1 }, { packs: 0 }])
   expect(await run('disk', 'forget', packs)).toMatchObject(failure('is not missing'))
-  expect(await run('convert', 'files')).toMatchObject(failure('store disk empty'))
+  expect(await run('convert', 'files')).toMatchObject(failure(`run \`store disk empty ${second}\``))
+})
+
+it('accepts a repeated disk command, but no folder that was never a disk', async () => {
+  const [{ peer, store, packs, run }, second] = [await stored('packs'), await temporaryFolder()]
+  for (const text of ['Added', 'Nothing to add']) expect((await run('disk', 'add', second)).stdout).toContain(text)
+  await run('disk', 'forget', '--force', packs)
+  expect(await run('disk', 'forget', packs)).toMatchObject(success)
+  expect(await run('disk', 'empty', packs)).toMatchObject(failure('still has packs'))
+  expect(await run('convert', 'files')).toMatchObject(failure(`store disk add ${packs}`))
+  await run('disk', 'add', packs)
+  await run('disk', 'forget', '--force', second)
+  for (const verb of ['empty', 'forget']) {
+    expect(await run('disk', verb, second)).toMatchObject(success)
+    for (const path of [`${second}x`, await temporaryFolder(), peer, join(store, 'records')]) {
+      expect(await run('disk', verb, path)).toMatchObject(failure('is not a disk'))
+    }
+  }
 })
 
 it('keeps its added disks when it moves or loses its databases, but does not share them with a copy', async () => {
