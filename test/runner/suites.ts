@@ -91,8 +91,9 @@ const slow = [
 ]
 
 /** The scenarios of the content simulation for which `npm test` has no time. */
-const moreContent = ['chaos/content/{more-seeds,name*,links,removal}']
-const revocation = ['chaos/content/revocation']
+const moreContent = ['chaos/content/{name*,links,removal}']
+/** Those for which `.ci/run` has no time either. */
+const longContent = ['chaos/content/{more-seeds,revocation}']
 
 const mainFlows = ['e2e/dashboard/{remote,tab}', 'e2e/tabs/{tab-and-node,tab-and-tab}', 'e2e/origins/*']
 /** Playwright tests that keep all cores busy. */
@@ -126,9 +127,9 @@ export const suites: readonly Suite[] = [
     name: 'content',
     tier: 'quick',
     include: ['chaos/content/*'],
-    exclude: [...moreContent, ...revocation, ...slow]
+    exclude: [...moreContent, ...longContent, ...slow]
   },
-  { ...vitest, name: 'revocation', tier: 'all', include: revocation },
+  { ...vitest, name: 'long-content', tier: 'all', include: longContent },
   { ...vitest, name: 'more-content', tier: 'ci', include: moreContent },
   {
     ...vitest,
