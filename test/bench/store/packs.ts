@@ -6,7 +6,7 @@
  */
 import { parseArgs } from 'node:util'
 import type { PeerProcess } from '../../processes.ts'
-import { add, call, isPinned, TestFile } from '../content/client.ts'
+import { add, isPinned, TestFile } from '../content/client.ts'
 import { bytesRead, untilIdle } from '../process/proc.ts'
 import { announcedSize, createDaemon, measure, startPeer, until } from './daemon.ts'
 import { fillPacks } from './fill-packs.ts'
@@ -22,8 +22,10 @@ const { values: flags } = parseArgs({
 const record = (figure: string, value: number): void => console.log(`${figure}: ${Number(value.toPrecision(3))}`)
 
 async function collectNothing ({ base }: PeerProcess): Promise<void> {
-  const report = JSON.stringify(await call('POST', `${base}/ipfs/gc?local=true`))
-  if (/bafk|"error":"[^"]/.test(report)) throw new Error(`the collection was not empty: ${report.slice(0, 500)}`)
+  const report = await (await fetch(`${base}/ipfs/gc?local=true`, { method: 'POST' })).text()
+  if (!report.includes('peer_map') || /bafk|"error":"[^"]/.test(report)) {
+    throw new Error(`the collection was not empty: ${report.slice(0, 500)}`)
+  }
 }
 
 async function manyBlocks (peer: PeerProcess): Promise<void> {
@@ -37,6 +39,7 @@ async function manyBlocks (peer: PeerProcess): Promise<void> {
     record('ready after kill -9: time, s', time)
     record('ready after kill -9: CPU time, s', cpu)
   }
+  await measure({ peer, record }, 'checks after the start', async () => await untilIdle(peer.pid()))
   await measure({ peer, record }, 'garbage collection', async () => await collectNothing(peer))
 }
 
@@ -52,7 +55,7 @@ async function defaultContent (peer: PeerProcess): Promise<void> {
   record('default content that a collection reads, %', 100 * (bytesRead(peer.pid()) - before) / file.size)
 }
 
-for (const phase of [manyBlocks, defaultContent]) {
+for (const phase of [defaultContent, manyBlocks]) {
   const peer = await createDaemon('packs')
   try {
     await startPeer(peer)

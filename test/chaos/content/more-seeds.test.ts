@@ -1,4 +1,4 @@
-/** A second file, so that the seeds use two cores. */
+/** The seeds for which `npm test` has no time. */
 import { expectSeeds } from './seeds.ts'
 
 expectSeeds(13, 30)
