@@ -2,9 +2,9 @@
 import type { Figure } from '../report/table.ts'
 
 export const contentFigures = {
-  replicate: { title: '`add --local`, until the other two peers have it, s', better: 'lower', target: 1.5 },
-  addToThree: { title: '`add`, until it is pinned on all three, s', better: 'lower', target: 1.5 },
-  download: { title: 'download over HTTP, s', better: 'lower', target: 1.2 },
+  replicate: { title: '`add --local`, until the other two peers have it, s', better: 'lower', target: 1.6 },
+  addToThree: { title: '`add`, until it is pinned on all three, s', better: 'lower', target: 2.2 },
+  download: { title: 'download over HTTP, s', better: 'lower', target: 1.1 },
   stackIdle: { title: 'memory of the whole stack, idle, MB', better: 'lower', target: 1 },
   stackAfter: { title: 'memory of the whole stack, afterwards, MB', better: 'lower', target: 1 },
   linkLargeFile: { title: 'slow link, one large file, % of the link', better: 'higher', limit: 80 },

@@ -153,7 +153,7 @@ test("two users cannot list, read or remove each other's photos by any route", a
 
 test('an upload beyond the quota stops with a clear error', { tag: '@firefox' }, async ({ browser, album }) => {
   const page = await signIn(browser, album.url, 'ana')
-  await addPhoto(page, 'huge.png', 400)
+  await addPhoto(page, 'huge.png', 80)
   await expect(page.getByRole('alert')).toContainText('Could not add huge.png: the upload exceeds the quota')
 
   // With a false size, the server stops in the middle of the upload. Firefox reads the response to a plain
