@@ -7,12 +7,31 @@ import type { Entry, Location } from './index-values.ts'
 import type { Pack } from './pack.ts'
 
 const maxOpenFiles = 32
+/** The bytes that the read of a small block fetches. */
+const readAhead = 32_768
 /** The time in ms for which the length of a pack is cached. */
 const lengthLifetime = 1000
 
 interface Handle {
   readonly file: Promise<OpenFile>
   readonly reads: TaskGroup
+  /** A running read that extends beyond its own block. Its bytes are undefined if it fails. */
+  ahead?: { readonly start: number, readonly end: number, readonly bytes: Promise<Uint8Array | undefined> } | undefined
+}
+
+/** Concurrent reads of small neighboring blocks share one system call, which costs more than their bytes do. */
+async function readBlock (handle: Handle, pack: Pack, start: number, size: number): Promise<Uint8Array> {
+  const file = await handle.file
+  const end = Math.min(start + readAhead, pack.state.size)
+  if (size > readAhead / 4 || start + size > end) return await readRange(file, start, size)
+  let { ahead } = handle
+  if (ahead === undefined || start < ahead.start || start + size > ahead.end) {
+    ahead = handle.ahead = { start, end, bytes: readRange(file, start, end - start).catch(() => undefined) }
+  }
+  const bytes = await ahead.bytes
+  if (handle.ahead === ahead) handle.ahead = undefined
+  // An error may concern only another block.
+  return bytes?.slice(start - ahead.start, start - ahead.start + size) ?? await readRange(file, start, size)
 }
 
 export class PackReader {
@@ -58,8 +77,8 @@ export class PackReader {
     try {
       const pack = this.#context.index.packs.get(id)
       if (pack === undefined) throw new Error(`pack ${id} is missing`)
-      const { file, reads } = this.#handles.get(pack) ?? this.#open(pack)
-      const bytes = await reads.track(file.then(async (open) => await readRange(open, offset + length - size, size)))
+      const handle = this.#handles.get(pack) ?? this.#open(pack)
+      const bytes = await handle.reads.track(readBlock(handle, pack, offset + length - size, size))
         .catch((error: unknown) => {
           void this.close([pack])
           throw error
