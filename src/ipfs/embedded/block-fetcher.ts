@@ -90,7 +90,7 @@ export class BlockFetcher {
 
   /** Like `uploaded`, for all blocks that are in the store by now. */
   async recheckStore (): Promise<void> {
-    for (const [fetch, { cid }] of [...this.#fetching]) if (await this.isStored(cid)) fetch.abort()
+    for (const [fetch, { cid }] of new Map(this.#fetching)) if (await this.isStored(cid)) fetch.abort()
   }
 
   /**

@@ -39,7 +39,6 @@ async function manyBlocks (peer: PeerProcess): Promise<void> {
     record('ready after kill -9: time, s', time)
     record('ready after kill -9: CPU time, s', cpu)
   }
-  await measure({ peer, record }, 'checks after the start', async () => await untilIdle(peer.pid()))
   await measure({ peer, record }, 'garbage collection', async () => await collectNothing(peer))
 }
 

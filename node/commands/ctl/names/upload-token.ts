@@ -21,7 +21,8 @@ export async function* ownNames (
 
 /** Returns a reader for the paths that begin with the `storedPath` of a version. It requests them by name. */
 export const nameReader = (client: JsonClient, pin: NamedPin): Pick<JsonClient, 'content'> => ({
-  content: async (path, { signal, timeout } = {}) => {
+  content: async (path, options) => {
+    const { signal, timeout } = { ...options }
     const inside = escapedPath(path.toString().slice(storedPath(pin).length))
     const query = new URLSearchParams({ version: pin.cid })
     if (timeout !== undefined) query.set('timeout', `${Math.ceil(timeout)}ms`)
