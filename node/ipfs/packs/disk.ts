@@ -71,6 +71,11 @@ export class Disk {
     return this.failure === undefined && this.writeFailure === undefined && this.settings.isDraining !== true
   }
 
+  /** The bytes of all records since the start, including those that are waiting to be written. */
+  get appended (): number {
+    return this.#written.total + this.claimed
+  }
+
   /** The unused bytes, less a margin for the file system and the databases. */
   get free (): number {
     return this.#space.free - (this.#written.total - this.#written.measured) - this.claimed - this.packSize / 16

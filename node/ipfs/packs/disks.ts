@@ -125,6 +125,8 @@ export class Disks {
 
   /** Returns a disk that has the space. It stays with one until that is full, so that a pin's blocks stay together. */
   choose (bytes: number, roomOf = (disk: Disk) => disk.room): Disk | undefined {
+    // A fast upload can fill a small disk before the next `restoreReserves`.
+    if (this.#current?.needsReserve !== true) this.#planReserves()
     const fits = (disk: Disk): boolean => disk.isWritable && roomOf(disk) >= bytes
     const isSound = ({ failedAt }: Disk): boolean => monotonicTime(this.#components.clock) - failedAt > avoidTime
     if (this.#current !== undefined && fits(this.#current) && isSound(this.#current)) return this.#current
@@ -146,13 +148,23 @@ export class Disks {
     for (const disk of full.length > 0 ? full : disks) await disk.releaseReserve()
   }
 
-  /** Gives each disk a reserve, once the store holds a full pack. Never rejects. */
-  async restoreReserves (signal: AbortSignal): Promise<void> {
+  /** Returns the disks that need a reserve, which then keep room for it. None does until a pack is full. */
+  #planReserves (): readonly Disk[] {
     const stored = this.total('live') + this.total('dead')
-    if (!this.present.some(({ needsReserve, packSize }) => needsReserve || stored >= packSize)) return
+    const isDue = ({ failure, needsReserve, appended, packSize }: Disk): boolean =>
+      failure === undefined && (needsReserve || Math.max(stored, appended) >= packSize)
+    if (!this.all.some(isDue)) return []
+    const disks = firstOfEachDevice([...this.#writable, ...this.#databases])
+    for (const disk of disks) disk.needsReserve = true
+    return disks
+  }
+
+  /** Writes the reserves that are missing. Never rejects. */
+  async restoreReserves (signal: AbortSignal): Promise<void> {
+    if (this.#planReserves().length === 0) return
+    // The measurement shows which databases share a disk with packs.
     for (const disk of this.#databases) await disk.measure()
-    for (const disk of firstOfEachDevice([...this.#writable, ...this.#databases])) {
-      disk.needsReserve = true
+    for (const disk of this.#planReserves()) {
       await disk.findReserve()
       await disk.restoreReserve(signal).catch((error: unknown) => {
         this.#components.log.debug('failed to write the reserve in %s: %s', disk.folder, errorText(error))

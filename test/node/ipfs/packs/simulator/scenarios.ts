@@ -300,6 +300,12 @@ export const scenarios = {
     assert(await world.delete(removed))
     assert(await world.add(await testBlocks('new', Math.floor(0.9 * removed.length), 400)))
   }),
+  'can delete blocks after its first upload has filled the disk': scenario(small, async (world) => {
+    world.disturb()
+    assert(!await world.add(many))
+    assert(await world.delete(many))
+    assert(await world.add([a]))
+  }),
   'spends its reserve when another program fills the disk, and restores it': scenario(small, async (world) => {
     const stored = await fill(world)
     world.machine.device(0).foreignBytes = world.machine.device(0).free
