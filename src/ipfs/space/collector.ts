@@ -61,6 +61,9 @@ export class Collector {
   /** The bytes that may be written before the free disk space is checked again. */
   #unchecked = 0
   readonly #tasks = new TaskGroup()
+  /** Aborts the running background pass. */
+  #background: AbortController | undefined
+  #pauses = 0
 
   /** `interval` is the time in ms between scheduled collections, or 0 for none. */
   constructor (components: CollectorComponents, interval: number) {
@@ -75,6 +78,7 @@ export class Collector {
   }
 
   get #dueAt (): number {
+    if (this.#pauses > 0) return Infinity
     return this.#last.endedAt + Math.min(this.#delay * this.#last.duration, 7 * day)
   }
 
@@ -136,6 +140,21 @@ export class Collector {
 
   async emptyBin (options: AbortOptions): Promise<void> {
     await this.exclusive(options, async (abort) => await this.#pass({ bytes: Infinity }, abort))
+  }
+
+  /**
+   * Cancels and suspends the background passes, until the returned function is called. Each pass needs as much memory as
+   * a collection. A write that lacks space still gets its pass.
+   */
+  pause (): () => void {
+    this.#pauses++
+    this.#isStale = true
+    this.#background?.abort(new Error('another garbage collection has started'))
+    return () => {
+      this.#pauses--
+      this.released()
+      this.#timer.wake()
+    }
   }
 
   /** Runs `work` while no pass runs. */
@@ -214,7 +233,7 @@ export class Collector {
   }
 
   async #poll (): Promise<void> {
-    const { storage, bin, onStat, hasProtections } = this.#components
+    const { storage, bin, onStat, hasProtections, stopped } = this.#components
     const stat = await this.stat()
     onStat(stat)
     const { repoSize, storageMax, reclaimable } = stat
@@ -225,12 +244,14 @@ export class Collector {
     if (excess > 0) this.#request(!wasAboveMark || (hasChanged && reclaimable !== 0n) ? delays.soon : delays.later)
     else if (repoSize < this.#last.size) this.#request(delays.soon)
     else if (hasChanged || hasProtections()) this.#request(delays.later)
-    const isScheduled = this.#now >= this.#collectAt
+    const isScheduled = this.#pauses === 0 && this.#now >= this.#collectAt
     if (isScheduled) this.#collectAt = this.#now + Math.max(this.#interval, delays.soon * this.#last.duration)
     if (isScheduled || this.#now >= this.#dueAt) {
+      const { signal: paused } = this.#background = new AbortController()
       // A mistaken removal gets a day, unless the disk itself is nearly full.
       const isDiskFull = (await storage.diskFree?.() ?? Infinity) < maxBlockSize
-      await this.#pass(excess > 0 || isScheduled ? { bytes: excess, minAge: isDiskFull ? 0 : day } : undefined)
+      const goal = excess > 0 || isScheduled ? { bytes: excess, minAge: isDiskFull ? 0 : day } : undefined
+      await withAnySignal([paused, stopped], async (signal) => await this.#pass(goal, { signal }))
     }
     await bin.saveTime()
   }

@@ -224,12 +224,13 @@ export class ServerConnector extends BatchingConnector {
 
   override async *repoGc (options?: GcOptions): AsyncGenerator<RepoGcKey> {
     const startedAt = this.#bin.now
+    const resume = this.#collector.pause()
     try {
       yield* super.repoGc(options)
       await this.#bin.forget(startedAt)
       await this.#collection.storage.compact?.({ signal: options?.signal })
     } finally {
-      this.#collector.released()
+      resume()
     }
   }
 

@@ -184,3 +184,26 @@ it('keeps a pin without a record through ipfs gc, before the tracker has queued 
   await collect(store.ipfs.repoGc())
   expect(await store.has(a, b)).toEqual([true, false])
 })
+
+it('cancels and suspends the background passes during ipfs gc', async () => {
+  const store = await TestStore.open(10 * size)
+  for (const block of b.blocks) await store.storage.put(block)
+  const stalled = Promise.withResolvers<void>()
+  let listed = 0
+  const all = vi.spyOn(store.storage, 'all').mockImplementationOnce(async function* () {
+    await stalled.promise
+    for (; listed < 1000; listed++) yield a.pin.cid
+  })
+  await store.wait()
+  const collection = store.ipfs.repoGc()
+  await collection.next()
+  stalled.resolve()
+  await store.wait()
+  await store.wait(7 * day)
+  expect(listed).toBeLessThan(1000)
+  expect(all).toHaveBeenCalledTimes(2)
+
+  await collect(collection)
+  await store.wait()
+  expect(all).toHaveBeenCalledTimes(3)
+})
