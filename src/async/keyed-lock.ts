@@ -2,22 +2,35 @@ import { raceSignal } from './signals.ts'
 
 /** A separate lock for each key. Callers receive a lock in the order in which they requested it. */
 export class KeyedLock {
-  /** For each key in use, resolves when all callers so far have released the lock. */
-  readonly #released = new Map<string, Promise<unknown>>()
+  /** The waiting callers of each key whose lock is held. */
+  readonly #queues = new Map<string, Array<() => void>>()
+
+  /** Runs `work` while it holds the lock. If the lock is free, `work` starts at once. */
+  async run<T> (key: string, work: () => Promise<T>): Promise<T> {
+    const queue = this.#queues.get(key)
+    if (queue === undefined) this.#queues.set(key, [])
+    else await new Promise<void>((resolve) => queue.push(resolve))
+    try {
+      return await work()
+    } finally {
+      const next = this.#queues.get(key)?.shift()
+      if (next === undefined) this.#queues.delete(key)
+      else next()
+    }
+  }
 
   /** Waits for the lock, and returns a function that releases it. Calling that function again has no effect. */
   async acquire (key: string, signal?: AbortSignal): Promise<() => void> {
-    const earlier = this.#released.get(key) ?? Promise.resolve()
-    const { promise, resolve: release } = Promise.withResolvers<void>()
-    const released: Promise<void> = Promise.all([earlier, promise]).then(() => {
-      if (this.#released.get(key) === released) this.#released.delete(key)
+    const [acquired, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    void this.run(key, async () => {
+      acquired.resolve()
+      await released.promise
     })
-    this.#released.set(key, released)
     try {
-      await raceSignal(earlier, signal)
-      return release
+      await raceSignal(acquired.promise, signal)
+      return released.resolve
     } catch (error) {
-      release()
+      released.resolve()
       throw error
     }
   }

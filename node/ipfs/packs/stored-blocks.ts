@@ -90,7 +90,7 @@ export class StoredBlocks {
     if (!fitsInRecord(block)) throw new RangeError(`block ${block.cid} is too large, or has an unknown hash function`)
     const key = blockKey(block.cid)
     for (;;) {
-      const growth = await this.#withLock(key, async () => await this.#store(key, block))
+      const growth = await this.#locks.run(key, () => this.#store(key, block))
       if (growth === undefined) return
       await this.#admission.waitForRoom(block.bytes.length, growth)
     }
@@ -114,7 +114,7 @@ export class StoredBlocks {
   async delete (cid: CID): Promise<boolean> {
     const { index, disks, writer } = this.#context
     const key = blockKey(cid)
-    return await this.#withLock(key, async () => {
+    return await this.#locks.run(key, async () => {
       disks.requireAll()
       if (writer.pending.has(key)) await writer.commit()
       this.#halfDeleted.add(key)
@@ -133,15 +133,6 @@ export class StoredBlocks {
         if (pending.has(key)) continue
         if (index.packs.get(entry.pack)?.isPresent === true || await this.#locate(key)) yield cidOfKey(key)
       }
-    }
-  }
-
-  async #withLock<T> (key: string, work: () => Promise<T>): Promise<T> {
-    const release = await this.#locks.acquire(key)
-    try {
-      return await work()
-    } finally {
-      release()
     }
   }
 }

@@ -17,16 +17,13 @@ export class LinkAllowance {
 
   /** Runs `create` if the owner may have another link. `count` returns the number of links that the owner has. */
   async spend<T> (owner: string, clock: Clock, count: () => Promise<number>, create: () => Promise<T>): Promise<T> {
-    const release = await this.#locks.acquire(owner)
-    try {
+    return await this.#locks.run(owner, async () => {
       if (await count() >= maxLinks) throw exceeded(`a user can have at most ${maxLinks} links. Revoke some first`)
       const daily = this.#daily.get(owner)
         ?? new TokenBucket({ burst: maxLinks, perSecond: maxLinks / 86_400 }, () => monotonicTime(clock))
       this.#daily.set(owner, daily)
       if (!daily.take(1)) throw exceeded(`a user can create ${maxLinks} links per day. Try again in 15 minutes`)
       return await create()
-    } finally {
-      release()
-    }
+    })
   }
 }

@@ -67,7 +67,7 @@ export class UploadQuotas {
     this.#accounts.set(prefix, account)
     if (!await account.permits.acquire(signal)) throw signal?.reason
     try {
-      await this.#locked(prefix, async () => await this.#admit(account, prefix, { signal }))
+      await this.#locks.run(prefix, async () => await this.#admit(account, prefix, { signal }))
       return await this.#metered(account, quota, size, upload)
     } finally {
       account.permits.release()
@@ -121,7 +121,7 @@ export class UploadQuotas {
           this.#today(account).bytes += bytes
         },
         commit: async (size, write) =>
-          await this.#locked(prefix, async () => {
+          await this.#locks.run(prefix, async () => {
             const charged = Math.max(size, minVersionBytes)
             reserve(charged)
             // A write can fail after it has taken effect, so it is always charged. The next upload measures again.
@@ -132,7 +132,7 @@ export class UploadQuotas {
       })
     } finally {
       setReserved(0)
-      await this.#locked(prefix, async () => await this.#save(prefix, this.#today(account)))
+      await this.#locks.run(prefix, async () => await this.#save(prefix, this.#today(account)))
     }
   }
 
@@ -151,10 +151,5 @@ export class UploadQuotas {
   async #save (prefix: string, { day, uploads, bytes }: DailyUse): Promise<void> {
     const value = new TextEncoder().encode(`${day} ${uploads} ${bytes}`)
     await this.#components.store.batch([{ type: 'put', key: dailyKey(prefix), value }])
-  }
-
-  async #locked<T> (prefix: string, task: () => Promise<T>): Promise<T> {
-    const release = await this.#locks.acquire(prefix)
-    return await task().finally(release)
   }
 }
