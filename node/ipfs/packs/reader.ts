@@ -2,36 +2,18 @@
 import { Semaphore } from '../../../src/async/semaphore.ts'
 import { TaskGroup } from '../../../src/async/task-group.ts'
 import type { PackContext } from './context.ts'
-import { closeFile, type OpenFile, readRange } from './file-system.ts'
+import { closeFile } from './file-system.ts'
+import { GroupedReads } from './grouped-reads.ts'
 import type { Entry, Location } from './index-values.ts'
 import type { Pack } from './pack.ts'
 
 const maxOpenFiles = 32
-/** The bytes that the read of a small block fetches. */
-const readAhead = 32_768
 /** The time in ms for which the length of a pack is cached. */
 const lengthLifetime = 1000
 
 interface Handle {
-  readonly file: Promise<OpenFile>
+  readonly opened: Promise<GroupedReads>
   readonly reads: TaskGroup
-  /** A running read that extends beyond its own block. Its bytes are undefined if it fails. */
-  ahead?: { readonly start: number, readonly end: number, readonly bytes: Promise<Uint8Array | undefined> } | undefined
-}
-
-/** Concurrent reads of small neighboring blocks share one system call, which costs more than their bytes do. */
-async function readBlock (handle: Handle, pack: Pack, start: number, size: number): Promise<Uint8Array> {
-  const file = await handle.file
-  const end = Math.min(start + readAhead, pack.state.size)
-  if (size > readAhead / 4 || start + size > end) return await readRange(file, start, size)
-  let { ahead } = handle
-  if (ahead === undefined || start < ahead.start || start + size > ahead.end) {
-    ahead = handle.ahead = { start, end, bytes: readRange(file, start, end - start).catch(() => undefined) }
-  }
-  const bytes = await ahead.bytes
-  if (handle.ahead === ahead) handle.ahead = undefined
-  // An error may concern only another block.
-  return bytes?.slice(start - ahead.start, start - ahead.start + size) ?? await readRange(file, start, size)
 }
 
 export class PackReader {
@@ -78,7 +60,7 @@ export class PackReader {
       const pack = this.#context.index.packs.get(id)
       if (pack === undefined) throw new Error(`pack ${id} is missing`)
       const handle = this.#handles.get(pack) ?? this.#open(pack)
-      const bytes = await handle.reads.track(readBlock(handle, pack, offset + length - size, size))
+      const bytes = await handle.reads.track(handle.opened.then((file) => file.read(offset + length - size, size)))
         .catch((error: unknown) => {
           void this.close([pack])
           throw error
@@ -95,7 +77,8 @@ export class PackReader {
   #open (pack: Pack): Handle {
     const [oldest] = this.#handles.keys()
     if (oldest !== undefined && this.#handles.size >= maxOpenFiles) void this.close([oldest])
-    const handle = { file: this.#context.fs.open(pack.path, 'read'), reads: new TaskGroup() }
+    const opened = this.#context.fs.open(pack.path, 'read').then((file) => new GroupedReads(file))
+    const handle = { opened, reads: new TaskGroup() }
     this.#handles.set(pack, handle)
     return handle
   }
@@ -106,7 +89,7 @@ export class PackReader {
       const handle = this.#handles.get(pack)
       this.#handles.delete(pack)
       await handle?.reads.idle()
-      await handle?.file.then(closeFile, () => {})
+      await handle?.opened.then(({ file }) => closeFile(file), () => {})
     })
     // An earlier call may still be closing another descriptor of the same pack.
     await (this.#closed = Promise.all([this.#closed, ...closed]).then(() => {}))

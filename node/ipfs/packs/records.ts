@@ -1,4 +1,5 @@
 /** The format of a pack, which is a CARv1 file, and a scanner that finds its intact records despite damage. */
+import { varint } from 'multiformats'
 import { CID } from 'multiformats/cid'
 import { matchesCid, maxBlockSize } from '../../../src/ipfs/block.ts'
 import { carHeader } from '../../../src/ipfs/dag/car-writer.ts'
@@ -32,6 +33,34 @@ function isKnownHash (code: number, length: number): boolean {
 export const fitsInRecord = ({ cid: { multihash }, bytes }: Block): boolean =>
   bytes.length <= maxBlockSize && isKnownHash(multihash.code, multihash.size)
 
+export function recordLength ({ cid, bytes }: Block): number {
+  const rest = cid.bytes.length + bytes.length
+  return varint.encodingLength(rest) + rest
+}
+
+/** Returns the bytes of consecutive records. Only small blocks are copied, because each part of a write has a cost. */
+export function encodeRecords (blocks: readonly Block[]): readonly Uint8Array[] {
+  const isLarge = ({ bytes }: Block): boolean => bytes.length > pageSize
+  const size = blocks.reduce((sum, block) => sum + recordLength(block) - (isLarge(block) ? block.bytes.length : 0), 0)
+  const buffer = Buffer.allocUnsafe(size)
+  const parts: Uint8Array[] = []
+  let [start, at] = [0, 0]
+  for (const block of blocks) {
+    const { cid, bytes } = block
+    varint.encodeTo(cid.bytes.length + bytes.length, buffer, at)
+    at += recordLength(block) - bytes.length
+    buffer.set(cid.bytes, at - cid.bytes.length)
+    if (isLarge(block)) {
+      parts.push(buffer.subarray(start, at), bytes)
+      start = at
+    } else {
+      buffer.set(bytes, at)
+      at += bytes.length
+    }
+  }
+  return start < size ? [...parts, buffer.subarray(start)] : parts
+}
+
 /** The positions within a record at which its CID and its block start, and its total length. */
 interface Layout {
   readonly cid: number
@@ -43,7 +72,7 @@ interface Layout {
 export function parseLayout (bytes: Uint8Array, start: number): Layout | undefined {
   let at = start
   /** Returns NaN unless the number is complete and has its shortest encoding. */
-  const varint = (): number => {
+  const nextVarint = (): number => {
     for (let index = 0, value = 0; index < 8; index++) {
       const byte = bytes[at++]
       if (byte === undefined || (byte === 0 && index > 0)) break
@@ -52,11 +81,11 @@ export function parseLayout (bytes: Uint8Array, start: number): Layout | undefin
     }
     return NaN
   }
-  const rest = varint()
+  const rest = nextVarint()
   const cid = at - start
   const isVersion0 = bytes[at] === 0x12 && bytes[at + 1] === 32
-  if (!isVersion0 && (bytes[at++] !== 1 || !Number.isSafeInteger(varint()))) return undefined
-  const [hash, digestLength] = [varint(), varint()]
+  if (!isVersion0 && (bytes[at++] !== 1 || !Number.isSafeInteger(nextVarint()))) return undefined
+  const [hash, digestLength] = [nextVarint(), nextVarint()]
   const [block, length] = [at - start + digestLength, cid + rest]
   const isValid = isKnownHash(hash, digestLength) && length >= block && length - block <= maxBlockSize
   return isValid ? { cid, block, length } : undefined

@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto'
 import { Mutex } from '../../../src/async/mutex.ts'
 import { errorText } from '../../../src/component.ts'
-import { carBlockHeader } from '../../../src/ipfs/dag/car-writer.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { isPbLeaf } from '../../../src/ipfs/space/block-info.ts'
 import { isDiskFull } from '../disk-full.ts'
@@ -12,7 +11,7 @@ import { closeFile, type OpenFile, writeAll } from './file-system.ts'
 import type { Entry, Location } from './index-values.ts'
 import type { Appended } from './pack-index.ts'
 import { Pack } from './pack.ts'
-import { packHeader } from './records.ts'
+import { encodeRecords, packHeader, recordLength } from './records.ts'
 
 /** A commit starts by itself after this many bytes or records. */
 export const commitSize = { bytes: 16 << 20, records: 10_000 } as const
@@ -26,8 +25,8 @@ export interface Append extends Block {
   readonly source?: Location | undefined
 }
 
-interface Queued extends Append {
-  readonly prefix: Uint8Array
+interface Queued {
+  readonly append: Append
   readonly length: number
   readonly done: PromiseWithResolvers<Location>
 }
@@ -81,11 +80,10 @@ export class PackWriter {
 
   /** Claims the space at once, and resolves when the record is written. Concurrent records share a system call. */
   append (append: Append): Promise<Location> {
-    const prefix = carBlockHeader(append.cid, append.bytes.length)
-    const [length, done] = [prefix.length + append.bytes.length, Promise.withResolvers<Location>()]
+    const [length, done] = [recordLength(append), Promise.withResolvers<Location>()]
     append.disk.claimed += length
     this.pendingBytes += append.growth
-    if (this.#queue.push({ ...append, prefix, length, done }) === 1) {
+    if (this.#queue.push({ append, length, done }) === 1) {
       void this.#writes.run(async () => await this.#writeQueue())
     }
     return done.promise
@@ -125,7 +123,7 @@ export class PackWriter {
     const queue = this.#queue
     this.#queue = []
     for (let first = queue[0]; first !== undefined; first = queue[0]) {
-      const { disk } = first
+      const { disk } = first.append
       const limit = Math.min(disk.packSize, this.#sizeLimit())
       const open = this.#open
       if (open?.disk !== disk || open.failure !== undefined || open.pack.state.size >= limit) await this.#seal()
@@ -138,9 +136,9 @@ export class PackWriter {
     const open = this.#open ?? await this.#create(disk)
     const { pack, file, records } = open
     let offset = pack.state.size
-    await writeAll(file, group.flatMap(({ prefix, bytes }) => [prefix, bytes]), offset)
+    await writeAll(file, encodeRecords(group.map(({ append }) => append)), offset)
     if (open.failure !== undefined) throw open.failure.error
-    for (const { key, bytes, length, growth, source, done } of group) {
+    for (const { append: { key, bytes, growth, source }, length, done } of group) {
       const entry = { pack: pack.id, offset, length, size: bytes.length, isLeaf: isPbLeaf(bytes) }
       records.push({ key, entry, growth, source })
       if (source === undefined) this.pending.set(key, entry)
@@ -160,7 +158,7 @@ export class PackWriter {
     for (const { length } of group) disk.wrote(length)
     await this.#noteFailure(disk, failure)
     await this.#seal()
-    for (const { growth, done } of group) {
+    for (const { append: { growth }, done } of group) {
       this.pendingBytes -= growth
       done.reject(failure.error)
     }
@@ -230,8 +228,8 @@ export class PackWriter {
 /** Removes the first record from the queue, and those after it that go to the same disk until `room` is filled. */
 function takeGroup (queue: Queued[], room: number): readonly Queued[] {
   let [count, bytes] = [0, 0]
-  for (const { disk, length } of queue) {
-    if (count > 0 && (disk !== queue[0]?.disk || bytes >= room)) break
+  for (const { append: { disk }, length } of queue) {
+    if (count > 0 && (disk !== queue[0]?.append.disk || bytes >= room)) break
     count++
     bytes += length
   }

@@ -2,27 +2,23 @@
  * Tracks uploaded blocks that are not pinned yet. Garbage collection keeps them, and pinning does not read their leaves
  * again.
  */
+import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../collections/bounded-map.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { Clock } from '../../component.ts'
 import { timeSince } from '../../component.ts'
-import { repeatedLinksOf } from '../block.ts'
+import { mayHaveLinks } from '../block.ts'
 import { nodeOf } from '../dag/dag-walk.ts'
 import type { Block } from '../ipfs.ts'
+import { isPbLeaf } from '../space/block-info.ts'
 
 /** Time in ms for which the blocks of a finished upload count as recently stored. */
 const putGrace = 60_000
-/** Limits for the remembered leaves: their number, their age in ms, and the size below which reading is as cheap. */
-const leafLimits = { count: 32_768, age: 600_000, minSize: 16_384 }
+/** Limits for the remembered leaves: their number, and their age in ms. */
+const leafLimits = { count: 32_768, age: 600_000 }
 
-function isLeaf ({ cid, bytes }: Block): boolean {
-  try {
-    return repeatedLinksOf(cid, bytes).length === 0
-  } catch {
-    return false
-  }
-}
+const isLeaf = ({ cid, bytes }: Block): boolean => !mayHaveLinks(cid) || (cid.code === dagPb.code && isPbLeaf(bytes))
 
 export class Uploads {
   readonly #clock: Clock
@@ -46,10 +42,7 @@ export class Uploads {
 
   /** Records a block that an upload has verified and stored. */
   stored (block: Block): void {
-    const size = block.bytes.length
-    if (size >= leafLimits.minSize && isLeaf(block)) {
-      this.#leaves.set(nodeOf(block.cid), { size, storedAt: this.#clock.now() })
-    }
+    if (isLeaf(block)) this.#leaves.set(nodeOf(block.cid), { size: block.bytes.length, storedAt: this.#clock.now() })
   }
 
   /** Returns the size of a recently uploaded block without links, and forgets it. Returns undefined for other blocks. */
