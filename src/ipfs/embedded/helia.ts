@@ -5,8 +5,6 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import { batches } from '../../async/batches.ts'
-import { pauseFor } from '../../async/signals.ts'
 import { TaskGroup } from '../../async/task-group.ts'
 import type { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../component.ts'
@@ -19,7 +17,7 @@ import { blockKey, inlineBlock, matchesCid, maxBlockSize } from '../block.ts'
 import { checkDag } from '../dag/check-dag.ts'
 import { resolvePath } from '../dag/resolve.ts'
 import { withinDisk } from '../disk-space.ts'
-import { BlockMismatchError, BlockNotFoundError, StorageFullError, UnpinDisabledError } from '../errors.ts'
+import { BlockMismatchError, BlockNotFoundError, UnpinDisabledError } from '../errors.ts'
 import type { IpfsId, RepoGcKey, RepoStat, ResolveOptions } from '../ipfs.ts'
 import type {
   Block,
@@ -30,7 +28,6 @@ import type {
   IpfsPinStatus,
   PinProgressOptions
 } from '../ipfs.ts'
-import { Upload } from '../upload.ts'
 import { AppRecords } from './app-records.ts'
 import type { HeliaBackend } from './backend.ts'
 import { BlockFetcher } from './block-fetcher.ts'
@@ -45,6 +42,7 @@ import { PinRecords } from './pin-records.ts'
 import { Pinner } from './pinner.ts'
 import { type ContentNetwork, fetchRemote, type MemberBlocks } from './remote-blocks.ts'
 import { Uploads } from './uploads.ts'
+import { type UploadComponents, writeUpload } from './write-upload.ts'
 
 export interface HeliaComponents {
   readonly storage: BlockStorage
@@ -75,12 +73,6 @@ export interface HeliaOptions {
 
 const defaultPinTimeout = 120_000
 const defaultRequestTimeout = 300_000
-/** Maximum bytes of blocks written concurrently. */
-const putBatch = 4 * 1024 * 1024
-/** Maximum bytes that an upload writes while its earlier blocks are being synced. */
-const syncBatch = 256 * 1024 * 1024
-/** The pause in ms between the syncs of a running upload. A fast disk would otherwise sync after every few blocks. */
-const syncPause = 250
 /**
  * Timeout in ms for fetching a missing block of a pin during garbage collection. `pinTimeout` applies instead if it is
  * shorter.
@@ -374,62 +366,23 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     return await resolvePath(target ?? path, (cid, get) => this.blockGet(cid, { ...options, ...get }), options)
   }
 
-  async *blockPutStream (blocks: AsyncIterable<Block>, { signal, caller }: BlockPutOptions = {}): AsyncGenerator<CID> {
-    const upload = new Upload(String(caller))
-    const keys = this.uploads.begin()
-    const sync = beginWrites(this.#storage)
-    let roots: readonly string[] = []
-    const ended = new AbortController()
-    const written = this.#written(blocks, upload, keys, { signal, onEnd: () => ended.abort(null) })
-    this.#measures.blockPuts++
-    try {
-      for await (const batch of batches(written, ({ size }) => size, syncBatch)) {
-        await sync()
-        for (const { cid, size } of batch) {
-          this.#measures.blocksAdded++
-          this.#measures.bytesAdded += size
-          yield cid
-        }
-        // A caller that sends one block at a time may be waiting for each CID.
-        if (batch.length > 1 && this.#storage.sync !== undefined) await pauseFor(this.clock, syncPause, ended.signal)
-      }
-      roots = upload.roots()
-      if (caller !== undefined) await this.#awaitPin(roots, keys)
-    } catch (error) {
-      this.#measures.blockPutErrors++
-      this.uploads.discard(keys)
-      if (error instanceof StorageFullError) void this.freeSpace()
-      throw error
-    } finally {
-      this.uploads.end(keys, roots)
+  blockPutStream (blocks: AsyncIterable<Block>, options?: BlockPutOptions): AsyncGenerator<CID> {
+    const components: UploadComponents = {
+      storage: this.#storage,
+      uploads: this.uploads,
+      measures: this.#measures,
+      clock: this.clock,
+      write: (batch) => this.uploadBlocks(batch),
+      awaitPin: (roots, keys) => this.#awaitPin(roots, keys),
+      onFull: () => void this.freeSpace()
     }
+    return writeUpload(components, blocks, options)
   }
 
   async #awaitPin (roots: readonly string[], keys: FingerprintSet): Promise<void> {
     const { signal } = this.tasks
     if (this.pending.isPruneDue) this.pending.prune(this.clusterPins, { signal }).catch(() => {})
     await this.pending.add(roots, keys)
-  }
-
-  /** Writes the blocks of an upload, and yields them before they are synced. */
-  async *#written (
-    blocks: AsyncIterable<Block>,
-    upload: Upload,
-    keys: FingerprintSet,
-    { signal, onEnd }: AbortOptions & { readonly onEnd: () => void }
-  ): AsyncGenerator<{ readonly cid: CID, readonly size: number }> {
-    try {
-      for await (const batch of batches(blocks, ({ bytes }) => bytes.length, putBatch)) {
-        signal?.throwIfAborted()
-        for (const { cid } of batch) keys.add(blockKey(cid))
-        upload.add(batch)
-        await this.uploadBlocks(batch)
-        for (const block of batch) this.uploads.stored(block)
-        yield* batch.map(({ cid, bytes }) => ({ cid, size: bytes.length }))
-      }
-    } finally {
-      onEnd()
-    }
   }
 
   /** Writes the next blocks of an upload. @internal */
