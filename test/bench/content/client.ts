@@ -69,8 +69,8 @@ export class TestFile {
   }
 }
 
-/** Adds files, and returns their CIDs. */
-export async function add (base: string, query: string, files: Iterable<Iterable<Uint8Array>>): Promise<string[]> {
+/** Adds files, and returns all entries of the response. The last one is the root. */
+export async function addAll (base: string, query: string, files: Iterable<Iterable<Uint8Array>>) {
   function* form (): Generator<Uint8Array | string> {
     let index = 0
     for (const chunks of files) {
@@ -81,9 +81,12 @@ export async function add (base: string, query: string, files: Iterable<Iterable
     }
     yield `--${boundary}--\r\n`
   }
-  const added = await call<{ cid: string, name: string }>('POST', `${base}/add?stream-channels=true&${query}`, form())
-  return added.filter(({ name }) => name !== '').map(({ cid }) => cid)
+  return await call<{ cid: string, name: string }>('POST', `${base}/add?stream-channels=true&${query}`, form())
 }
+
+/** Adds files, and returns their CIDs. */
+export const add = async (...args: Parameters<typeof addAll>): Promise<string[]> =>
+  (await addAll(...args)).filter(({ name }) => name !== '').map(({ cid }) => cid)
 
 /** Downloads a file, and returns its CRC-32. Node's HTTP client would need more CPU time than the server. */
 export async function download (url: string): Promise<number> {

@@ -6,9 +6,9 @@
 import type { ContentSettings, ScenarioName } from './peers.ts'
 import { Peers } from './peers.ts'
 import { largeFile, smallPins, threeHolders } from './slow-link.ts'
-import { threePeers } from './three-peers.ts'
+import { folder, threePeers } from './three-peers.ts'
 
-const scenarios = { content: threePeers, link: largeFile, 'link-pins': smallPins, holders: threeHolders }
+const scenarios = { content: threePeers, folder, link: largeFile, 'link-pins': smallPins, holders: threeHolders }
 
 const [name, json = ''] = process.argv.slice(2)
 const settings = JSON.parse(json) as ContentSettings

@@ -7,7 +7,7 @@ import { createPeerProcess } from '../../processes.ts'
 import { addressOf, peerEnv } from '../servers/kinds.ts'
 import type { ContentFigure } from './figures.ts'
 
-export type ScenarioName = 'content' | 'link' | 'link-pins' | 'holders'
+export type ScenarioName = 'content' | 'folder' | 'link' | 'link-pins' | 'holders'
 
 export interface ContentSettings {
   readonly isPinswarm: boolean

@@ -49,6 +49,7 @@ const row = (name: ScenarioName, { withGo = false } = {}): OwnRow => ({
 
 export const contentRows: readonly OwnRow[] = [
   row('content', { withGo: true }),
+  row('folder', { withGo: true }),
   row('link'),
   row('link-pins'),
   row('holders')
