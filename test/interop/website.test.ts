@@ -88,6 +88,7 @@ test.skipIf(!has('caddy'))(`deploys a site with a token, and serves it over HTTP
   expect(first.stdout).toContain('\nhttps://blog.example.com/\n')
   expect(first.stderr).not.toContain('warning')
   expect([await visit(), await visit('/.env')]).toMatchObject([{ body: 'one' }, { status: 404 }])
+  await writeFile(join(home, 'dist/index.html'), 'other')
   expect((await pinswarm(publish.replace('blog', 'other'))).stderr).toContain('gateway.site_hosts')
 
   await writeFile(join(home, 'dist/index.html'), 'two')

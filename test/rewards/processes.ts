@@ -54,7 +54,10 @@ export async function addFor (
   )
 }
 
-/** Deletes block files from a running peer's embedded store. Returns the number of bytes deleted. */
+/** The settings of a peer that can lose single blocks without noticing. A damaged pack starts its own repair. */
+export const withBlockFiles = (): NodeJS.ProcessEnv => ({ CLUSTER_HELIA_FORMAT: 'files' })
+
+/** Deletes blocks from a running peer that uses `withBlockFiles`. Returns the number of bytes deleted. */
 export async function deleteBlocks ({ folder }: Pick<Member, 'folder'>, count: number): Promise<number> {
   let deleted = 0
   for (const name of await readdir(folder, { recursive: true })) {
@@ -113,6 +116,7 @@ export async function startCommunity (
     all.map((each) => ({
       ...each,
       env: (ids) => ({
+        ...each.env?.(ids),
         CLUSTER_CRDT_TRUSTEDPEERS: auditors.map((name) => ids[name]).join(),
         CLUSTER_REWARDS_PAYER: ids['payer'],
         CLUSTER_DISABLEREPINNING: 'true'

@@ -1,11 +1,11 @@
 /** Unmodified Go peers are audited and paid alongside pinswarm peers. */
 import { expect, it, onTestFinished } from 'vitest'
 import { has, needs } from '../../prerequisites.ts'
-import { deleteBlocks, nextEpoch, rewardsAt, startCommunity } from '../../rewards/processes.ts'
+import { deleteBlocks, nextEpoch, rewardsAt, startCommunity, withBlockFiles } from '../../rewards/processes.ts'
 import { type MemberSettings, pinnedAt, wait } from '../members.ts'
 
 const owners: readonly MemberSettings[] = [
-  { name: 'loser', side: 'ours', ipfs: 'helia' },
+  { name: 'loser', side: 'ours', ipfs: 'helia', env: withBlockFiles },
   { name: 'one', side: 'ours', ipfs: 'helia' },
   { name: 'two', side: 'ours', ipfs: 'helia' },
   { name: 'three', side: 'ours', ipfs: 'kubo' },

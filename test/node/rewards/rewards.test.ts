@@ -9,7 +9,7 @@ import type { Terms } from '../../../src/rewards/policy.ts'
 import { freePort } from '../../ports.ts'
 import { createPeerProcess, type PeerProcess, run } from '../../processes.ts'
 import { eventually } from '../../raft/processes.ts'
-import { addFor, deleteBlocks, foundPair, rewardsAt } from '../../rewards/processes.ts'
+import { addFor, deleteBlocks, foundPair, rewardsAt, withBlockFiles } from '../../rewards/processes.ts'
 
 async function create (name: string, env: NodeJS.ProcessEnv = {}): Promise<PeerProcess> {
   const peer = await createPeerProcess({ name, secret: '18'.repeat(32), ipfs: 'helia', env })
@@ -32,7 +32,7 @@ it(
       CLUSTER_METRICS_ENABLESTATS: 'true',
       CLUSTER_METRICS_PROMETHEUSENDPOINT: `/ip4/127.0.0.1/tcp/${metricsPort}`
     }
-    const [payer, owner] = [await create('payer'), await create('owner', stats)]
+    const [payer, owner] = [await create('payer'), await create('owner', { ...stats, ...withBlockFiles() })]
     const account = `0x${'ab'.repeat(20)}`
     const id = await foundPair(payer, owner, account)
     expect(await ctl(payer)).toContain(`${id} | owner | eth:${account} | waits to be admitted`)

@@ -1,7 +1,7 @@
 /** `npm run lab:cheats [-- --seeds 100] [--simulated]`: measures each cheat's pay and daily detection rate. */
 import { parseArgs } from 'node:util'
 import type { Report } from '../../../src/rewards/settle/report.ts'
-import { deleteBlocks, nextEpoch, rewardsAt, startCommunity } from '../processes.ts'
+import { deleteBlocks, nextEpoch, rewardsAt, startCommunity, withBlockFiles } from '../processes.ts'
 import { cheats, losing, measure } from './cheats.ts'
 import { expectedPay, isWithin } from './law.ts'
 
@@ -45,7 +45,7 @@ async function real (): Promise<void> {
   const levels = new Map([0, ...losses, 100].map((level) => [`deletes-${level}-of-100-blocks`, level]))
   const names = [...levels.keys(), 'is-killed']
   const { member, size, close } = await startCommunity(
-    names.map((name) => ({ name, side: 'ours', ipfs: 'helia' })),
+    names.map((name) => ({ name, side: 'ours', ipfs: 'helia', env: withBlockFiles })),
     {
       slots: 32,
       slotSeconds: 2
