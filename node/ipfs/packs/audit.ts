@@ -64,7 +64,7 @@ export class Audit {
     // A duplicate may now be the only copy of its block.
     if (lost.length > 0) this.#scannedGaps = new WeakMap()
     const acceptLosses = async (): Promise<void> => {
-      for (const pack of lost) await (pack.isPresent ? index.commit(pack, pack.state.size) : index.forget(pack))
+      for (const pack of lost) await (pack.isPresent ? this.#scan(pack, 0) : index.forget(pack))
     }
     const needed = lost.filter(({ state }) => state.used !== 0)
     if (needed.length === 0) return await acceptLosses()

@@ -191,9 +191,14 @@ export class PackIndex {
     })
   }
 
+  /** Lets the next scan read the deleted records of a pack again. */
+  async dropMarks (id: string): Promise<void> {
+    await this.#deleteAll(`${markPrefix}${id}/`)
+  }
+
   /** Removes the marks and the key of a pack whose file is gone. */
   async forget ({ id }: Pack): Promise<void> {
-    await this.#deleteAll(`${markPrefix}${id}/`)
+    await this.dropMarks(id)
     await this.#change(
       [],
       ({ operations }) => operations.push({ type: 'del', key: packPrefix + id }),

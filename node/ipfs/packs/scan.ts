@@ -34,6 +34,8 @@ export async function scan (context: ScanContext, pack: Pack, from = 0, hooks: S
   const { fs, index, signal, onDamage } = context
   const size = await fs.size(pack.path)
   const isTruncated = size < (pack.state.indexed ?? 0)
+  // The records may have moved, as in a salvaged copy, so a mark could hide a live block.
+  if (isTruncated) await index.dropMarks(pack.id)
   if (size > pack.state.size) pack.update({ size })
   if (size > (pack.state.indexed ?? 0)) await makeDurable(context, pack, size)
   return await withFile(fs.open(pack.path, 'read'), async (file) => {

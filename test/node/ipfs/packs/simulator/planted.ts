@@ -34,6 +34,7 @@ export const removedChecks: readonly PlantedBug[] = [
   ['writer', 'await fs.size(pack.path) < size', 'false', 'acknowledges nothing in a pack that was deleted'],
   ['scan', 'else await rewrite(file, indexed, size, readSize)', '', 'the recovery from a failed sync'],
   ['scan', 'await matchesCid(cid, bytes)', 'true', 'keeps a duplicate whose other copy is corrupt'],
+  ['scan', 'if (isTruncated)', 'if (false)', 'indexes a pack again that was overwritten with its salvaged copy'],
   ['scan', 'await reader.isValid(entry)', 'true', openDuplicate],
   ['scan', 'else live.push(record)', 'else if (known) live.push(record)', 'moves a block that only a scan can find'],
   [

@@ -101,6 +101,18 @@ export const scenarios = {
     await world.replaceIndex()
     assert.equal(await world.machine.use((store) => store.size()), size)
   }),
+  'indexes a pack again that was overwritten with its salvaged copy': scenario({}, async (world) => {
+    await world.add([a, b, c, d])
+    await world.delete([b])
+    await world.machine.stop()
+    const { file, offset } = locate(world, a)
+    // This moves `c` to the offset that marks `b` as deleted.
+    const salvaged = Buffer.concat([file.bytes.subarray(0, offset), file.bytes.subarray(locate(world, b).offset)])
+    world.damage('salvage without a', () => file.bytes = file.durable = salvaged)
+    assert.deepEqual(await available(world, [c, d]), [c, d])
+    await world.run('purge')
+    assert.deepEqual(await available(world, [a, c, d]), [c, d])
+  }),
   'replaces a corrupt block that is added again': scenario({}, async (world) => {
     await world.add([a, b])
     world.damage('corrupt a', () => locate(world, a).file.flipBit(800))
