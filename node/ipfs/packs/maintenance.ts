@@ -39,7 +39,9 @@ export class Maintenance {
       ),
       ...disks.present.filter(({ settings, totals }) => settings.isDraining === true && totals.live > free).map((
         disk
-      ) => `the other disks have no space for the blocks in ${disk.folder}. Add a disk, or remove pins`),
+      ) =>
+        `the other disks have no space for the blocks in ${disk.folder}. Add a disk, or remove pins and run "ipfs gc"`
+      ),
       ...failed.slice(0, 1).map(({ path, state }) =>
         `cannot compact ${path}${failed.length > 1 ? ` and ${failed.length - 1} more` : ''}: `
         + `${state.failure?.error.message}. Check the disks`

@@ -56,7 +56,7 @@ export async function emptyDisk (context: ServiceContext, path: string, flags: S
   await doing('emptying the disk', async () => {
     await withProgress(context, async ({ update }) => {
       await moveAllPacks(components, path, (left) => {
-        update(left === undefined ? 'Waiting for the store to respond' : `${plural(left, 'pack')} left`)
+        update(left === undefined ? 'Counting the packs' : `${plural(left, 'pack')} left`)
       })
     })
   })
