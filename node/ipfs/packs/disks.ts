@@ -14,6 +14,13 @@ export interface DisksComponents {
   readonly onChange: () => void
 }
 
+export interface ReserveOptions {
+  /** Folders on the disks of the peer's databases, which also get a reserve. @default none */
+  readonly databaseFolders?: readonly string[] | undefined
+  /** A conversion turns this off, because it must also work on a nearly full disk. @default true */
+  readonly createsReserves?: boolean | undefined
+}
+
 /** The time in ms for which the other disks are preferred after a failed write. */
 const avoidTime = 600_000
 
@@ -25,9 +32,11 @@ export class Disks {
   readonly #components: DisksComponents
   /** These hold no packs, only a reserve. */
   readonly #databases: readonly Disk[]
+  readonly #createsReserves: boolean
   #current: Disk | undefined
 
-  constructor (components: DisksComponents, databaseFolders: readonly string[]) {
+  constructor (components: DisksComponents, { databaseFolders = [], createsReserves = true }: ReserveOptions) {
+    this.#createsReserves = createsReserves
     const { fs, clock } = this.#components = components
     this.#databases = databaseFolders.map((folder) => new Disk({ folder, check: async () => {} }, fs, clock))
   }
@@ -153,7 +162,7 @@ export class Disks {
     const stored = this.total('live') + this.total('dead')
     const isDue = ({ failure, needsReserve, appended, packSize }: Disk): boolean =>
       failure === undefined && (needsReserve || Math.max(stored, appended) >= packSize)
-    if (!this.all.some(isDue)) return []
+    if (!this.#createsReserves || !this.all.some(isDue)) return []
     const disks = firstOfEachDevice([...this.#writable, ...this.#databases])
     for (const disk of disks) disk.needsReserve = true
     return disks

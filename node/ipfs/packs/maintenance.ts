@@ -32,15 +32,14 @@ export class Maintenance {
     const { index, disks } = this.#context
     const failed = [...index.packs.values()].filter(({ isPresent, state }) => isPresent && state.failure !== undefined)
     const free = disks.all.reduce((sum, { isWritable, capacity }) => sum + (isWritable ? capacity : 0), 0)
+    const stuck = disks.present.filter(({ settings, totals }) => settings.isDraining === true && totals.live > free)
     return [
       ...disks.all.flatMap(({ failure, writeFailure }) => (failure ?? writeFailure)?.message ?? []),
       ...disks.present.filter(({ isPaused }) => isPaused).map(({ folder }) =>
         `the disk of ${folder} is full, and deleting a pack freed no space. Delete snapshots of its file system`
       ),
-      ...disks.present.filter(({ settings, totals }) => settings.isDraining === true && totals.live > free).map((
-        disk
-      ) =>
-        `the other disks have no space for the blocks in ${disk.folder}. Add a disk, or remove pins and run "ipfs gc"`
+      ...stuck.map(({ folder }) =>
+        `the other disks have no space for the blocks in ${folder}. Add a disk, or remove pins and run "ipfs gc"`
       ),
       ...failed.slice(0, 1).map(({ path, state }) =>
         `cannot compact ${path}${failed.length > 1 ? ` and ${failed.length - 1} more` : ''}: `

@@ -12,7 +12,7 @@ import { Admission } from './admission.ts'
 import type { ScanProgress } from './audit.ts'
 import type { CompactionContext } from './compaction.ts'
 import type { DiskSettings } from './disk.ts'
-import { Disks } from './disks.ts'
+import { Disks, type ReserveOptions } from './disks.ts'
 import { type FileSystem, nodeFileSystem } from './file-system.ts'
 import { deadBy, Maintenance } from './maintenance.ts'
 import { PackIndex } from './pack-index.ts'
@@ -36,12 +36,10 @@ export interface PackComponents {
   readonly onDamage?: DamageHandler | undefined
 }
 
-export interface PackOptions extends AbortOptions {
+export interface PackOptions extends AbortOptions, ReserveOptions {
   readonly storageMax: bigint
   /** Whether `sync` waits until the blocks would survive a power loss. @default true */
   readonly sync?: boolean | undefined
-  /** Folders on the disks of the peer's databases, which also get a reserve. @default none */
-  readonly databaseFolders?: readonly string[] | undefined
   /** Reports the progress of the scans in `open`. */
   readonly onProgress?: ScanProgress | undefined
 }
@@ -73,7 +71,7 @@ export class PackBlocks implements BlockStorage {
   #isDeleting = false
   #reportedLoss: PackWriter['lastLoss']
 
-  private constructor (components: PackComponents, { storageMax, sync = true, databaseFolders = [] }: PackOptions) {
+  private constructor (components: PackComponents, { storageMax, sync = true, ...reserves }: PackOptions) {
     const { log, fs = nodeFileSystem, clock = systemClock } = components
     this.storageMax = storageMax
     this.#waitsForSync = sync
@@ -86,7 +84,7 @@ export class PackBlocks implements BlockStorage {
         // A running upload may have skipped blocks that were on this disk.
         writer.lastLoss = { error }
       })
-    const disks = new Disks({ fs, log, clock, onLoss, onChange: requestAudit }, databaseFolders)
+    const disks = new Disks({ fs, log, clock, onLoss, onChange: requestAudit }, reserves)
     const index = new PackIndex(components.index, async () => await disks.releaseReserves())
     const now = (): number => monotonicTime(clock)
     const shared = { fs, index, disks, log, now, signal: this.#tasks.signal, onDamage, requestAudit }

@@ -52,7 +52,11 @@ export async function convertStore (
     fs: nodeFolderSystem,
     openRecords: async (path) => await openLevelStore(path, { writeBufferSize: 4 << 20 }),
     openPacks: async (records) =>
-      await openPacks(store, { disks, records, reserves, log }, { storageMax: unlimited, onProgress })
+      await openPacks(
+        store,
+        { disks, records, reserves, log },
+        { storageMax: unlimited, createsReserves: false, onProgress }
+      )
   }, target).catch(async (cause: unknown) => {
     if (cause instanceof IndexDamagedError) await deleteIndex(store)
     throw new Error(`${errorText(cause)}. To continue or to go back, run \`store convert\` again`, { cause })

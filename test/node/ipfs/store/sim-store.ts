@@ -170,7 +170,7 @@ export class SimStore {
         log: silentLogger.forComponent('packs'),
         newPackId: seededPackIds(this.#dice.number)
       },
-      { storageMax: 64n * 8000n }
+      { storageMax: 64n * 8000n, createsReserves: false }
     )
   }
 
