@@ -129,6 +129,12 @@ async function startedAfter (pid: number, path: string): Promise<boolean> {
 /** Time allowed for the creator of a lock file to write its content, in ms. */
 const writeGracePeriod = 50
 
+/**
+ * Without the flush, a power loss leaves an empty file, like that of a Go peer. It would count as held if any file system
+ * has a locked file with the same inode number.
+ */
+const writeOptions = { flag: 'wx', mode: 0o600, flush: true } as const
+
 const lockName = 'cluster.lock'
 
 /** Paths of the locks that this process holds. */
@@ -153,7 +159,7 @@ export async function lockFile (path: string): Promise<FolderLock> {
   const content = JSON.stringify({ pid: process.pid, started: await startOf(process.pid) })
   if (held.has(path)) throw new FolderLockedError(path, 'someone else has the lock')
   try {
-    await writeFile(temporary, content, { flag: 'wx', mode: 0o600 })
+    await writeFile(temporary, content, writeOptions)
     await chownToFolder(dirname(temporary), [basename(temporary)])
     for (let attempt = 0;; attempt++) {
       try {
@@ -198,7 +204,7 @@ async function linkOrWrite (source: string, path: string, content: string): Prom
     if (codeOf(error) === 'EEXIST') throw error
     // Fall back to a plain write after any error, because file systems without hard links report different error codes.
     // If the error had another cause, this write fails too.
-    await writeFile(path, content, { flag: 'wx', mode: 0o600 })
+    await writeFile(path, content, writeOptions)
   }
 }
 

@@ -1,7 +1,9 @@
 /** Power losses of a real daemon on ext4, while it adds files, removes them and compacts its packs. */
 import { randomInt } from 'node:crypto'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, type TestContext } from 'vitest'
+import { readIfExists } from '../../../../node/system/files.ts'
 import { request, type Server } from '../../support/servers.ts'
 import { addFile, createOnDisk, lostFiles, packPaths, removeFile, type StoredFile } from './store.ts'
 
@@ -55,6 +57,8 @@ async function losePower (test: TestContext, sync: boolean): Promise<StoredFile[
   for (let round = 0; round < rounds && lost.length === 0; round++) {
     await workUntilKilled(server, files)
     disk.cutPower()
+    // An empty lock file can be mistaken for that of a running Go peer.
+    expect(await readIfExists(join(server.folder, 'cluster.lock'))).not.toBe('')
     await server.start()
     // A store that is still scanning its packs would look as if it had lost everything.
     await request(server, '/storage')
