@@ -70,7 +70,7 @@ const withProcesses = [
 ]
 /** The tests of `node` that spend 5 s or more on real connections, disks and timers. */
 const withLongWaits = [
-  'node/{peer,http/slow-clients,http/uploads,ipfs/store-damage,rewards/community,settings/settings}',
+  'node/{peer,http/slow-clients,http/uploads,ipfs/store-damage,settings/settings}',
   'node/transport/{bitswap,bulk,hostile-member,libp2p,relay,transport,webrtc}'
 ]
 const withModuleMocks = ['node/commands/ctl/get']
@@ -84,9 +84,9 @@ const slow = [
   'node/ipfs/packs/faults',
   'node/ipfs/store/*',
   'chaos/content/packs',
-  'node/{member-list,private-links,raft,rewards/cheats,rewards/rewards,upload-tokens}',
-  'e2e/servers/{access,disks,faults,full-disk,repair,safety,space,store-disk}',
-  'interop/{kubo/removals,website}',
+  'node/{member-list,private-links,raft,rewards/cheats,rewards/community,rewards/rewards,upload-tokens}',
+  'e2e/servers/{access,disks,faults,full-disk,repair,safety,space,store-disk,three-peers}',
+  'interop/{kubo/ipfs-proxy,kubo/removals,website}',
   'chaos/processes/*'
 ]
 
@@ -139,7 +139,7 @@ export const suites: readonly Suite[] = [
       ...withProcesses,
       ...withLongWaits,
       'interop/{kubo/*,reverse-proxies}',
-      'e2e/servers/{scrub,three-peers}'
+      'e2e/servers/scrub'
     ],
     exclude: slow,
     sharesModules: true
