@@ -1,5 +1,5 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import type { PeerDiscoveryEvents } from '@libp2p/interface'
+import type { Connection, PeerDiscoveryEvents } from '@libp2p/interface'
 import { TypedEventEmitter } from '@libp2p/interface'
 import { noise } from '@libp2p/noise'
 import { preSharedKey } from '@libp2p/pnet'
@@ -252,6 +252,7 @@ it('pubsub recovers if the first connection is aborted just as its gossip stream
   const [one, other] = [await newMember(), await newMember()]
   await start(one, other)
   const expectDelivery = subscribed(one, other)
+  const negotiated = Promise.withResolvers<Connection>()
   const aborted = Promise.withResolvers<void>()
   other.node.addEventListener('connection:open', ({ detail: first }) => {
     const newStream = first.newStream.bind(first)
@@ -259,16 +260,19 @@ it('pubsub recovers if the first connection is aborted just as its gossip stream
     first.newStream = async (...args) => {
       const stream = await newStream(...args)
       if (!stream.protocol.startsWith('/meshsub/')) return stream
-      await one.node.dial(address(other), { force: true })
-      await vi.waitFor(() => expect(other.node.getConnections()).toHaveLength(2))
-      first.abort(new Error('a duplicate connection'))
-      await vi.waitFor(() => expect(one.node.getConnections()).toHaveLength(1))
-      aborted.resolve()
+      // A heartbeat can open a second gossip stream, so this can run twice.
+      negotiated.resolve(first)
+      await aborted.promise
       return stream
     }
   }, { once: true })
   await one.connect(address(other))
-  await aborted.promise
+  const first = await negotiated.promise
+  await one.node.dial(address(other), { force: true })
+  await vi.waitFor(() => expect(other.node.getConnections()).toHaveLength(2))
+  first.abort(new Error('a duplicate connection'))
+  await vi.waitFor(() => expect(one.node.getConnections()).toHaveLength(1))
+  aborted.resolve()
   await expectDelivery(1)
 })
 
