@@ -92,6 +92,19 @@ const dataKey = 0x0a
 export const hasPbLinks = ({ cid, bytes }: Block): boolean => cid.code === dagPb.code && bytes[0] !== dataKey
 
 /**
+ * Returns true if the `Data` field fills the whole block, which leaves no room for links. It needs only the first 5
+ * bytes. If they are unverified, damage to a node with links would have to produce both the tag and the exact length.
+ */
+export function isPbLeaf (start: Uint8Array, size = start.length): boolean {
+  let length = 0
+  for (const [index, byte] of start.subarray(1, 5).entries()) {
+    length += (byte & 0x7f) * 128 ** index
+    if (byte < 0x80) return start[0] === dataKey && index + 2 + length === size
+  }
+  return false
+}
+
+/**
  * Pushes the children of `value` onto the stack so that the first child is on top. Does not use spread syntax, because
  * the number of children may exceed the maximum number of function arguments.
  */

@@ -1,9 +1,8 @@
 /** Scans a sealed pack, and gives each intact record an entry unless its block has another intact copy. */
 import { backoffTime } from '../../../src/async/backoff.ts'
 import { asError, errorText } from '../../../src/component.ts'
-import { blockKey, matchesCid } from '../../../src/ipfs/block.ts'
+import { blockKey, isPbLeaf, matchesCid } from '../../../src/ipfs/block.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
-import { isPbLeaf } from '../../../src/ipfs/space/block-info.ts'
 import type { PackContext } from './context.ts'
 import { type OpenFile, readRange, withFile, writeAll } from './file-system.ts'
 import { type Entry, isSameLocation, type Location } from './index-values.ts'

@@ -142,3 +142,7 @@ export const linksOnly = (storage: BlockStorage): BlockStorage =>
         ? new Uint8Array()
         : await storage.get(cid)
   })
+
+/** Returns the size of a stored block, or 0 if it is missing. */
+export const storedSize = async (storage: BlockStorage, cid: CID): Promise<number> =>
+  (storage.peek === undefined ? (await storage.get(cid))?.length : (await storage.peek(cid))?.size) ?? 0

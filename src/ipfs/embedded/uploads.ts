@@ -8,10 +8,9 @@ import { LruMap } from '../../collections/bounded-map.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { Clock } from '../../component.ts'
 import { timeSince } from '../../component.ts'
-import { mayHaveLinks } from '../block.ts'
+import { isPbLeaf, mayHaveLinks } from '../block.ts'
 import { nodeOf } from '../dag/dag-walk.ts'
 import type { Block } from '../ipfs.ts'
-import { isPbLeaf } from '../space/block-info.ts'
 
 /** Time in ms for which the blocks of a finished upload count as recently stored. */
 const putGrace = 60_000

@@ -4,11 +4,11 @@ import { forEachConcurrently } from '../../async/concurrently.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import { type AbortOptions, errorText } from '../../component.ts'
 import { blockKey } from '../block.ts'
+import { storedSize } from '../embedded/block-storage.ts'
 import type { Sweep } from '../embedded/gc-guard.ts'
 import { type GcComponents, mark, type Root, visitStored } from '../embedded/gc.ts'
 import type { ErasedContent } from '../ipfs.ts'
 import { type Bin, binLifetime } from './bin.ts'
-import { storedSize } from './block-info.ts'
 
 export interface CollectionComponents extends GcComponents {
   readonly bin: Bin

@@ -2,11 +2,10 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { createHash } from 'node:crypto'
-import { blockKey, matchesCid } from '../../../src/ipfs/block.ts'
+import { blockKey, isPbLeaf, matchesCid } from '../../../src/ipfs/block.ts'
 import type { BlockStorage, DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
 import { StorageFullError } from '../../../src/ipfs/errors.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
-import { isPbLeaf } from '../../../src/ipfs/space/block-info.ts'
 import type { ProcessState } from '../simulation/process-state.ts'
 
 /** `deleted` is the product's doing, `unsynced` is a power loss, and `damaged` is any injected fault of the disk. */

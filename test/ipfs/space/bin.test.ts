@@ -1,8 +1,8 @@
 import * as dagPb from '@ipld/dag-pb'
 import fc from 'fast-check'
 import { expect, it, vi } from 'vitest'
+import { isPbLeaf } from '../../../src/ipfs/block.ts'
 import { day } from '../../../src/ipfs/space/bin.ts'
-import { isPbLeaf } from '../../../src/ipfs/space/block-info.ts'
 import { collect } from '../../contract/values.ts'
 import { chunks, file, folder, TestStore } from './test-store.ts'
 
