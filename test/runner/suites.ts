@@ -56,11 +56,11 @@ const portable = [
 /** The tests of `node` that start daemons or other programs, or that need root or kubo. */
 const withProcesses = [
   'node/{drain,readiness,sharing,stop}',
-  'node/apis/{nftstorage-client,openapi-requests}',
+  'node/apis/nftstorage-client',
   'node/commands/{completion,follow,golden,pinswarm,streams,usage}',
   'node/commands/ctl/{add,add-options,editing,encryption,health-replication,hosts,lists,progress,publish/*}',
-  'node/commands/service/{daemon,join,reload,tokens}',
-  'node/folder/{foreign-store,lock,no-hard-links,owner}',
+  'node/commands/service/{daemon,join,tokens}',
+  'node/folder/{lock,no-hard-links,owner}',
   'node/http/listen',
   'node/ipfs/{disk-space,file-blocks,helia,helia-members}',
   'node/ipfs/kubo/{adder,codecs,corruption,gc,kubo,network,stalls}',
@@ -71,13 +71,14 @@ const withProcesses = [
 /** The tests of `node` that spend 5 s or more on real connections, disks and timers. */
 const withLongWaits = [
   'node/{peer,http/slow-clients,http/uploads,ipfs/store-damage,settings/settings}',
+  'node/{apis/rest-api,commands/service/service,http/server,ipfs/store-disk}',
   'node/transport/{bitswap,bulk,hostile-member,libp2p,relay,transport,webrtc}'
 ]
 const withModuleMocks = ['node/commands/ctl/get']
 
 /** Long runs, the shell blocks of the docs, and the tests that plant bugs in the simulators. */
 const slow = [
-  'node/gateway-memory',
+  'node/{apis/openapi-requests,commands/service/reload,folder/foreign-store,gateway-memory}',
   'node/commands/ctl/access',
   'node/{commands/service,transport}/invitations',
   'node/project/{bench,container,docs-shell,pack-builds,raft-builds,replication-builds}',
@@ -86,7 +87,7 @@ const slow = [
   'chaos/content/packs',
   'node/{member-list,private-links,raft,rewards/cheats,rewards/community,rewards/rewards,upload-tokens}',
   'e2e/servers/{access,disks,faults,full-disk,repair,safety,space,store-disk,three-peers}',
-  'interop/{kubo/ipfs-proxy,kubo/removals,website}',
+  'interop/{kubo/ipfs-proxy,kubo/keeps-pins,kubo/removals,website}',
   'chaos/processes/*'
 ]
 
