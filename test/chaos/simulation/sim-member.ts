@@ -117,6 +117,8 @@ export class SimMember<Ipfs extends SimIpfs> {
     this.#peer = peer
     this.#services = services
     await this.#cleanup
+    // The peer may have been stopped meanwhile. It would then run beside its successor.
+    if (this.#peer !== peer) return
     try {
       await peer.start()
       for (const service of services) if (this.#peer === peer) await service.start()
