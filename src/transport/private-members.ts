@@ -3,12 +3,12 @@
 /** Library versions known to have these properties. A test checks that they match package.json. */
 export const testedVersions = {
   '@libp2p/circuit-relay-v2': '4.2.13',
-  '@libp2p/gossipsub': '17.2.2',
+  '@libp2p/gossipsub': '17.2.9',
   '@libp2p/tcp': '11.0.30',
   '@libp2p/webrtc': '6.0.33',
   '@libp2p/websockets': '10.1.21',
   '@libp2p/yamux': '8.0.3',
-  libp2p: '3.5.2'
+  libp2p: '3.6.2'
 } as const
 
 /**

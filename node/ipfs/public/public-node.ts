@@ -32,7 +32,7 @@ import { isLoopback, isRelayed, withoutPeer } from '../../../src/transport/addre
 import { noRandomWalk } from '../../../src/transport/libp2p/full-services.ts'
 import { datastoreOf } from '../../../src/transport/libp2p/node.ts'
 import { boundDatastore } from '../../../src/transport/libp2p/patches/bounded-datastore.ts'
-import { leftoverTimers } from '../../../src/transport/libp2p/patches/leftover-timers.ts'
+import { clearLeftoverTimers } from '../../../src/transport/libp2p/patches/leftover-timers.ts'
 import { muxer } from '../../../src/transport/libp2p/patches/yamux-window.ts'
 import { ownAddresses } from '../../../src/transport/own-addresses.ts'
 import { noiseCrypto } from '../../transport/noise-crypto.ts'
@@ -180,7 +180,6 @@ export async function openPublicNode (
   const guard = addressGuard([...settings.listenMultiaddress.filter(isRelayed), ...settings.bootstrap])
   const libp2p = await listen(key, guard, settings, log)
   for (const line of publicNetworkNotice(settings)) log.info('%s', line)
-  const endTimers = leftoverTimers(libp2p)
   const clock = systemClock
   const tasks = new TaskGroup({ clock, log })
   setMaxListeners(0, tasks.signal)
@@ -209,7 +208,7 @@ export async function openPublicNode (
     await tasks.stop(new Error('the public IPFS node has stopped'))
     http.close()
     await libp2p.stop()
-    endTimers()
+    clearLeftoverTimers(libp2p)
   }
   let stopping: Promise<void> | undefined
   return { libp2p, settings, http, routers, suggest, stop: async () => await (stopping ??= stop()) }

@@ -21,7 +21,7 @@ import { RetainedAddresses } from '../retained-addresses.ts'
 import type { AddressBook, ByteStream, KnownPeer, PubSub, StreamHandlerOptions, Transport } from '../transport.ts'
 import type { PeerNode } from './node.ts'
 import { createNode } from './node.ts'
-import { leftoverTimers } from './patches/leftover-timers.ts'
+import { clearLeftoverTimers } from './patches/leftover-timers.ts'
 import { PeerBans } from './peer-bans.ts'
 import { GossipPubSub } from './pubsub.ts'
 import { StreamWatch } from './stream-limits.ts'
@@ -112,7 +112,6 @@ class NodeTransport implements Libp2pTransport {
   /** The connections on which the remote peer has responded. */
   readonly #identified = new WeakSet<object>()
   readonly #tasks = new TaskGroup()
-  readonly #clearTimers: () => void
 
   constructor (
     node: PeerNode,
@@ -120,7 +119,6 @@ class NodeTransport implements Libp2pTransport {
     { watch, bans, discoveries, log, clock }: NodeTransportComponents
   ) {
     this.node = node
-    this.#clearTimers = leftoverTimers(node)
     this.#retained = new RetainedAddresses(node)
     this.#wrapper = node.services.dataConnections
     this.#log = log
@@ -219,7 +217,7 @@ class NodeTransport implements Libp2pTransport {
     await Promise.all([this.#autoDialer.stop(), this.#dialler.stop()])
     await this.node.stop()
     await this.#tasks.idle()
-    this.#clearTimers()
+    clearLeftoverTimers(this.node)
   }
 
   addresses (): readonly Multiaddr[] {

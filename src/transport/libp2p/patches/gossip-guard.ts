@@ -54,7 +54,7 @@ interface Rpc {
 
 interface Internals {
   createInboundStream: (peer: PeerId, stream: Stream) => void
-  pipePeerReadStream: (peer: PeerId, source: AsyncIterable<Frame>) => Promise<void>
+  pipePeerReadStream: (peer: PeerId, inbound: { source: AsyncIterable<Frame> }) => Promise<void>
   handleReceivedRpc: (from: PeerId, rpc: Rpc) => Promise<void>
   /** Returns false if there is no stream to the peer. */
   sendRpc: (to: string, rpc: Rpc) => boolean
@@ -159,13 +159,14 @@ export class GossipGuard {
       create(peer, stream)
       intake = undefined
     }
-    inner.pipePeerReadStream = async (peer, source) => {
-      await read(
-        peer,
-        intake === undefined ? source : intake.frames(source, async (bytes) => {
+    inner.pipePeerReadStream = async (peer, inbound) => {
+      // Keep the same object, because gossipsub compares it with the peer's current stream after an error.
+      if (intake !== undefined) {
+        inbound.source = intake.frames(inbound.source, async (bytes) => {
           await this.#wait(this.#limitsOf(peer).bytes, bytes)
         })
-      )
+      }
+      await read(peer, inbound)
     }
   }
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest'
-import { leftoverTimers } from '../../../../src/transport/libp2p/patches/leftover-timers.ts'
+import { clearLeftoverTimers } from '../../../../src/transport/libp2p/patches/leftover-timers.ts'
 
 it('clears the timers of a stopped node and prevents new ones', async () => {
   const stopped = vi.fn()
@@ -7,11 +7,10 @@ it('clears the timers of a stopped node and prevents new ones', async () => {
   const debounced = (): (() => void) & { readonly stop: () => void } => Object.assign(() => set(), { stop: stopped })
   const addressManager = { _updatePeerStoreAddresses: debounced() }
   const identifyPush = { _push: debounced() }
-  const end = leftoverTimers({ components: { addressManager }, services: { identifyPush } })
   addressManager._updatePeerStoreAddresses()
   identifyPush._push()
   expect(set).toHaveBeenCalledTimes(2)
-  end()
+  clearLeftoverTimers({ components: { addressManager }, services: { identifyPush } })
   expect(stopped).toHaveBeenCalledTimes(2)
   addressManager._updatePeerStoreAddresses()
   identifyPush._push()
