@@ -2,8 +2,8 @@
  * Imports files, directories and symbolic links as UnixFS, with the same CIDs and output order as the Go
  * implementation.
  */
+import { unixfs } from '@helia/unixfs'
 import type { ImporterOptions, ImportResult } from 'ipfs-unixfs-importer'
-import { importer } from 'ipfs-unixfs-importer'
 import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { DecodeError } from '../errors.ts'
@@ -197,11 +197,9 @@ export class UnixFsImport {
       await file.put({ cid, bytes })
       return cid
     }
-    // `addAll` of @helia/unixfs only forwards to this importer, and would add all its other commands to the tab bundle.
-    // The cast is safe, because the importer passes each block as one array.
-    for await (
-      const { cid, size } of importer([{ content }], { put } as never, importerOptions(this.#options, file))
-    ) return { cid, size: Number(size) }
+    // The cast is safe, because `addAll` only writes, and passes each block as one array.
+    const results = unixfs({ blockstore: { put } as never }).addAll([{ content }], importerOptions(this.#options, file))
+    for await (const { cid, size } of results) return { cid, size: Number(size) }
     throw new Error('the UnixFS importer returned no result for a file')
   }
 
