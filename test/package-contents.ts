@@ -70,12 +70,12 @@ for (const decode of [decodeConfig, decodeJoinLink]) try { decode('#join=?') } c
   assert.match(stacks, /src\/config\/decode\.ts:\d+[^]*src\/join\/join-link\.ts:\d+/)
 }
 
-/** Checks that the SBOM is valid, and lists every package that a source map names. */
+/** Checks that the SBOM is valid, lists every package that a source map names, and notes the substitutions. */
 async function checkSbom (dist: string): Promise<void> {
   const text = await readFile(join(dist, 'sbom.cdx.json'), 'utf8')
   assert.equal(await new JsonStrictValidator(Version.v1dot6).validate(text), null)
   const { components, dependencies } = JSON.parse(text) as {
-    readonly components: ReadonlyArray<{ readonly group?: string, readonly name: string, readonly purl: string }>,
+    readonly components: ReadonlyArray<{ readonly group?: string, readonly name: string, readonly pedigree?: object }>,
     readonly dependencies: ReadonlyArray<{ readonly ref: string, readonly dependsOn: readonly string[] }>
   }
   const mapped = new Set<string>()
@@ -88,6 +88,8 @@ async function checkSbom (dist: string): Promise<void> {
   assert.ok(mapped.size > 100, 'failed to find the packages in the source maps')
   assert.deepEqual([...mapped].filter((name) => !listed.has(name)), [])
   assert.ok(listed.has('preact') && !listed.has('vitest'), 'the SBOM must cover the dashboard, and no test tool')
+  const substituted = components.filter(({ pedigree }) => pedigree !== undefined).map(({ name }) => name)
+  assert.deepEqual(substituted, ['ssdp', 'classic-level', 'helia'])
   const libp2p = dependencies.find(({ ref }) => ref.startsWith('pkg:npm/libp2p@'))
   assert.ok(libp2p?.dependsOn.some((ref) => ref.startsWith('pkg:npm/%40libp2p/peer-store@')))
   process.stdout.write(`the SBOM lists ${components.length} packages\n`)

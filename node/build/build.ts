@@ -14,9 +14,9 @@ import { build as buildForBrowsers } from 'vite'
 import { browserPlugins } from './browser-plugins.ts'
 import { leanSourceMap } from './lean-source-map.ts'
 import { notice } from './licenses.ts'
-import { lightHelia, lightHeliaForBrowsers } from './light-helia.ts'
 import { packagesOf, readPackage } from './packages.ts'
 import { sbom } from './sbom.ts'
+import { levelFolder, substitutionsForNode } from './substitutions.ts'
 import { isCurrent, recordBuild, wholePackage } from './up-to-date.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -28,29 +28,12 @@ const ctl = 'ipfs-cluster-ctl'
 const addons = /^(?:node-datachannel|classic-level\/binding\.js)(?:\/|$)/
 /** Also matches multiformats, which stays external so that pinswarm and the application use the same CID class. */
 const externals = new RegExp(`${addons.source}|^multiformats(?:/|$)`)
-/** classic-level's JavaScript is bundled; its binaries are copied to dist/prebuilds. */
-const level = { folder: join(root, 'node_modules/classic-level'), binding: join(root, 'node/build/level-binding.cjs') }
-
-/** The ssdp package requires its own package.json at run time, so the build inlines that file. */
-const ssdp = { path: /\/@achingbrain\/ssdp\/dist\/src\/ssdp\.js$/, manifest: "req('../../package.json')" }
 
 const bundledModules = new Set<string>()
 const bundled = (external: RegExp): Plugin => ({
   name: 'bundled',
   setup: (builder) => {
     builder.onResolve({ filter: external }, ({ path }) => ({ path, external: true }))
-    builder.onResolve(
-      { filter: /^\.\/binding$/ },
-      ({ importer }) => dirname(importer) === level.folder ? { path: level.binding } : undefined
-    )
-    builder.onLoad({ filter: ssdp.path }, async ({ path }) => {
-      const [code, manifest] = await Promise.all([
-        readFile(path, 'utf8'),
-        readFile(join(path, '../../../package.json'), 'utf8')
-      ])
-      if (!code.includes(ssdp.manifest)) throw new Error(`${path} has changed: cannot inline its package.json`)
-      return { contents: code.replace(ssdp.manifest, () => `(${manifest})`) }
-    })
     builder.onEnd(({ metafile }) => {
       for (const path of Object.keys(metafile?.inputs ?? {})) bundledModules.add(join(root, path))
     })
@@ -72,7 +55,7 @@ const forNode: BuildOptions = {
   splitting: true,
   format: 'esm',
   target: 'es2024',
-  plugins: [lightHelia, bundled(externals)],
+  plugins: [substitutionsForNode, bundled(externals)],
   metafile: true,
   legalComments: 'none',
   logLevel: 'warning',
@@ -100,7 +83,7 @@ async function buildDaemon (): Promise<void> {
     outdir: join(dist, 'chunks'),
     outExtension: { '.js': '.cjs' },
     entryPoints: ['node/bin/daemon.ts'],
-    plugins: [lightHelia, bundled(addons)],
+    plugins: [substitutionsForNode, bundled(addons)],
     format: 'cjs',
     splitting: false,
     supported: { 'dynamic-import': false },
@@ -144,7 +127,7 @@ async function buildBrowserEntries (): Promise<void> {
     root,
     configFile: false,
     logLevel: 'warn',
-    plugins: [lightHeliaForBrowsers, ...browserPlugins(), bundledForBrowsers],
+    plugins: [...browserPlugins(), bundledForBrowsers],
     define: { 'process.env.NODE_ENV': '"production"' },
     build: {
       lib: { entry: { ...entries, web: 'web/index.ts' }, formats: ['es'] },
@@ -168,7 +151,7 @@ async function buildSelfContained (): Promise<void> {
     root,
     configFile: false,
     logLevel: 'warn',
-    plugins: [lightHeliaForBrowsers, ...browserPlugins(), bundledForBrowsers],
+    plugins: [...browserPlugins(), bundledForBrowsers],
     build: {
       outDir: dist,
       emptyOutDir: false,
@@ -213,7 +196,7 @@ async function buildPackage (): Promise<void> {
   await rm(dist, { recursive: true, force: true })
   await Promise.all([
     buildTypes(),
-    cp(join(level.folder, 'prebuilds'), join(dist, 'prebuilds'), { recursive: true }),
+    cp(join(levelFolder, 'prebuilds'), join(dist, 'prebuilds'), { recursive: true }),
     build({
       ...forNode,
       entryPoints: { ...entries, node: 'node/index.ts', ...programs(peers) },
@@ -228,7 +211,7 @@ async function buildPackage (): Promise<void> {
     buildForBrowsers({
       configFile: join(root, 'vite.config.ts'),
       logLevel: 'warn',
-      plugins: [lightHeliaForBrowsers, bundledForBrowsers]
+      plugins: [bundledForBrowsers]
     })
   ])
   for (const name of [...peers, ctl]) await chmod(join(dist, 'bin', `${name}.js`), 0o755)

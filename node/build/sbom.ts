@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Package } from './packages.ts'
+import { substitutionNotes } from './substitutions.ts'
 
 const purlOf = ({ name, version }: Package): string =>
   `pkg:npm/${name.replace('@', '%40')}@${encodeURIComponent(version)}`
@@ -14,7 +15,9 @@ function componentOf (item: Package, type: 'application' | 'library'): object {
   const { version, description, license } = item
   // SPDX operators are uppercase, but some packages write `MIT or MPL-2.0`.
   const licenses = typeof license === 'string' ? [{ expression: license.replaceAll(' or ', ' OR ') }] : undefined
-  return { type, 'bom-ref': purlOf(item), group, name, version, description, licenses, purl: purlOf(item) }
+  const notes = substitutionNotes[item.name]
+  const pedigree = notes === undefined ? undefined : { notes }
+  return { type, 'bom-ref': purlOf(item), group, name, version, description, licenses, purl: purlOf(item), pedigree }
 }
 
 /** Returns the folder that Node.js loads a package from, when a module in the folder `from` imports it. */

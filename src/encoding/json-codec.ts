@@ -3,8 +3,6 @@
  *
  * By default, decoders accept the output of older and newer peers: a missing scalar, list or map gets its zero value, as
  * in Go, and unknown fields and choices are accepted. Strict decoding, which is for requests, rejects all of these.
- *
- * Browser builds omit `doc` properties and `about()` calls (see node/build/strip-docs.ts).
  */
 import { DecodeError, InvalidValueError } from '../errors.ts'
 import { formatTime, timeOf } from './go/json-time.ts'

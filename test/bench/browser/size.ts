@@ -3,7 +3,7 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { build } from 'vite'
+import { build, type Plugin } from 'vite'
 import { browserPlugins } from '../../../node/build/browser-plugins.ts'
 
 const root = join(import.meta.dirname, '../../..')
@@ -26,16 +26,16 @@ export interface Sizes {
 
 /**
  * Builds the peer and dashboard bundles in a temporary folder, and returns their gzipped sizes in bytes. The
- * dashboard's size excludes the peer code bundled into it.
+ * dashboard's size excludes the peer code bundled into it. `plugins` run after the project's own.
  */
-export async function bundleSizes (): Promise<Sizes> {
+export async function bundleSizes (plugins: Plugin[] = []): Promise<Sizes> {
   const folder = await mkdtemp(join(tmpdir(), 'pinswarm-sizes-'))
   try {
     await build({
       root,
       configFile: false,
       logLevel: 'error',
-      plugins: browserPlugins(),
+      plugins: [...browserPlugins(), ...plugins],
       build: {
         outDir: join(folder, 'peer'),
         emptyOutDir: true,
@@ -47,6 +47,7 @@ export async function bundleSizes (): Promise<Sizes> {
     await build({
       configFile: join(root, 'vite.config.ts'),
       logLevel: 'error',
+      plugins,
       build: { outDir: join(folder, 'dashboard'), emptyOutDir: true }
     })
     const peer = await gzippedBelow(join(folder, 'peer'))
