@@ -42,7 +42,6 @@ import type { ListSigner } from '../src/membership/list-signer.ts'
 import { pubsubMonitor } from '../src/monitor/pubsub-monitor.ts'
 import { newMeasures } from '../src/observations/measures.ts'
 import type { Rewards } from '../src/rewards/rewards.ts'
-import { statelessTracker } from '../src/tracker/stateless.ts'
 import { isWebRtcDirect } from '../src/transport/addresses.ts'
 import { Bootstrap } from '../src/transport/dial/bootstrap.ts'
 import { createLibp2pTransport, type Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
@@ -258,8 +257,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         logger
       },
       peerOptions(config),
-      (components) => new Replication(components),
-      statelessTracker
+      (components) => new Replication(components)
     )
     await stack.start(peer, abort)
 

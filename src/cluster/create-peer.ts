@@ -1,4 +1,3 @@
-import { statelessTracker } from '../tracker/stateless.ts'
 import type { PeerComponents, PeerOptions } from './components.ts'
 import { Replication } from './durability/replication.ts'
 import { ClusterPeer, type Peer } from './peer.ts'
@@ -9,6 +8,5 @@ export const createPeer = (components: PeerComponents, options: PeerOptions): Pe
     components,
     options,
     (parts) =>
-      parts.options.replicationRepair && parts.options.lightPeer === undefined ? new Replication(parts) : undefined,
-    statelessTracker
+      parts.options.replicationRepair && parts.options.lightPeer === undefined ? new Replication(parts) : undefined
   )

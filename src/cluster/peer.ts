@@ -24,7 +24,7 @@ import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import { version } from '../version.ts'
-import { assemblePeer, type PeerServices, type ReplicationFactory, type TrackerFactory } from './assembly/assembly.ts'
+import { assemblePeer, type PeerServices, type ReplicationFactory } from './assembly/assembly.ts'
 import type { Cluster, ClusterEvents, RemoveOptions } from './cluster.ts'
 import type { PeerComponents, PeerContext, PeerOptions } from './components.ts'
 import { removePeer } from './durability/remove-peer.ts'
@@ -68,14 +68,9 @@ export class ClusterPeer implements Peer {
   #state: 'new' | 'started' | 'stopped' = 'new'
   #starting: Promise<void> = Promise.resolve()
 
-  constructor (
-    components: PeerComponents,
-    options: PeerOptions,
-    replicate?: ReplicationFactory,
-    track?: TrackerFactory
-  ) {
+  constructor (components: PeerComponents, options: PeerOptions, replicate?: ReplicationFactory) {
     this.#components = components
-    this.#parts = assemblePeer(components, options, replicate, track)
+    this.#parts = assemblePeer(components, options, replicate)
   }
 
   /** The peer's components, for services that are built on top of the peer, such as rewards. */

@@ -21,7 +21,6 @@ import { matchesFilter, trackerStatusBits } from '../pin/status.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
 import type { Store } from '../store/store.ts'
 import type { Transport } from '../transport/transport.ts'
-import { bulkWork } from './bulk-work.ts'
 import type { Keeper, KeeperComponents } from './keeper.ts'
 import { keepAllocated } from './keeper.ts'
 import type { LightOptions } from './light/light-keeper.ts'
@@ -90,8 +89,7 @@ export interface StatelessTrackerOptions {
   /**
    * Creates the `Keeper`, which limits the stored pins to a storage budget. Pass the result of `keepWithin`. A pin
    * that does not fit has the status `pin_error` if it is allocated to this peer, and `remote` if its replication
-   * factor is -1. The caller supplies this function so that the budget code stays out of the browser bundle. A light
-   * peer ignores this option. If it is omitted, there is no limit.
+   * factor is -1. A light peer ignores this option. If it is omitted, there is no limit.
    */
   readonly share?: ((components: KeeperComponents) => Keeper) | undefined
   /**
@@ -105,11 +103,7 @@ export interface StatelessTrackerOptions {
 export const statelessTracker = (
   components: StatelessTrackerComponents,
   options: StatelessTrackerOptions = {}
-): PinTracker => new StatelessTracker(components, options, bulkWork)
-
-/** Creates a tracker without `bulkWork`, which then stays out of the browser bundle. */
-export const basicTracker = (components: StatelessTrackerComponents, options: StatelessTrackerOptions): PinTracker =>
-  new StatelessTracker(components, options)
+): PinTracker => new StatelessTracker(components, options)
 
 const recoverableBits = trackerStatusBits.pin_error | trackerStatusBits.unexpectedly_unpinned
 
@@ -136,8 +130,7 @@ class StatelessTracker implements PinTracker {
       priorityPinMaxRetries = 5,
       share = keepAllocated,
       light
-    }: StatelessTrackerOptions,
-    bulk?: typeof bulkWork
+    }: StatelessTrackerOptions
   ) {
     this.#components = components
     this.#clock = components.clock ?? systemClock
@@ -194,7 +187,6 @@ class StatelessTracker implements PinTracker {
         reports: this.#reports,
         reclaimer: this.#reclaimer,
         retention: this.#retention,
-        bulk,
         onEnded: (operation, result) => {
           this.#listing.ended(operation, result)
         },

@@ -12,10 +12,11 @@ import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { Pin } from '../pin/pin.ts'
 import { isAllocatedTo, isEverywhere, pinWith } from '../pin/pin.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
-import type { BulkWork, bulkWork } from './bulk-work.ts'
 import type { Keeper } from './keeper.ts'
+import { Leftovers } from './leftovers.ts'
 import type { Operation, OperationState, OperationType } from './operation.ts'
 import type { Operations } from './operations.ts'
+import { pinAllOf, PinBatcher } from './pin-batcher.ts'
 import type { Reports } from './reports.ts'
 import { RetainedError, type Retention } from './retention.ts'
 import type { SpaceReclaimer } from './space-reclaimer.ts'
@@ -34,8 +35,6 @@ export interface WorkersComponents {
   readonly reports: Reports
   readonly reclaimer: SpaceReclaimer
   readonly retention: Retention
-  /** If omitted, each operation makes its own IPFS call. */
-  readonly bulk?: typeof bulkWork | undefined
   /** Called when a pin or unpin has completed. */
   readonly onEnded: (operation: Operation, result: 'pinned' | 'unpinned') => void
   /**
@@ -66,14 +65,19 @@ export class Workers {
   readonly #components: WorkersComponents
   readonly #options: WorkersOptions
   readonly #stalls: Stalls
-  readonly #bulk: BulkWork | undefined
+  readonly #leftovers: Leftovers
+  /** Only set if the connector can pin several CIDs in one call. */
+  readonly #batcher: PinBatcher | undefined
 
   constructor (components: WorkersComponents, options: WorkersOptions) {
     this.#components = components
     this.#options = options
     this.#stalls = new Stalls(components, options.concurrentPins)
-    this.#bulk = components.bulk?.({
+    this.#leftovers = new Leftovers(components)
+    const pinAll = pinAllOf(components.connector, components.keeper)
+    this.#batcher = pinAll && new PinBatcher({
       ...components,
+      pinAll,
       wanted: async (operation) => await this.#wanted(operation),
       keeps: (pin) => components.keeper.has(pin.cid.toString()),
       pinned: (operation) => {
@@ -98,7 +102,7 @@ export class Workers {
   enqueue (type: OperationType, pin: Pin): OperationState | undefined {
     const now = this.#components.clock.now()
     const { priorityPinMaxAge, priorityPinMaxRetries } = this.#options
-    if (type === 'remote') this.#bulk?.leftovers.add(pin.cid)
+    if (type === 'remote') this.#leftovers.add(pin.cid)
     else this.#components.retention.forget(pin.cid)
     return this.#components.operations.enqueue(type, pin, {
       now,
@@ -153,7 +157,7 @@ export class Workers {
    * `takesNewest` then starts at its end, so that a new pin does not wait until all of them have been tried.
    */
   async #work (type: OperationType, signal: AbortSignal, takesNewest = false): Promise<void> {
-    const batcher = type === 'pin' ? this.#bulk?.batcher : undefined
+    const batcher = type === 'pin' ? this.#batcher : undefined
     const order = (): QueueOrder => !this.#stalls.isFull ? 'deferred' : takesNewest ? 'newest' : 'oldest'
     for (;;) {
       const operation = await this.#components.operations.take(type, signal, batcher?.gather, order)
@@ -176,9 +180,9 @@ export class Workers {
       const pin = await this.#wanted(operation)
       if (
         operation.type === 'remote'
-        && await this.#bulk?.leftovers.hasNothing(operation, this.#components.operations.waiting('remote'), {
+        && await this.#leftovers.hasNothing(operation, this.#components.operations.waiting('remote'), {
           signal: stopped
-        }) === true
+        })
       ) {
         this.#ended(operation, undefined)
         return

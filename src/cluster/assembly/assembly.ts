@@ -14,7 +14,7 @@ import { pubsubMonitor } from '../../monitor/pubsub-monitor.ts'
 import { createRpcClient } from '../../rpc/client.ts'
 import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
-import { basicTracker } from '../../tracker/stateless.ts'
+import { statelessTracker } from '../../tracker/stateless.ts'
 import type {
   PeerAdderComponents,
   PeerComponents,
@@ -62,17 +62,13 @@ export interface PeerServices {
   readonly startables: readonly Startable[]
 }
 
-/** Creates the replication service. The caller supplies it, so that the service stays out of the browser bundle. */
+/** Creates the service that repairs and reports replication. Tabs have none. */
 export type ReplicationFactory = (components: ReplicationComponents) => Replication | undefined
-
-/** Creates the pin tracker. Servers pass `statelessTracker`, parts of which stay out of the browser bundle. */
-export type TrackerFactory = typeof basicTracker
 
 export function assemblePeer (
   components: PeerComponents,
   chosen: PeerOptions,
-  replicate?: ReplicationFactory,
-  track: TrackerFactory = basicTracker
+  replicate?: ReplicationFactory
 ): PeerServices {
   if (components.informers.length === 0) throw new InvalidConfigError('informer', 'no informers are passed')
   const { transport, bootstrap, addressBook, services = [], tracing, logger = silentLogger } = components
@@ -94,7 +90,7 @@ export function assemblePeer (
     }
   }
   const handlers: RpcHandlers = {}
-  const { context, metrics, holders } = createContext(components, resolveOptions(chosen), hooks, handlers, track)
+  const { context, metrics, holders } = createContext(components, resolveOptions(chosen), hooks, handlers)
   const { connector, consensus, monitor, options, tracker } = context
   if (!options.followerMode) consensus.attach?.(context)
 
@@ -215,8 +211,7 @@ function createContext (
   components: PeerComponents,
   options: ResolvedPeerOptions,
   hooks: PinsetHooks,
-  local: RpcHandlers,
-  track: TrackerFactory
+  local: RpcHandlers
 ): { readonly context: PeerContext, readonly metrics: MetricsPublisher, readonly holders: Holders } {
   const { transport, store, tracing, clock = systemClock, logger = silentLogger, random = Math.random } = components
   const self = transport.peerId
@@ -230,7 +225,7 @@ function createContext (
   const metrics = new MetricsPublisher({ self, options, connector, consensus, monitor, clock, log })
   const identity = (): PingValue => metrics.identity
   const holders = new Holders({ monitor, rpc, clock, random, log })
-  const tracker = track(
+  const tracker = statelessTracker(
     {
       peerId: self,
       pinset: consensus.log.pinset,
