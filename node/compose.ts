@@ -26,7 +26,6 @@ import { Scrub } from '../src/cluster/tasks/scrub.ts'
 import type { PeerTracing } from '../src/cluster/traced-components.ts'
 import { type AbortOptions, type ComponentLogger, systemClock } from '../src/component.ts'
 import type { Config } from '../src/config/config.ts'
-import { createCrdtConsensus } from '../src/consensus/crdt/crdt-consensus.ts'
 import { RaftConsensus } from '../src/consensus/raft/raft-consensus.ts'
 import { HeadRelay } from '../src/crdt-map/relay/head-relay.ts'
 import type { RelayHost } from '../src/crdt-map/relay/relay.ts'
@@ -227,8 +226,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
           raft === undefined
             ? libp2pCrdt(
               { ...shared, hooks: recorder.hooks(hooks), monitor, store, exchange, stateBlocks, measures, relay },
-              crdtOptions(config),
-              createCrdtConsensus
+              crdtOptions(config)
             )
             : new RaftConsensus(
               {

@@ -11,7 +11,6 @@ import { tabUnpins } from '../src/cluster/editing/tab-unpins.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
 import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
 import { type AbortOptions, type ComponentLogger, errorText, systemClock } from '../src/component.ts'
-import { createLightCrdtConsensus } from '../src/consensus/crdt/crdt-consensus.ts'
 import { bitswapExchange } from '../src/exchange/bitswap.ts'
 import { ContentExchange } from '../src/exchange/content.ts'
 import { ServedBlocks } from '../src/exchange/served-blocks.ts'
@@ -148,8 +147,7 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
       consensus: ({ hooks }) =>
         libp2pCrdt(
           { transport, logger, hooks: recorder.hooks(hooks), monitor, store: state, exchange, stateBlocks },
-          { clusterName: link.clusterName, trustedPeers: link.trustedPeers },
-          createLightCrdtConsensus
+          { clusterName: link.clusterName, trustedPeers: link.trustedPeers }
         ),
       informers: [...link.allowLightPeers ? [informers.disk()] : [], informers.pinqueue()],
       allocator: balancedAllocator(),

@@ -1,9 +1,9 @@
 import { systemClock } from '../../component.ts'
 import type { Consensus } from '../../consensus/consensus.ts'
-import type {
-  CrdtConsensus,
-  CrdtConsensusComponents,
-  CrdtConsensusOptions
+import {
+  type CrdtConsensusComponents,
+  type CrdtConsensusOptions,
+  createCrdtConsensus
 } from '../../consensus/crdt/crdt-consensus.ts'
 import type { ServedBlocks } from '../../exchange/served-blocks.ts'
 import type { Libp2pTransport } from '../../transport/libp2p/libp2p.ts'
@@ -22,10 +22,9 @@ export interface Libp2pCrdtComponents extends
 /** Creates a CRDT consensus that replicates over a libp2p transport. */
 export function libp2pCrdt (
   { transport, stateBlocks, ...components }: Libp2pCrdtComponents,
-  options: CrdtConsensusOptions,
-  create: (components: CrdtConsensusComponents, options: CrdtConsensusOptions) => CrdtConsensus
+  options: CrdtConsensusOptions
 ): Consensus {
-  const consensus = create({
+  const consensus = createCrdtConsensus({
     ...components,
     peerId: transport.peerId,
     pubsub: transport.pubsub,

@@ -37,7 +37,7 @@ import type {
 import { HeadsRequester } from './heads-requester.ts'
 import { createMetricPeerset } from './metric-peerset.ts'
 import { pinRules } from './pin-rules.ts'
-import { crdtReconciliation, ifUnchanged, passiveReconciliation } from './reconciliation.ts'
+import { crdtReconciliation, ifUnchanged } from './reconciliation.ts'
 import { createTrust } from './trust.ts'
 
 export interface CrdtConsensusComponents {
@@ -118,13 +118,7 @@ export interface CrdtConsensus extends Consensus {
 export const createCrdtConsensus = (
   components: CrdtConsensusComponents,
   options: CrdtConsensusOptions = {}
-): CrdtConsensus => new MerkleCrdtConsensus(components, options, crdtReconciliation)
-
-/** Creates the consensus of a peer that runs no reconciler, whose write path then stays out of the browser bundle. */
-export const createLightCrdtConsensus = (
-  components: CrdtConsensusComponents,
-  options: CrdtConsensusOptions
-): CrdtConsensus => new MerkleCrdtConsensus(components, options, passiveReconciliation)
+): CrdtConsensus => new MerkleCrdtConsensus(components, options)
 
 class MerkleCrdtConsensus implements CrdtConsensus {
   readonly name = 'crdt'
@@ -139,11 +133,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
   readonly #ready = Promise.withResolvers<void>()
   #headsRequester: HeadsRequester | undefined
 
-  constructor (
-    components: CrdtConsensusComponents,
-    options: CrdtConsensusOptions,
-    reconcile: typeof crdtReconciliation
-  ) {
+  constructor (components: CrdtConsensusComponents, options: CrdtConsensusOptions) {
     const { monitor, peerId, hooks, logger, tracer, onTrusted } = components
     const trust = createTrust(peerId, options.trustedPeers ?? '*', {
       onTrusted,
@@ -195,7 +185,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
         await this.#map.settled(cid && cidKey(cid))
       },
       pinset,
-      reconciliation: reconcile(this.#map, pinset)
+      reconciliation: crdtReconciliation(this.#map, pinset)
     }
   }
 

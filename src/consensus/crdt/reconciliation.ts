@@ -19,23 +19,6 @@ import { ContestedKeys } from './contested-keys.ts'
 export const ifUnchanged = (pin: Pin) => (now: Pin | undefined): boolean =>
   now !== undefined && equals(encodePin(now), encodePin(pin))
 
-/** The access of a peer that runs no reconciler: it only reads the versions of a pin. */
-export const passiveReconciliation = (map: CrdtMap<Pin>): Reconciliation => ({
-  async elements (cid: string, { signal }: AbortOptions = {}): Promise<readonly PinElement[]> {
-    signal?.throwIfAborted()
-    const key = cidKey(CID.parse(cid))
-    const elements = (await map.liveValues(key)).map((value) => {
-      const pin = pinOf(key, value)
-      return pin && { pin: pinToJson(asStored(pin)), marked: isMarked(value) }
-    })
-    // A key whose winner cannot be decoded is not in the pinset.
-    return elements[0] === undefined ? [] : elements.filter((element) => element !== undefined)
-  },
-  async *contested () {},
-  write: async () => false,
-  onForeignWrite: () => () => {}
-})
-
 export function crdtReconciliation (map: CrdtMap<Pin>, pinset: PinsetReader): Reconciliation {
   const contested = new ContestedKeys(map)
   const listeners = new Set<() => void>()
@@ -49,7 +32,16 @@ export function crdtReconciliation (map: CrdtMap<Pin>, pinset: PinsetReader): Re
     reloaded: () => contested.reset()
   })
   return {
-    ...passiveReconciliation(map),
+    async elements (cid: string, { signal }: AbortOptions = {}): Promise<readonly PinElement[]> {
+      signal?.throwIfAborted()
+      const key = cidKey(CID.parse(cid))
+      const elements = (await map.liveValues(key)).map((value) => {
+        const pin = pinOf(key, value)
+        return pin && { pin: pinToJson(asStored(pin)), marked: isMarked(value) }
+      })
+      // A key whose winner cannot be decoded is not in the pinset.
+      return elements[0] === undefined ? [] : elements.filter((element) => element !== undefined)
+    },
     async *contested (options: AbortOptions = {}): AsyncGenerator<string> {
       for (const key of await contested.list(options)) {
         // The key of an undecodable pin need not be a CID.

@@ -1,7 +1,4 @@
-/**
- * The interface between a map and the relay of its signed head announcements (head-relay.ts). The relay is
- * passed in, so that browser tabs do not bundle it.
- */
+/** The interface between a map and the relay of its signed head announcements (head-relay.ts). Tabs have no relay. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { Clock, Logger, Startable } from '../../component.ts'
