@@ -7,7 +7,7 @@ import { inventoryRoutes } from '../src/api/routes/inventory.ts'
 import { nameRoutesFor } from '../src/api/routes/names.ts'
 import { libp2pCrdt } from '../src/cluster/assembly/libp2p-crdt.ts'
 import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
-import { tabUnpins } from '../src/cluster/editing/tab-unpins.ts'
+import { unpinJournal } from '../src/cluster/editing/unpin-journal.ts'
 import { ipfsSources } from '../src/cluster/ipfs/ipfs-sources.ts'
 import { ClusterPeer, type Peer } from '../src/cluster/peer.ts'
 import { type AbortOptions, type ComponentLogger, errorText, systemClock } from '../src/component.ts'
@@ -201,7 +201,8 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
         void announce({ isLeaving: true })
       }
     })
-    for (const part of [peer, tabUnpins(peer.context), recorder, keepAddresses(state, transport, log), life, search]) {
+    const journal = unpinJournal(peer.context)
+    for (const part of [peer, journal, recorder, keepAddresses(state, transport, log), life, search]) {
       await stack.start(part, abort)
     }
 

@@ -1,7 +1,6 @@
 /** Edits pins, publishes names, and restores or erases removed pins. Browser tabs do not include this service. */
 import { TaskGroup } from '../../async/task-group.ts'
 import { errorText } from '../../component.ts'
-import { StoredPinset } from '../../pinset/stored-pinset.ts'
 import { timingFor } from '../../replication/timing.ts'
 import type { PinEditorFactory } from '../components.ts'
 import { clockLead } from '../members/clock-skew.ts'
@@ -18,7 +17,7 @@ import { setPins } from './pin-set.ts'
 import { RemovalLog, type RemovalLogOptions } from './removal-log.ts'
 import { removedPins, restorePins } from './restore.ts'
 import { localContent } from './stored-content.ts'
-import { UnpinJournal } from './unpin-journal.ts'
+import { unpinJournal } from './unpin-journal.ts'
 
 const expiryInterval = 3_600_000
 
@@ -33,10 +32,7 @@ export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): 
   const removals = new RemovalLog(peer, options)
   const initialSync = new InitialSync(peer)
   const components = { ...peer, removals }
-  const { pinset } = peer.consensus.log
-  const journal = pinset instanceof StoredPinset
-    ? new UnpinJournal({ ...components, initialSync, records: pinset.records })
-    : undefined
+  const journal = unpinJournal({ ...components, initialSync })
   const pruner = new VersionPruner(peer, keepsVersion)
   const names = upload && nameService({ ...peer, upload })
   const placement = new ImportPlacement(peer)
@@ -55,10 +51,10 @@ export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): 
       })
       const { scan } = timingFor(peer.options.replicationGracePeriod)
       tasks.repeat('removing old versions', scan, async (abort) => await pruner.run(abort))
-      tasks.spawn('resuming unpins', async (abort) => await journal?.run(abort))
+      await journal.start()
     },
     stop: async () => {
-      await tasks.stop()
+      await Promise.all([tasks.stop(), journal.stop()])
       await removals.flush()
     },
     unpinned: (pin) => {

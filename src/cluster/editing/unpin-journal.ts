@@ -4,17 +4,20 @@
  * it never applies to a later pin of the CID. The records of the removal log have neither property.
  *
  * <ns>/x/u/<sequence number><key>  the record for the removal log; empty if the pin moved to other peers
+ * <ns>/x/u<key>                    empty; a removal that a tab of 0.4.0 has recorded
  */
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../async/concurrently.ts'
+import { TaskGroup } from '../../async/task-group.ts'
 import { Wakeable } from '../../async/wakeable-sleep.ts'
-import type { AbortOptions } from '../../component.ts'
+import type { AbortOptions, Startable } from '../../component.ts'
 import { errorText, timeSince } from '../../component.ts'
 import type { RemovedPin } from '../../pin/editing.ts'
 import { keyToCid } from '../../pin/keys.ts'
 import type { Pin } from '../../pin/pin.ts'
-import { isAllocatedTo } from '../../pin/pin.ts'
+import { isAllocatedTo, pinWith } from '../../pin/pin.ts'
 import { keyOfEntry } from '../../pinset/pin-view.ts'
+import { StoredPinset } from '../../pinset/stored-pinset.ts'
 import type { ItemChange } from '../../records/effects.ts'
 import type { Records } from '../../records/records.ts'
 import type { StoreOperation } from '../../store/store.ts'
@@ -24,10 +27,15 @@ import type { InitialSync } from './initial-sync.ts'
 import { trackAgain } from './local-unpin.ts'
 import { decodeRemoval, encodeRemoval, type RemovalLog } from './removal-log.ts'
 
-interface Components extends PeerContext {
+export interface UnpinJournalComponents extends PeerContext {
+  /** The log of removed pins, which the journal completes after a crash. Tabs have none. */
+  readonly removals?: RemovalLog | undefined
+  /** Keeps the removals that a new peer replays out of that log. */
+  readonly initialSync?: InitialSync | undefined
+}
+
+interface Components extends UnpinJournalComponents {
   readonly records: Records<Pin>
-  readonly removals: RemovalLog
-  readonly initialSync: InitialSync
 }
 
 interface Entry {
@@ -47,7 +55,23 @@ const busyDelay = 1000
 const concurrency = 32
 const batchSize = 250
 
-export class UnpinJournal {
+/**
+ * Creates the journal. Call this before the consensus starts, and start the result after it. A custom consensus has no
+ * journal, because the batches of its pinset are not accessible.
+ */
+export function unpinJournal (components: UnpinJournalComponents): Startable {
+  const { pinset } = components.consensus.log
+  const journal = pinset instanceof StoredPinset
+    ? new UnpinJournal({ ...components, records: pinset.records })
+    : undefined
+  const tasks = new TaskGroup(components, 'warn')
+  return {
+    start: async () => tasks.spawn('resuming unpins', async (abort) => await journal?.run(abort)),
+    stop: async () => await tasks.stop()
+  }
+}
+
+class UnpinJournal {
   readonly #components: Components
   readonly #prefix: string
   readonly #sleeper: Wakeable
@@ -57,7 +81,6 @@ export class UnpinJournal {
   /** Sweeps continue after this key. Entries before it are checked again every `pinRecoverInterval`. */
   #cursor: string
 
-  /** Must be called before the consensus starts. */
   constructor (components: Components) {
     this.#components = components
     this.#cursor = this.#prefix = `${components.records.layout.indexes}u/`
@@ -87,9 +110,11 @@ export class UnpinJournal {
   }
 
   #record ({ key, item, removed, replaced }: Omit<ItemChange<Pin>, 'isChanged'>, batch: StoreOperation[]): void {
-    const { self, clock, initialSync } = this.#components
+    const { self, clock, connector, initialSync, removals } = this.#components
     const before = removed ?? replaced
-    if (before === undefined || initialSync.isReplayed(before)) return
+    if (before === undefined || initialSync?.isReplayed(before) === true) return
+    // Without a removal log, only stored content needs an entry.
+    if (removals === undefined && connector.mayHold?.(before.cid) === false) return
     if (item !== undefined && (!isAllocatedTo(before, self) || isAllocatedTo(item, self))) return
     const removedAt = Math.floor(clock.now())
     this.#sequence = Math.max(this.#sequence + 1, removedAt * 1000)
@@ -109,21 +134,19 @@ export class UnpinJournal {
         signal?.throwIfAborted()
         yield chunk.slice(at, at + batchSize).map(([name, value]) => {
           const key = keyOfEntry(name)
-          return { name, cid: keyToCid(key), removed: decodeRemoval(key, value) }
+          const cid = keyToCid(key)
+          const isOfOldTab = name === this.#prefix + key.slice(1)
+          return { name, cid, removed: isOfOldTab ? { pin: pinWith(cid), removedAt: 0 } : decodeRemoval(key, value) }
         })
       }
     }
   }
 
-  /** Queues all entries, oldest first, and completes the removal log, whose last writes a crash may have prevented. */
+  /** Queues all entries, oldest first. */
   async #replay (abort: AbortOptions): Promise<void> {
     const { removals } = this.#components
     for await (const entries of this.#entries(abort)) {
-      await removals.flush()
-      const known = await Promise.all(entries.map(async ({ cid }) => await removals.get(cid, abort)))
-      for (const [at, { removed }] of entries.entries()) {
-        if (removed && removed.removedAt > (known[at]?.removedAt ?? -1)) removals.add(removed.pin, removed.removedAt)
-      }
+      if (removals !== undefined) await completeLog(removals, entries, abort)
       await this.#queue(entries, abort)
     }
     this.#isReplayed = true
@@ -148,7 +171,7 @@ export class UnpinJournal {
       })
       const { done, failed, queued } = Object.groupBy(entries, (entry) => states.get(entry) ?? 'queued')
       if (done !== undefined) {
-        await removals.flush()
+        await removals?.flush()
         await connector.syncUnpins?.()
         await records.store.batch(done.map(({ name }) => ({ type: 'del', key: name })))
       }
@@ -173,5 +196,14 @@ export class UnpinJournal {
     if (pin === undefined || pin.type === 'meta-pin' || isAllocatedTo(pin, self)) return 'done'
     // The tracker retries this unpin until the new holders have the content.
     return await connector.pinStatus(pin, abort).catch(() => undefined) === 'unpinned' ? 'done' : 'moving'
+  }
+}
+
+/** Adds the removals whose write to the log a crash has prevented. */
+async function completeLog (removals: RemovalLog, entries: readonly Entry[], abort: AbortOptions): Promise<void> {
+  await removals.flush()
+  const known = await Promise.all(entries.map(async ({ cid }) => await removals.get(cid, abort)))
+  for (const [at, { removed }] of entries.entries()) {
+    if (removed && removed.removedAt > (known[at]?.removedAt ?? -1)) removals.add(removed.pin, removed.removedAt)
   }
 }

@@ -2,7 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { Replication } from '../../../src/cluster/durability/replication.ts'
 import { pinEditor } from '../../../src/cluster/editing/pin-editor.ts'
-import { tabUnpins } from '../../../src/cluster/editing/tab-unpins.ts'
+import { unpinJournal } from '../../../src/cluster/editing/unpin-journal.ts'
 import { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { Scrub } from '../../../src/cluster/tasks/scrub.ts'
 import { type Clock, silentLogger } from '../../../src/component.ts'
@@ -13,7 +13,6 @@ import { ServerConnector } from '../../../src/ipfs/space/server-connector.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
 import { PrivateLinks } from '../../../src/private-links/private-links.ts'
 import { keepWithin } from '../../../src/tracker/budget/budget-keeper.ts'
-import { statelessTracker } from '../../../src/tracker/stateless.ts'
 import { collect } from '../../contract/values.ts'
 import { silentNetwork } from '../../doubles/silent-network.ts'
 import { Disk, FragileStore } from '../simulation/fragile-store.ts'
@@ -118,8 +117,7 @@ export class EmbeddedIpfs implements SimIpfs {
         scrubInterval,
         tracker: { share: budget === 0 ? undefined : keepWithin(budget) }
       },
-      (parts) => new Replication(parts),
-      statelessTracker
+      (parts) => new Replication(parts)
     )
     this.onCreated(peer)
     const ready = async (): Promise<void> => await peer.ready()
@@ -131,7 +129,7 @@ export class EmbeddedIpfs implements SimIpfs {
         scrub,
         this.#links,
         ...membership?.servicesOf(peer) ?? [],
-        ...this.unpinsLikeTab ? [tabUnpins(peer.context)] : []
+        ...this.unpinsLikeTab ? [unpinJournal(peer.context)] : []
       ]
     }
   }

@@ -1,9 +1,12 @@
 import { expect, it, vi } from 'vitest'
 import { addFormerPins } from '../../../src/cluster/former-pins.ts'
+import { cidKey } from '../../../src/pin/keys.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
+import { prefixRange } from '../../../src/store/store.ts'
 import { removedNames } from '../../cluster/editing/editing-cluster.ts'
 import { each } from '../../contract/ipfs-connector.ts'
 import { collect } from '../../contract/values.ts'
+import { untilAborted } from '../../contract/waiting.ts'
 import { FragileStore } from '../simulation/fragile-store.ts'
 import { editorOf, type Member } from './actions.ts'
 import { addArguments, createFile, type SimFile, uniqueFile } from './files.ts'
@@ -104,23 +107,62 @@ it('lists orphans without former pins, and drops them to the bin only with a syn
   })
 })
 
-it('completes the unpins that were pending when a tab closed, unless the pin is back', async () => {
-  const [removed, restored] = [await createFile(1, 'recursive'), await createFile(2, 'recursive')]
+/** Leaves all further unpins of a running peer pending. */
+function blockUnpins ({ ipfs }: Member): void {
+  ipfs.peer.context.connector.unpin = async (_, options) => await untilAborted(options)
+}
+
+const journalStore = ({ disk, life }: Member): FragileStore => new FragileStore(disk, life)
+const journalKeys = async (script: Script, member: Member): Promise<readonly string[]> =>
+  (await script.run(collect(journalStore(member).keys(prefixRange('/c/x/u/'))))).flat()
+
+it.each(['this release', '0.4.0'])(
+  'completes the pending unpins of a tab of %s, unless the pin is back',
+  async (by) => {
+    const [removed, restored] = [await createFile(1, 'recursive'), await createFile(2, 'recursive')]
+    await scripted({ peers: 2 }, async (script, a, tab) => {
+      const pins = async (): Promise<readonly string[]> =>
+        (await script.run(collect(tab.ipfs.peer.context.connector.pins()))).map(({ cid }) => cid.toString())
+      await script.restart(tab, () => tab.ipfs.unpinsLikeTab = true)
+      for (const file of [removed, restored]) await script.add(a, file)
+      await script.wait(minute)
+      blockUnpins(tab)
+      for (const { root } of [removed, restored]) await script.run(a.peer.unpin(root))
+      await script.wait(minute)
+      await script.add(a, restored)
+      await script.wait(minute)
+      expect(await pins()).toHaveLength(2)
+      if (by === '0.4.0') {
+        await script.run(
+          journalStore(tab).batch([
+            ...(await journalKeys(script, tab)).map((key) => ({ type: 'del', key } as const)),
+            ...[removed, restored].map(({ root }) => ({
+              type: 'put',
+              key: `/c/x/u${cidKey(root)}`,
+              value: new Uint8Array(0)
+            } as const))
+          ])
+        )
+      }
+      await script.restart(tab, () => {})
+      await script.wait(minute)
+      expect(await pins()).toEqual([restored.root.toString()])
+      expect(await journalKeys(script, tab)).toEqual([])
+    })
+  }
+)
+
+it('journals only the removals of the pins that a tab stores', async () => {
+  const [stored, elsewhere] = [await createFile(1, 'recursive'), await createFile(2, 'recursive')]
   await scripted({ peers: 2 }, async (script, a, tab) => {
-    const pins = async (): Promise<readonly string[]> =>
-      (await script.run(collect(tab.ipfs.peer.context.connector.pins()))).map(({ cid }) => cid.toString())
     await script.restart(tab, () => tab.ipfs.unpinsLikeTab = true)
-    for (const file of [removed, restored]) await script.add(a, file)
+    await script.add(a, stored)
+    await script.add(a, elsewhere, { ...factor(1), userAllocations: [a.peer.peerId] })
     await script.wait(minute)
-    tab.ipfs.peer.context.tracker.untrack = () => {}
-    for (const { root } of [removed, restored]) await script.run(a.peer.unpin(root))
+    blockUnpins(tab)
+    for (const { root } of [stored, elsewhere]) await script.run(a.peer.unpin(root))
     await script.wait(minute)
-    await script.add(a, restored)
-    await script.wait(minute)
-    expect(await pins()).toHaveLength(2)
-    await script.restart(tab, () => {})
-    await script.wait(minute)
-    expect(await pins()).toEqual([restored.root.toString()])
+    expect(await journalKeys(script, tab)).toEqual([expect.stringContaining(cidKey(stored.root))])
   })
 })
 
