@@ -8,8 +8,8 @@ import { blockKey } from '../block.ts'
 import { freeSpaceOf } from '../disk-space.ts'
 import { linksOnly } from '../embedded/block-storage.ts'
 import { type GcComponents, type Root, visitStored } from '../embedded/gc.ts'
-import type { HeliaComponents, HeliaOptions } from '../embedded/helia.ts'
-import { BatchingConnector } from '../embedded/single-block-pins.ts'
+import { type HeliaComponents, HeliaConnector, type HeliaOptions } from '../embedded/helia.ts'
+import { pinSingleBlocks } from '../embedded/single-block-pins.ts'
 import { StorageFullError } from '../errors.ts'
 import type {
   Block,
@@ -39,7 +39,7 @@ const restoreHold = 120_000
 const pruneTimeout = 5000
 const holdRemedy = 'uploads without a pin take up space for a day, or until `pinswarm ipfs gc`'
 
-export class ServerConnector extends BatchingConnector {
+export class ServerConnector extends HeliaConnector {
   readonly #bin: Bin
   /** The running time until which each upload without a pin, and each restore, is kept. */
   readonly #holds: RootValues
@@ -124,15 +124,18 @@ export class ServerConnector extends BatchingConnector {
     await this.#fit.run(pin, options, async (hooks) => await this.pinner.pin(pin, { ...options, ...hooks }))
   }
 
+  readonly pinSingleBlocks = async (pins: readonly Pin[], options: AbortOptions = {}): Promise<readonly boolean[]> => {
+    const { pinner, members, backend, clock } = this
+    const getLocal = async (cid: CID): Promise<Uint8Array | undefined> => await this.blockGetLocal(cid)
+    const isRefused = (cid: CID): boolean => this.#fit.isRefused(cid)
+    return await pinSingleBlocks({ pinner, members, backend, clock, getLocal, isRefused }, pins, options)
+  }
+
   protected override pinned (cid: CID): void {
     super.pinned(cid)
     this.#fit.forget(cid)
     this.#holds.delete(cid)
     this.#collector.reused()
-  }
-
-  protected override isBatchable (cid: CID): boolean {
-    return super.isBatchable(cid) && !this.#fit.isRefused(cid)
   }
 
   override async unpin (cid: CID, { isRemoved = false }: UnpinOptions = {}): Promise<void> {

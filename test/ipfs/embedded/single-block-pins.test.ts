@@ -2,8 +2,8 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
 import { MemoryBlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
 import type { MemberBlocks } from '../../../src/ipfs/embedded/remote-blocks.ts'
-import { BatchingConnector } from '../../../src/ipfs/embedded/single-block-pins.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { ServerConnector } from '../../../src/ipfs/space/server-connector.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { rawBlock, sampleDag } from '../../contract/ipfs-connector.ts'
@@ -17,7 +17,7 @@ function setup (fetchNow: MemberBlocks['fetchNow'], storage = new MemoryBlockSto
   const clock = new ManualClock()
   const members: MemberBlocks = { fetchNow, fetch: async (_, options) => await untilAborted(options) }
   const store = new MemoryStore()
-  const connector = new BatchingConnector({
+  const connector = new ServerConnector({
     storage,
     store,
     members,
@@ -43,8 +43,10 @@ it('pins only the single blocks that a peer has', async () => {
 
 it('does not pin a block that does not fit in the store', async () => {
   const block = await rawBlock('too large')
-  const { connector } = setup(from([block]), new MemoryBlockStorage(1n))
-  expect(await connector.pinSingleBlocks([pinWith(block.cid)])).toEqual([false])
+  const { connector, clock } = setup(from([block]), new MemoryBlockStorage(1n))
+  const pinning = connector.pinSingleBlocks([pinWith(block.cid)])
+  // A full store first waits for removals that may free space.
+  await expect.poll(async () => await Promise.race([pinning, clock.advance(1000)])).toEqual([false])
   expect(await collect(connector.pins())).toEqual([])
 })
 
