@@ -86,8 +86,8 @@ const notInTabs = (status: number, route: string): ApiResponse =>
   )
 
 /**
- * Creates the API for callers in the same process. It has no authentication and no CORS rules, which keeps that code
- * out of the browser bundle. Never serve it over a network.
+ * Creates the API for callers in the same process. It has no authentication and no CORS rules, so never serve it over
+ * a network.
  */
 export function createLocalApi (
   cluster: Cluster,

@@ -39,10 +39,7 @@ export interface Auth {
   readonly token: (user: string) => Promise<ApiResponse>
 }
 
-/**
- * A factory for the authenticator of an API. The factory is injected so that browser tabs, which do not authenticate
- * requests, do not bundle the authentication code.
- */
+/** Creates the authenticator of an API, which passes in its error format and its scoped tokens. */
 export type Login = (
   problem: Problem,
   options: { readonly tokens?: TokenGate | undefined, readonly clock: Clock }

@@ -1,7 +1,4 @@
-/**
- * The interface through which an API checks and enforces scoped tokens. It is injected so that browser tabs do not
- * bundle the token code.
- */
+/** The interface through which an API checks and enforces scoped tokens. */
 import type { Cluster } from '../../cluster/cluster.ts'
 import { scopedCluster } from './scoped-cluster.ts'
 import type { Grant, TokenSource } from './tokens.ts'

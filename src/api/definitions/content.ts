@@ -19,10 +19,9 @@ const ofFiles = {
   'Accept-Ranges': '`bytes` for a file or a block, otherwise `none`',
   'Content-Disposition': 'the requested file name'
 }
-const entries = () => ({ 'x-item-schema': ref('DirectoryEntry') })
+const entries = { 'x-item-schema': ref('DirectoryEntry') }
 
-/** A function, so that bundlers can drop it. */
-export const download = (): RouteDoc => ({
+export const download: RouteDoc = {
   summary: 'Download content from the cluster',
   path: { path: { description: 'a CID, optionally followed by a path', schema: text(undefined, { minLength: 1 }) } },
   parameters: [
@@ -57,8 +56,8 @@ export const download = (): RouteDoc => ({
       headers: { ...headers, ...ofFiles },
       content: {
         '*/*': {},
-        [directoryType]: entries(),
-        [`${directoryType}; status=line`]: entries(),
+        [directoryType]: entries,
+        [`${directoryType}; status=line`]: entries,
         [symlinkType]: { schema: text() },
         [rawType]: {},
         [carType]: {}
@@ -82,12 +81,12 @@ export const download = (): RouteDoc => ({
     500: 'failed to read the content',
     504: 'the content was not found within the timeout'
   }
-})
+}
 
 export const contentApi = define({
-  content: route('GET', '/ipfs/:path{.+}', ['read']).about(download()),
+  content: route('GET', '/ipfs/:path{.+}', ['read']).about(download),
   contentHead: route('HEAD', '/ipfs/:path{.+}', ['read']).about({
-    ...download(),
+    ...download,
     summary: 'Get the status code and headers of a download, without the body'
   })
 })

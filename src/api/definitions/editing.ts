@@ -54,7 +54,7 @@ const write = {
   'dry-run': flag.about('`true`: report the results without changing the pinset')
 }
 
-const removedFilters = () => selectionParameters.filter(({ name }) => name !== 'after')
+const removedFilters = selectionParameters.filter(({ name }) => name !== 'after')
 const unsupported = 'this peer has no pin editor'
 const failures = {
   400: 'invalid body or parameter, or not exactly one of `cids` and a filter',
@@ -92,7 +92,7 @@ export const editingApi = define({
   }).about({
     summary: 'List the pins that were removed in the last 30 days, latest first',
     returns: 'the pins, without the parts of sharded content',
-    parameters: removedFilters(),
+    parameters: removedFilters,
     failures: { 400: 'invalid parameter', 404: unsupported, 500: 'failed to read the records' }
   }),
   pinRestore: route('POST', '/pinset/restore', ['read', 'pin'], {
@@ -115,7 +115,7 @@ export const editingApi = define({
     summary: 'Add removed pins again, with their options',
     description: 'Each pin succeeds or fails on its own. An existing pin is never replaced.',
     returns: 'the result for each pin',
-    parameters: removedFilters(),
+    parameters: removedFilters,
     body: 'the CIDs, or an empty object',
     failures
   }),

@@ -6,11 +6,11 @@ import { define, route, type RouteDoc } from './definition.ts'
 const query = { version: optional(cid).about('read this version instead of the current one') }
 
 const described = (summary: string): RouteDoc => ({
-  ...download(),
+  ...download,
   summary,
   path: {},
   failures: {
-    ...download().failures,
+    ...download.failures,
     404: 'the name, the version or the path does not exist',
     409: 'a later release has written the name'
   }

@@ -118,12 +118,9 @@ async function nameContent (
   return (await serveContent(target, { ...context, query })).with([['Cache-Control', 'private, no-cache']])
 }
 
-/** A function, so that bundlers can drop these routes from browser tabs. */
-const serverRoutes = (): readonly RestRoute[] => [
+/** The routes of a server. */
+export const nameRoutes: readonly RestRoute[] = [
   ...nameRoutesFor(clusterNames),
   handle(nameContentApi.nameContent, nameContent),
   handle(nameContentApi.nameContentPath, nameContent)
 ]
-
-/** The routes of a server. */
-export const nameRoutes = /* @__PURE__ */ serverRoutes()

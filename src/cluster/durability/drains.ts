@@ -1,4 +1,4 @@
-/** Drains and removes peers. Only servers have this service, which keeps it out of the browser bundle. */
+/** Drains and removes peers. Only servers have this service. */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { Mutex } from '../../async/mutex.ts'

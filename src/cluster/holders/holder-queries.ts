@@ -1,4 +1,4 @@
-/** Asks peers about many pins at once. Only servers do that, so this is kept apart from `Holders`, which tabs use. */
+/** Asks peers about many pins at once, for a report or an edit. `Holders` collects the evidence for a single pin. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../async/concurrently.ts'

@@ -1,7 +1,4 @@
-/**
- * Resolves paths through dag-cbor and dag-json blocks. `walkPath` from ipfs-unixfs-exporter is not used, because it
- * would add a second UnixFS reader to the browser bundle.
- */
+/** Resolves paths through dag-cbor and dag-json blocks. */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagJson from '@ipld/dag-json'
 import { CID } from 'multiformats/cid'
