@@ -11,6 +11,7 @@ import { fileFormats } from '../../../src/rewards/views.ts'
 import { createPeerProcess, type PeerProcess } from '../../processes.ts'
 import { eventually } from '../../raft/processes.ts'
 import { addFor, rewardsAt } from '../../rewards/processes.ts'
+import { pack } from './archives.ts'
 
 const [version, program] = process.argv.slice(2)
 if (version === undefined || program === undefined) throw new Error('expected a version and its service program')
@@ -44,9 +45,8 @@ try {
     await writeFile(join(payer.folder, 'served', format), (await rewardsAt(payer).rewardsFile({ epoch, format })).text)
   }
   await payer.stop()
-  const archive = join(import.meta.dirname, `rewards-${version}.tar.gz`)
   const names = ['service.json', 'identity.json', 'rewards.json', 'leveldb', 'served']
-  execFileSync('tar', ['-czf', archive, '--numeric-owner', '-C', payer.folder, ...names])
+  await pack(`rewards-${version}`, payer.folder, names)
 } finally {
   for (const peer of [payer, ...owners]) {
     await peer.stop()

@@ -3,16 +3,14 @@
  *
  * Usage: node test/node/stored/make.ts VERSION PATH/TO/THAT/VERSION/dist/node.js
  */
-import type { CID } from 'multiformats/cid'
-import { execFileSync } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import type { createNodePeer, NodePeer } from '../../../node/peer.ts'
-import type { AddEntry } from '../../../src/adder/adder.ts'
-import { largeText, metadata, optionsFor, smallFiles, unpinnedText } from './content.ts'
+import { add, directoryEntries, file } from './add.ts'
+import { pack } from './archives.ts'
+import { largeText, optionsFor, unpinnedText } from './content.ts'
 
 const [version, entryPoint] = process.argv.slice(2)
 if (version === undefined || entryPoint === undefined) throw new Error('expected a version and its Node.js entry point')
@@ -26,18 +24,8 @@ async function start (): Promise<NodePeer> {
   return peer
 }
 
-const file = (path: string, text: string): AddEntry => ({ kind: 'file', path, content: new Blob([text]).stream() })
-
-async function add (peer: NodePeer, name: string, entries: readonly AddEntry[]): Promise<CID> {
-  let root: CID | undefined
-  for await (const { cid } of peer.add(entries, { pin: { name, metadata } })) root = cid
-  if (root === undefined) throw new Error(`adding ${name} returned no CID`)
-  while ((await peer.status(root)).peerMap.get(peer.peerId.toString())?.status !== 'pinned') await setTimeout(50)
-  return root
-}
-
 const first = await start()
-await add(first, 'directory', smallFiles.map(({ path, text }) => file(`directory/${path}`, text)))
+await add(first, 'directory', directoryEntries())
 const unpinned = await add(first, 'unpinned', [file('unpinned.txt', unpinnedText)])
 await first.stop()
 
@@ -47,5 +35,5 @@ await second.unpin(unpinned)
 await add(second, 'large', [file('large.txt', largeText)])
 await second.stop()
 
-execFileSync('tar', ['-czf', join(import.meta.dirname, `${version}.tar.gz`), '--numeric-owner', '-C', folder, '.'])
+await pack(version, folder)
 await rm(folder, { recursive: true })

@@ -1,8 +1,6 @@
 /** Opens the ledger and the payout files of a payer that a released version has run (`make-rewards.ts`). */
-import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import { createNodePeer } from '../../../node/peer.ts'
 import { readTerms } from '../../../src/rewards/policy.ts'
@@ -10,27 +8,18 @@ import { verifyPayout } from '../../../src/rewards/settle/verify-payout.ts'
 import { fileFormats } from '../../../src/rewards/views.ts'
 import { rewardsAt } from '../../rewards/processes.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
-import { optionsFor } from './content.ts'
+import { unpack } from './archives.ts'
+import { apiPorts, optionsFor, restUrl } from './content.ts'
 
 it.for(['0.2.0', '0.3.0'])(
   'reproduces the report and payout files of version %s, and keeps its rules',
   async (version) => {
-    const folder = await temporaryFolder()
-    await promisify(execFile)('tar', ['-xzf', join(import.meta.dirname, `rewards-${version}.tar.gz`), '-C', folder])
+    const folder = await unpack(`rewards-${version}`, await temporaryFolder())
     const read = async (...path: string[]): Promise<string> => await readFile(join(folder, ...path), 'utf8')
-    const anyPort = '/ip4/127.0.0.1/tcp/0'
-    const peer = await createNodePeer({
-      ...optionsFor(folder),
-      restApi: true,
-      environment: {
-        CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
-        CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
-        CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort
-      }
-    })
+    const peer = await createNodePeer({ ...optionsFor(folder), restApi: true, environment: apiPorts })
     onTestFinished(() => peer.stop())
     await peer.start()
-    const rewards = rewardsAt({ base: `http://127.0.0.1:${peer.restAddresses()[0]?.split('/')[4]}` })
+    const rewards = rewardsAt({ base: restUrl(peer) })
 
     const { epoch } = JSON.parse(await read('served', 'report')) as { epoch: number }
     for (const format of fileFormats) {
