@@ -21,7 +21,7 @@ async function expectComplete (peer: NodePeer): Promise<void> {
   await expectContent(peer)
 }
 
-it.for(['0.1.0', '0.2.0', '0.3.0'])(
+it.for(['0.1.0', '0.2.0', '0.3.0', '0.4.0'])(
   'keeps the pins and content of version %s through gc, a restart and both conversions',
   async (version) => {
     const folder = await unpack(version, await temporaryFolder())
