@@ -1,7 +1,6 @@
 /**
  * Dumps browser databases to JSON and loads them back. The JSON files in this folder hold the data of released
- * versions, and `stored.test.ts` opens them. To create such a file, run `makeStored` in a page of the released version
- * and save the result.
+ * versions, and `stored.test.ts` opens them. `save.ts` creates such a file.
  */
 import { openDB } from 'idb'
 import { base64pad } from 'multiformats/bases/base64'

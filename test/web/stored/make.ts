@@ -1,10 +1,9 @@
 /**
- * Generates a small storage fixture: an offline peer adds a file, pins and unpins. Works with both version 0.1.0 and
- * the current version.
+ * Generates a small storage fixture: an offline peer adds a file, pins and unpins. `save.ts` runs it in a page with
+ * the build of a released version.
  */
 import { multiaddr } from '@multiformats/multiaddr'
-import type { JoinLink } from '../../../web/index.ts'
-import { createWebPeer } from '../../../web/index.ts'
+import type { createWebPeer, JoinLink } from '../../../web/index.ts'
 import type { StoredDatabase } from './databases.ts'
 import { dump } from './databases.ts'
 
@@ -25,11 +24,15 @@ export const stored = {
 }
 const removed = 'QmPZ9gcCEpqKTo6aq61g2nXGUhM4iCL3ewB6LDXZCtioEB'
 
-export async function makeStored (store: string): Promise<readonly StoredDatabase[]> {
+export interface Release {
+  readonly createWebPeer: typeof createWebPeer
+}
+
+export async function makeStored (release: Release, store: string): Promise<readonly StoredDatabase[]> {
   // Report a small quota to keep the fixture small. The block storage reserves a fraction of the quota by writing
   // random bytes, and this quota limits them to 2 kB.
   navigator.storage.estimate = async () => ({ usage: 0, quota: 40_000 })
-  const peer = await createWebPeer({ store, join, name: 'red' })
+  const peer = await release.createWebPeer({ store, join, name: 'red' })
   await peer.start()
   const content = new Blob([stored.text])
   for await (
