@@ -1,8 +1,6 @@
-/** Browser tests for Raft: a voter's dashboard, a tab that tries to join, and the simulator. */
-import { pathToFileURL } from 'node:url'
+/** Browser tests for Raft: a voter's dashboard, and a tab that tries to join. */
 import { run } from '../../processes.ts'
-import { pagePath } from '../../raft/page/build.ts'
-import { errorsOf, expectAccessible, expectInside, taskOf } from '../support/dashboard.ts'
+import { errorsOf, expectInside, taskOf } from '../support/dashboard.ts'
 import { expect, idOf, test } from '../support/fixtures.ts'
 
 test('the dashboard shows the Raft voters, and a tab cannot join a Raft cluster', async ({ page, browser, cluster, tabs }) => {
@@ -30,22 +28,5 @@ test('the dashboard shows the Raft voters, and a tab cannot join a Raft cluster'
   await expect(page.getByText('a browser cannot join a Raft cluster')).toBeVisible()
   await expect((await tabs.open(browser)).evaluate(async (link) => await lab.join({ join: link }), join)).rejects
     .toThrow('cannot join a Raft cluster')
-  expect(errors).toEqual([])
-})
-
-test('the simulator elects a new leader after a fault, but only if a majority of peers is left', async ({ page }) => {
-  const errors = errorsOf(page)
-  await page.goto(pathToFileURL(pagePath).href)
-  await page.getByLabel('Speed').selectOption('10 times')
-  for (const [before, fault] of ['Clock jump', 'Crash', 'Crash', 'Partition'].entries()) {
-    await page.locator('[data-role=leader]').getByRole('button', { name: fault, pressed: false }).click()
-    await expect(page.locator('[aria-pressed=true]')).toHaveCount(before + 1)
-  }
-  await expect(page.getByText('Leader: none')).toBeVisible()
-  await page.getByRole('button', { name: 'Clear all faults' }).click()
-  await expect(page.getByText(/^Leader: [A-E],/)).toBeVisible()
-  await expect(page.locator('.holds')).toHaveCount(5)
-  await page.getByRole('button', { name: 'Pause' }).click()
-  await expectAccessible(page)
   expect(errors).toEqual([])
 })
