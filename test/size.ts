@@ -1,6 +1,6 @@
 /**
- * npm run size: measures the disk usage after `npm i` of the packed tarball. Fails if the usage exceeds `limit` (in MB)
- * or if one of the programs does not start.
+ * Measures the disk usage after `npm i` of the packed tarball. Fails if the usage exceeds `limit` (in MB) or if one of
+ * the programs does not start.
  */
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

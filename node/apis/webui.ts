@@ -19,8 +19,7 @@ const common: HeaderList = [
   ['X-Content-Type-Options', 'nosniff'],
   ['Referrer-Policy', 'no-referrer']
 ]
-const notBuilt =
-  'The dashboard is not built: run `npm run build:webui` in the pinswarm repository, then reload this page.\n'
+const notBuilt = 'The dashboard is not built: run `npm run build` in the pinswarm repository, then reload this page.\n'
 /** Returns true if the file name contains a content hash added by the build. */
 const isHashed = (path: string): boolean => /^assets\/.+-[\w-]{8}\.\w+$/.test(path)
 

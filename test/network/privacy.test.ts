@@ -1,4 +1,4 @@
-/** Runs `npm run test:privacy` with little content. */
+/** Runs `test/sharing/privacy-run/run.ts` with little content. */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'

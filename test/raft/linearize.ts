@@ -1,9 +1,9 @@
-/** `npm run raft:linearize`: checks that the pinset of a cluster of real processes is linearizable under faults. */
+/** Checks that the pinset of a cluster of real processes is linearizable under faults. */
 import { parseArgs } from 'node:util'
 import { checkHistory } from './history.ts'
 import { RaftProcesses } from './processes.ts'
 
-const usage = `npm run raft:linearize -- [--operations 30000] [--peers 3] [--seed 1] [--local-reads]
+const usage = `node test/raft/linearize.ts [--operations 30000] [--peers 3] [--seed 1] [--local-reads]
 
 Twelve clients pin, unpin and read on all peers of a Raft cluster while peers are killed, paused and partitioned.
 The history of each CID is then checked for linearizability. With --local-reads, reads are not confirmed with the leader, and the check must fail.`

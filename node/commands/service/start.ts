@@ -42,7 +42,7 @@ type StartFlags = Values<typeof startFlags>
 const dashboardRow = (rest: readonly string[], isTls: boolean, token: string | undefined): string =>
   existsSync(joinPath(webUiFolder(), 'index.html'))
     ? dashboardUrl(rest, isTls, token) ?? 'off: the REST API has no TCP listener'
-    : 'not built. Run: npm run build:webui'
+    : 'not built. Run: npm run build'
 
 /**
  * Returns the invite token to include in the printed dashboard URL. The token is returned only if the API has no

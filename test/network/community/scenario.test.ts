@@ -1,4 +1,4 @@
-/** `npm run test:community`: follows the manual from founding a rewards community to its second statement. */
+/** Follows the manual from founding a rewards community to its second statement. */
 import { existsSync } from 'node:fs'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** `npm run test:public-ipfs`: peers on a simulated internet whose DHT consists of real kubos. */
+/** Tests peers on a simulated internet whose DHT consists of real kubos. */
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdir, writeFile } from 'node:fs/promises'

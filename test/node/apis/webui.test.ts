@@ -124,7 +124,7 @@ test('explains how to build the dashboard if it is missing', async () => {
     signal: new AbortController().signal
   }, '/webui/')
   expect(response?.status).toBe(404)
-  expect(response?.body).toContain('npm run build:webui')
+  expect(response?.body).toContain('npm run build')
 })
 
 test('locates the dashboard folder relative to the package root', async () => {

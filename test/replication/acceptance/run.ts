@@ -1,4 +1,4 @@
-/** `npm run test:replication`: checks that clusters of real daemons repair themselves. */
+/** Checks that clusters of real daemons repair themselves. */
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { errorText } from '../../../src/component.ts'
@@ -7,7 +7,7 @@ import { randomContent } from './content.ts'
 import { factor, Observer, pinsetOf } from './observer.ts'
 import { addContent, discovered, phases, type Run, verify } from './phases.ts'
 
-const usage = `npm run test:replication -- [options]
+const usage = `node test/replication/acceptance/run.ts [options]
 
 Runs real daemons with pins at factor 3, while peers die, reboot, lose blocks, join and are drained. Counts the
 replicas by hashing the block files. Needs kubo on PATH and, for Go peers, GO_CLUSTER_BIN.

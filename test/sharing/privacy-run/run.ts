@@ -1,6 +1,6 @@
 /**
- * `npm run test:privacy`: requests every block of private content from the gateway and the public IPFS node of a real
- * daemon, after each operation that must not publish it. It runs in a network namespace with only a loopback interface.
+ * Requests every block of private content from the gateway and the public IPFS node of a real daemon, after each
+ * operation that must not publish it. It runs in a network namespace with only a loopback interface.
  *
  * `--blocks N` sets the size of the content. `--previous FILE` names the ipfs-cluster-service of version 0.2.0, and adds
  * the upgrade from it.

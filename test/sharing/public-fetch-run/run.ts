@@ -1,6 +1,6 @@
 /**
- * `npm run test:public-fetch`: real daemons fetch from a kubo and from mock HTTP servers, and must not ask them for added
- * content. It runs in a network namespace whose only interface is loopback, with an extra address that looks public.
+ * Real daemons fetch from a kubo and from mock HTTP servers, and must not ask them for added content. The run uses a
+ * network namespace whose only interface is loopback, with an extra address that looks public.
  *
  * `--mebibytes N` sets the size of the content that kubo provides. With `GO_CLUSTER_BIN`, a Go peer takes part.
  */

@@ -324,7 +324,7 @@ describe('npm start', () => {
     expect(start.log()).not.toContain((await readFile(join(folder, 'invite.token'), 'utf8')).trim())
     expect(start.log().match(/is ready\./g)).toHaveLength(1)
     expect(start.log()).toMatch(
-      / Dashboard +(?:http:\/\/127\.0\.0\.1:\d+\/webui\/|not built\. Run: npm run build:webui)\n/
+      / Dashboard +(?:http:\/\/127\.0\.0\.1:\d+\/webui\/|not built\. Run: npm run build)\n/
     )
     const live = await run('ipfs-cluster-service', ['invite'], { env: { IPFS_CLUSTER_PATH: folder } })
     const link = decodeJoinLink(/http:\S+#join=\S+/.exec(live.stdout.toString())?.[0] ?? '')

@@ -1,4 +1,4 @@
-/** Tests the handling of addresses without any network access. `npm run test:public-fetch` covers names and redirects. */
+/** Tests the handling of addresses without any network access. `public-fetch-run` covers names and redirects. */
 import type { DialTransportOptions, Transport } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, vi } from 'vitest'

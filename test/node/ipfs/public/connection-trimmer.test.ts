@@ -1,4 +1,4 @@
-/** Tests which connections are closed. `npm run test:public-ipfs` has real ones. */
+/** Tests which connections are closed. The suite `public-ipfs` has real ones. */
 import type { Libp2p } from '@libp2p/interface'
 import { expect, it } from 'vitest'
 import { maxConnections, trimConnections } from '../../../../node/ipfs/public/connection-trimmer.ts'

@@ -1,4 +1,4 @@
-/** Tests the router client against mock routers on loopback. `npm run test:public-fetch` has a slow one. */
+/** Tests the router client against mock routers on loopback. `public-fetch-run` has a slow one. */
 import { once } from 'node:events'
 import type { RequestListener } from 'node:http'
 import { createServer } from 'node:http'
