@@ -56,6 +56,10 @@ export type Prerequisite = keyof typeof prerequisites
 
 const isPrerequisite = (name: string): name is Prerequisite => Object.hasOwn(prerequisites, name)
 
+/** Returns the prerequisites that this machine provides. */
+export const metPrerequisites = (): readonly Prerequisite[] =>
+  Object.keys(prerequisites).filter(isPrerequisite).filter((name) => prerequisites[name].isMet())
+
 /** Returns the prerequisites that TEST_REQUIRES lists. Throws on an unknown name. */
 export const required = (): readonly Prerequisite[] =>
   (process.env['TEST_REQUIRES'] ?? '').split(',').filter((name) => name !== '').map((name) => {

@@ -27,10 +27,14 @@ export const empty: Outcome = {
   success: true
 }
 
+/** Returns the skipped tests that TEST_REQUIRES forbids: those that lack no prerequisite. */
+export const forbiddenSkips = (names: readonly string[]): readonly string[] =>
+  required().length === 0 ? [] : names.filter((name) => missingIn(name).length === 0)
+
 /** Prints the skipped tests and what to install for them. Returns false if TEST_REQUIRES forbids one of the skips. */
 function reportSkips (skippedNames: readonly string[]): boolean {
   const names = [...new Set(skippedNames)]
-  const forbidden = required().length === 0 ? [] : names.filter((name) => missingIn(name).length === 0)
+  const forbidden = forbiddenSkips(names)
   const lines = [
     ...names.map((name) => `skipped: ${name}`),
     ...[...new Set(names.flatMap(missingIn))].map((name) => `to run the tests that need ${remedy(name)}`),

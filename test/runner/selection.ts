@@ -17,6 +17,7 @@ export const usage = `Usage: npm test -- [OPTION…] [PATH…] [-- ARGUMENT…]
   PATH                 run the test files whose path contains this, each in the first suite that has it
   --tier TIER          run this tier and those before it (default: quick; with a PATH, all)
   --suite NAME,…       run these suites
+  --resume             skip the suites that have passed in an earlier run with --resume on the same sources
   -t, --title PATTERN  run the tests whose title matches
   -u, --update         rewrite snapshots and generated files
   ARGUMENT             pass this to vitest or Playwright
@@ -28,6 +29,7 @@ ${tiers.map((tier) => `  ${tier.padEnd(7)}${namesIn(tier)}`).join('\n')}
 const options = {
   tier: { type: 'string' },
   suite: { type: 'string' },
+  resume: { type: 'boolean' },
   title: { type: 'string', short: 't' },
   update: { type: 'boolean', short: 'u' }
 } as const
@@ -57,10 +59,14 @@ function withFiles (candidates: readonly Suite[], paths: readonly string[]): rea
   throw new Error(`The selected suites have no file that matches "${unmatched}". See test/runner/suites.ts.`)
 }
 
-/** `isFiltered` is true if only some tests of each file run. */
-export function select (
-  args: readonly string[]
-): { readonly selected: readonly Selected[], readonly isFiltered: boolean } {
+export interface Selection {
+  readonly selected: readonly Selected[]
+  /** True if only some tests of each file run. */
+  readonly isFiltered: boolean
+  readonly isResumed: boolean
+}
+
+export function select (args: readonly string[]): Selection {
   const end = args.includes('--') ? args.indexOf('--') : args.length
   const { values, positionals } = parseArgs({ args: args.slice(0, end), options, allowPositionals: true })
   if (values.tier !== undefined && values.suite !== undefined) throw new Error('Use either --tier or --suite.')
@@ -79,8 +85,10 @@ export function select (
       ...args.slice(end + 1)
     ]
   }
-  return {
-    selected: chosen.map(({ suite, args: files }) => ({ suite, args: [...files, ...flagsFor(suite)] })),
-    isFiltered: values.title !== undefined
+  const selected = chosen.map(({ suite, args: files }) => ({ suite, args: [...files, ...flagsFor(suite)] }))
+  const isResumed = values.resume === true
+  if (isResumed && selected.some((each) => each.args.length > 0)) {
+    throw new Error('--resume runs whole suites. Combine it only with --tier or --suite.')
   }
+  return { selected, isFiltered: values.title !== undefined, isResumed }
 }

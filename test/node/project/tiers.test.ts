@@ -45,6 +45,13 @@ test('a path selects files of any tier, each in one suite, and the options go to
   expect(namesFor('--suite=chromium', 'test/join')).toEqual(['chromium'])
 })
 
+test('--resume takes only whole suites', () => {
+  expect(select(['--resume', '--suite=unit']).isResumed).toBe(true)
+  for (const args of [['test/join'], ['-t', 'title'], ['--', '--bail=1']]) {
+    expect(() => select(['--resume', ...args])).toThrow('runs whole suites')
+  }
+})
+
 test.for(
   [
     ['--tier=fast', 'no tier "fast"'],
