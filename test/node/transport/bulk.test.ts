@@ -1,7 +1,4 @@
-/**
- * Tests the connection protector with two workloads that crash or stall @libp2p/pnet 3.0.27. See
- * src/transport/pnet/psk.ts.
- */
+/** Tests the connection protector with large transfers, and with connections that take turns with its cipher. */
 import { createHash } from 'node:crypto'
 import { expect, it, onTestFinished } from 'vitest'
 import { stopAll } from '../../../src/component.ts'
