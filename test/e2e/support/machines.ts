@@ -13,7 +13,7 @@ import { end, programPath, run } from '../../processes.ts'
 
 const loopback = '/ip4/127.0.0.1/tcp/'
 
-async function createMachine (name: string) {
+async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
   const folder = await mkdtemp(join(tmpdir(), `pinswarm-${name}-`))
   const [swarm, ws, rest] = [await freePort(), await freePort(), await freePort()]
   const env = {
@@ -23,9 +23,11 @@ async function createMachine (name: string) {
     CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: `${loopback}${rest}`,
     CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: `${loopback}0`,
     CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: `${loopback}0`,
-    CLUSTER_MDNSINTERVAL: '0s'
+    CLUSTER_MDNSINTERVAL: '0s',
+    ...variables
   }
-  const client = new ClusterClient({ url: `http://127.0.0.1:${rest}` })
+  const url = `http://127.0.0.1:${rest}`
+  const client = new ClusterClient({ url })
   let daemon: ChildProcess | undefined
   let log = ''
   /** Runs a command, and returns its stdout. Rejects with its stderr if it fails. */
@@ -39,6 +41,7 @@ async function createMachine (name: string) {
   return {
     name,
     folder,
+    url,
     client,
     pinswarm,
     id,
@@ -86,10 +89,16 @@ export type Machine = Awaited<ReturnType<typeof createMachine>>
 export class Machines {
   readonly #all: Machine[] = []
 
+  /** Creates a machine with an empty folder and these additional environment variables, but does not start it. */
+  async create (name: string, variables: NodeJS.ProcessEnv = {}): Promise<Machine> {
+    const machine = await createMachine(name, variables)
+    this.#all.push(machine)
+    return machine
+  }
+
   /** Starts a new machine with these arguments. Without any, it creates a cluster. */
   async start (name: string, ...args: readonly string[]): Promise<Machine> {
-    const machine = await createMachine(name)
-    this.#all.push(machine)
+    const machine = await this.create(name)
     await machine.start(...args)
     return machine
   }

@@ -1,0 +1,40 @@
+/** Helpers for the tests that follow the manual with `Machines`. */
+import { afterAll, beforeEach, onTestFailed } from 'vitest'
+import { freePort } from '../../ports.ts'
+import { type Machine, Machines } from '../support/machines.ts'
+
+/** Returns the machines that the tests of the calling file share. They are removed after its last test. */
+export function sharedMachines (): Machines {
+  const machines = new Machines()
+  beforeEach(() => onTestFailed(() => machines.printLogs()))
+  afterAll(async () => await machines.remove())
+  return machines
+}
+
+export interface Reply {
+  readonly status: number
+  readonly text: string
+}
+
+export async function replyTo (url: string, init?: RequestInit): Promise<Reply> {
+  const response = await fetch(url, init)
+  return { status: response.status, text: await response.text() }
+}
+
+export interface GatewayMachine extends Machine {
+  /** Requests a path from the machine's gateway. */
+  readonly visit: (path: string) => Promise<Reply>
+}
+
+/** Creates a machine with a gateway on loopback, but does not start it. */
+export async function createWithGateway (machines: Machines, name: string): Promise<GatewayMachine> {
+  const port = await freePort()
+  const machine = await machines.create(name, { CLUSTER_GATEWAY_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}` })
+  return { ...machine, visit: async (path) => await replyTo(`http://127.0.0.1:${port}${path}`) }
+}
+
+/** Kills the daemon, so that it cannot save anything, and starts it again. */
+export async function crash (machine: Machine): Promise<void> {
+  await machine.stop('SIGKILL')
+  await machine.start()
+}
