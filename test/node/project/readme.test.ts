@@ -52,7 +52,7 @@ test('every npm script in the docs exists', () => {
   const scripts = commands.flatMap((command) => /^npm (?:run (?:-s )?)?([a-z:-]+)/.exec(command)?.[1] ?? []).filter((
     script
   ) => !['ci', 'install'].includes(script))
-  expect(scripts).toEqual(expect.arrayContaining(['test', 'check', 'bench', 'size']))
+  expect(scripts).toEqual(expect.arrayContaining(['test', 'check', 'bench', 'test:all']))
   for (const script of scripts) expect(Object.keys(manifest.scripts)).toContain(script)
 })
 
