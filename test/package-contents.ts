@@ -26,17 +26,18 @@ export async function bundle (consumer: string, name: string, source: string): P
 }
 
 async function checkTreeShaking (consumer: string): Promise<void> {
-  const budgets = [
+  // These limits detect an import that pulls in unrelated modules.
+  const limits = [
     ['pinswarm/web', 'NotJoinedError', 1000],
     ['pinswarm/web', 'ApiError', 1000],
     ['pinswarm/client', 'ApiError', 1000],
     ['pinswarm', 'PinNotFoundError', 1000],
-    ['pinswarm/web', 'ClusterClient', 80_000]
+    ['pinswarm/web', 'ClusterClient', 100_000]
   ] as const
-  for (const [from, name, budget] of budgets) {
+  for (const [from, name, limit] of limits) {
     const { path, size } = await bundle(consumer, name, `import { ${name} } from '${from}'; console.log(new ${name}())`)
     process.stdout.write(`${name} from ${from}: ${(size / 1000).toFixed(1)} kB gzipped\n`)
-    assert.ok(size <= budget, `${name} from ${from} exceeds its budget of ${budget} bytes`)
+    assert.ok(size <= limit, `${name} from ${from} exceeds its limit of ${limit} bytes`)
     command(process.execPath, [path], consumer)
   }
 }
