@@ -76,27 +76,39 @@ const withLongWaits = [
 ]
 const withModuleMocks = ['node/commands/ctl/get']
 
-/** Long runs, the shell blocks of the docs, and the tests that plant bugs in the simulators. */
-const slow = [
-  'node/{apis/openapi-requests,commands/service/reload,folder/foreign-store,gateway-memory}',
-  'node/commands/ctl/access',
-  'node/{commands/service,transport}/invitations',
-  'node/project/{bench,container,docs-shell,pack-builds,raft-builds,replication-builds}',
-  'node/ipfs/packs/faults',
-  'node/ipfs/store/*',
-  'chaos/content/packs',
-  'node/{member-list,private-links,raft,rewards/cheats,rewards/community,rewards/rewards,upload-tokens}',
-  'e2e/servers/{access,disks,faults,full-disk,repair,safety,space,store-disk,three-peers}',
+/** The longer tests of data safety and access control, most of them with clusters of real daemons. */
+const withServers = [
+  'e2e/servers/!(two-peers)',
+  'chaos/processes/*',
+  'network/privacy',
   'interop/{kubo/ipfs-proxy,kubo/keeps-pins,kubo/removals,website}',
-  'chaos/processes/*'
+  'node/{member-list,private-links,raft,rewards/rewards,upload-tokens}',
+  'node/{commands/ctl/access,commands/service/reload,folder/foreign-store,stored/cluster/members}',
+  'node/{commands/service,transport}/invitations',
+  'node/ipfs/store/*'
 ]
 
-/** The scenarios of the content simulation for which `npm test` has no time. */
-const moreContent = ['chaos/content/{name*,links,removal}']
-/** Those for which `.ci/run` has no time either. */
-const longContent = ['chaos/content/{more-seeds,revocation}']
+/** The simulations for which `npm test` has no time, and the tests that plant bugs in the simulators. */
+const simulations = [
+  'chaos/content/{name*,links,packs,removal,revocation}',
+  'node/ipfs/packs/faults',
+  'node/project/{pack,raft,replication}-builds'
+]
 
-const mainFlows = ['e2e/dashboard/{remote,tab}', 'e2e/tabs/{tab-and-node,tab-and-tab}', 'e2e/origins/*']
+/** Long tests that guard neither data nor access, or that only add seeds and cases to those of CI. */
+const slow = [
+  'chaos/content/more-seeds',
+  'node/{apis/openapi-requests,gateway-memory,rewards/cheats,rewards/community}',
+  'node/project/{bench,container,docs-shell}'
+]
+
+/** The Playwright tests of the main flows, and of the safety of a tab's data and secret. */
+const mainFlows = [
+  'e2e/dashboard/{remote,tab}',
+  'e2e/tabs/{tab-and-node,tab-and-tab}',
+  'e2e/tabs/{frozen-tab,full-tab,membership,tab-life}',
+  'e2e/origins/*'
+]
 /** Playwright tests that keep all cores busy. */
 const crowds = ['e2e/tabs/{many-tabs,tab-and-go}']
 
@@ -119,7 +131,7 @@ export const suites: readonly Suite[] = [
     name: 'unit',
     tier: 'quick',
     include: [...core, 'node/**/*', 'interop/soak/*', 'e2e/servers/two-peers'],
-    exclude: [...withProcesses, ...withLongWaits, ...withModuleMocks, ...slow],
+    exclude: [...withProcesses, ...withLongWaits, ...withModuleMocks, ...withServers, ...simulations, ...slow],
     sharesModules: true
   },
   // This simulation replaces the global timers, so it cannot share a process with other tests.
@@ -128,21 +140,15 @@ export const suites: readonly Suite[] = [
     name: 'content',
     tier: 'quick',
     include: ['chaos/content/*'],
-    exclude: [...moreContent, ...longContent, ...slow]
+    exclude: [...simulations, ...slow]
   },
-  { ...vitest, name: 'long-content', tier: 'all', include: longContent },
-  { ...vitest, name: 'more-content', tier: 'ci', include: moreContent },
+  { ...vitest, name: 'simulations', tier: 'ci', include: simulations },
   {
     ...vitest,
     name: 'processes',
     tier: 'ci',
-    include: [
-      ...withProcesses,
-      ...withLongWaits,
-      'interop/{kubo/*,reverse-proxies}',
-      'e2e/servers/scrub'
-    ],
-    exclude: slow,
+    include: [...withProcesses, ...withLongWaits, 'interop/{kubo/*,reverse-proxies}'],
+    exclude: withServers,
     sharesModules: true
   },
   { ...vitest, name: 'mocks', tier: 'ci', include: withModuleMocks },
@@ -154,8 +160,9 @@ export const suites: readonly Suite[] = [
     exclude: process.env['ALL_IN_CHROMIUM'] === '1' ? [] : portable
   },
   { ...playwright, name: 'pages', tier: 'ci', include: mainFlows },
+  { ...vitest, name: 'servers', tier: 'ci', include: withServers },
+  { ...vitest, name: 'packs', tier: 'ci', include: ['e2e/servers/packs/*'] },
   { ...vitest, name: 'slow', tier: 'all', include: slow },
-  { ...vitest, name: 'packs', tier: 'all', include: ['e2e/servers/packs/*'] },
   { ...vitest, name: 'go', tier: 'all', include: ['interop/{go-programs,mixed}/*'], sharesModules: true },
   { ...playwright, name: 'more-pages', tier: 'all', include: ['e2e/**/*'], exclude: [...mainFlows, ...crowds] },
   { ...playwright, name: 'crowds', tier: 'all', include: crowds, runsAlone: true },
@@ -167,7 +174,7 @@ export const suites: readonly Suite[] = [
     include: [process.env['ALL_IN_FIREFOX'] === '1' ? 'web/**/*' : 'web/{helia,idb-*,webrtc-direct}']
   },
   { ...playwright, name: 'firefox-pages', tier: 'all', browser: 'firefox', include: ['e2e/**/*'], runsAlone: true },
-  { ...vitest, name: 'network', tier: 'all', include: ['network/{load,phone,privacy}'], runsAlone: true },
+  { ...vitest, name: 'network', tier: 'all', include: ['network/{load,phone}'], runsAlone: true },
   { ...vitest, name: 'public-ipfs', tier: 'all', include: ['network/public-ipfs/*'], runsAlone: true },
   { ...vitest, name: 'community', tier: 'all', include: ['network/community/*'], runsAlone: true }
 ]

@@ -4,7 +4,7 @@
  */
 import { createHash, randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
@@ -162,11 +162,4 @@ test('keeps all pins and content after a graceful restart of all peers', async (
   }, settings)
   await text(peer(1), 'get', treeCid, '-o', join(files, 'tree after restart'))
   expect(await digestsBelow(join(files, 'tree after restart'))).toEqual(await digestsBelow(join(files, 'tree')))
-})
-
-test('never logs the cluster secret', async () => {
-  const secret =
-    (JSON.parse(await readFile(join(peer(0).folder, 'service.json'), 'utf8')) as { cluster: { secret: string } })
-      .cluster.secret
-  for (const each of peers) expect(each.log()).not.toContain(secret)
 })

@@ -27,6 +27,20 @@ test('`npm test` needs no root, browser or kubo, and starts daemons in only one 
     .toEqual(['test/e2e/servers/two-peers.test.ts'])
 })
 
+test('every promise in the manual has tests, and CI runs them', () => {
+  const page = readFileSync(join(root, 'docs/contributors/development.md'), 'utf8')
+  const [, table = ''] = /^\| Promise \| Tests \|\n.*\n((?:\|.*\n)+)/m.exec(page) ?? []
+  const inCi = select(['--tier=ci']).selected.flatMap(({ suite }) => filesOf(suite))
+    .map((file) => file.replace(/^test\/(.*)\.(?:test|spec)\.ts$/, '$1'))
+  const rows = table.trim().split('\n')
+  expect(rows.length).toBeGreaterThan(20)
+  for (const row of rows) {
+    const [, promise, tests = ''] = row.split('|')
+    expect(tests.split(',').map((name) => name.replaceAll(/[ `]/g, '')).filter((name) => !inCi.includes(name)), promise)
+      .toEqual([])
+  }
+})
+
 const namesFor = (...args: string[]): string[] => select(args).selected.map(({ suite }) => suite.name)
 
 test('each tier includes the tiers before it', () => {
