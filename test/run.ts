@@ -4,7 +4,7 @@ import { ensureBuilt } from './built.ts'
 import { has, needs, required } from './prerequisites.ts'
 import { runCommand, withReportFolder } from './runner/command.ts'
 import { empty, type Outcome, summarize } from './runner/outcome.ts'
-import { PassedSuites } from './runner/passed-suites.ts'
+import { forgetSuite, PassedSuites } from './runner/passed-suites.ts'
 import { runPlaywright } from './runner/playwright.ts'
 import { select, type Selected, usage } from './runner/selection.ts'
 import { root } from './runner/suites.ts'
@@ -36,7 +36,8 @@ async function runSuite (selected: Selected, passed: PassedSuites | undefined, b
     .catch((error: unknown) => ({ ...empty, escaped: [`${name}: ${String(error)}`], success: false }))
   const seconds = ((performance.now() - start) / 1000).toFixed(0)
   process.stdout.write(`== ${name}: ${outcome.success ? 'passed' : 'FAILED'} in ${seconds} s\n`)
-  passed?.record(name, outcome)
+  if (outcome.success) passed?.record(name, outcome)
+  else forgetSuite(root, name)
   return outcome
 }
 
@@ -62,6 +63,7 @@ async function runSuites (all: readonly Selected[], passed?: PassedSuites): Prom
 async function resumeSuites (all: readonly Selected[]): Promise<readonly Outcome[]> {
   const passed = new PassedSuites(root)
   if (passed.isOutdated) process.stdout.write('The sources or settings have changed, so every suite runs again.\n')
+  process.stdout.write('If this run is interrupted, the same command continues it.\n')
   const earlier = all.flatMap(({ suite: { name } }) => {
     const result = passed.get(name)
     if (result !== undefined) {

@@ -27,7 +27,7 @@ export const empty: Outcome = {
   success: true
 }
 
-/** Returns the skipped tests that TEST_REQUIRES forbids: those that lack no prerequisite. */
+/** Returns the tests that were skipped although no prerequisite is missing. TEST_REQUIRES forbids these skips. */
 export const forbiddenSkips = (names: readonly string[]): readonly string[] =>
   required().length === 0 ? [] : names.filter((name) => missingIn(name).length === 0)
 

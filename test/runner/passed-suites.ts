@@ -38,29 +38,42 @@ function fingerprintOf (root: string): string {
   return hash.update(JSON.stringify([process.version, metPrerequisites(), settings])).digest('hex')
 }
 
-function read (path: string): Stored | undefined {
+const pathIn = (root: string): string => join(root, 'test-results/passed-suites.json')
+
+function read (root: string): Stored | undefined {
   try {
-    return JSON.parse(readFileSync(path, 'utf8')) as Stored
+    return JSON.parse(readFileSync(pathIn(root), 'utf8')) as Stored
   } catch {
     // The file is missing, or its write was interrupted.
     return undefined
   }
 }
 
+function write (root: string, stored: Stored): void {
+  mkdirSync(dirname(pathIn(root)), { recursive: true })
+  writeFileSync(pathIn(root), JSON.stringify(stored))
+}
+
+/** Deletes the record of a suite that has failed since, so that an earlier pass cannot hide a flaky test. */
+export function forgetSuite (root: string, name: string): void {
+  const stored = read(root)
+  if (stored?.suites[name] === undefined) return
+  const { [name]: _, ...suites } = stored.suites
+  write(root, { ...stored, suites })
+}
+
 export class PassedSuites {
   /** True if an earlier run has left results, but for other sources or settings. */
   readonly isOutdated: boolean
   readonly #root: string
-  readonly #path: string
   readonly #fingerprint: string
   readonly #suites: Map<string, PassedSuite>
 
   /** `root` is the folder of the repository. */
   constructor (root: string) {
     this.#root = root
-    this.#path = join(root, 'test-results/passed-suites.json')
     this.#fingerprint = fingerprintOf(root)
-    const stored = read(this.#path)
+    const stored = read(root)
     this.isOutdated = stored !== undefined && stored.fingerprint !== this.#fingerprint
     this.#suites = new Map(this.isOutdated ? [] : Object.entries(stored?.suites ?? {}))
   }
@@ -74,8 +87,6 @@ export class PassedSuites {
     const hasPassed = outcome.success && outcome.failed === 0 && forbiddenSkips(outcome.skippedNames).length === 0
     if (!hasPassed || fingerprintOf(this.#root) !== this.#fingerprint) return
     this.#suites.set(name, { outcome, endedAt: new Date().toISOString() })
-    const stored: Stored = { fingerprint: this.#fingerprint, suites: Object.fromEntries(this.#suites) }
-    mkdirSync(dirname(this.#path), { recursive: true })
-    writeFileSync(this.#path, JSON.stringify(stored))
+    write(this.#root, { fingerprint: this.#fingerprint, suites: Object.fromEntries(this.#suites) })
   }
 }

@@ -4,7 +4,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { empty, type Outcome } from '../../runner/outcome.ts'
-import { PassedSuites } from '../../runner/passed-suites.ts'
+import { forgetSuite, PassedSuites } from '../../runner/passed-suites.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 const passed: Outcome = { ...empty, passed: 3 }
@@ -58,6 +58,15 @@ test('a suite is not recorded if it fails, has a forbidden skip, or a source cha
   run.record('passed', passed)
   const later = new PassedSuites(root)
   expect(['failed', 'crashed', 'skipped', 'edited', 'passed'].filter((name) => later.get(name))).toEqual(['passed'])
+})
+
+test('a later failure cancels the pass of that suite only', async () => {
+  const root = await createRepository()
+  const run = new PassedSuites(root)
+  for (const name of ['unit', 'pages']) run.record(name, passed)
+  forgetSuite(root, 'unit')
+  const later = new PassedSuites(root)
+  expect(['unit', 'pages'].filter((name) => later.get(name))).toEqual(['pages'])
 })
 
 test('a truncated record counts as none', async () => {
