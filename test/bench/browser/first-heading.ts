@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { chromium } from 'playwright'
 import { ClusterClient } from '../../../src/api/client.ts'
+import { needBrowser } from '../../browser.ts'
 import { chromiumOptions } from '../../launch-options.ts'
 import { createPeerProcess } from '../../processes.ts'
 
@@ -20,7 +21,7 @@ const peer = await createPeerProcess({ name: 'nas', secret: randomBytes(32).toSt
 cleanup.defer(peer.remove)
 cleanup.defer(async () => await peer.stop())
 await peer.start()
-const browser = cleanup.use(await chromium.launch(chromiumOptions))
+const browser = cleanup.use(await chromium.launch({ ...chromiumOptions, executablePath: needBrowser() }))
 const { fragment } = await new ClusterClient({ url: peer.base }).invite()
 
 for (const [name, hash] of Object.entries({ start: '', files: '#/pins', join: `#${fragment}` })) {
