@@ -4,7 +4,8 @@ import { errorText } from '../../src/component.ts'
 import { describeArchive, runArchive } from './simulator/archive-scenario.ts'
 import { runSeed } from './simulator/scenario.ts'
 
-const usage = `node test/replication/simulate.ts [--seeds N] [--from SEED] [--trace] [--archive PEERS [--no-rebalance]]
+const usage =
+  `npx node test/replication/simulate.ts [--seeds N] [--from SEED] [--trace] [--archive PEERS [--no-rebalance]]
 
 Runs the reconciler in simulated clusters with random faults and user changes, and checks its invariants.
 The same seed gives the same run.
@@ -28,7 +29,9 @@ async function simulate (from: number, seeds: number, trace: boolean): Promise<b
     } catch (error) {
       failed++
       print(
-        `seed ${seed}: ${errorText(error)}; replay: node test/replication/simulate.ts --from ${seed} --seeds 1 --trace`
+        `seed ${seed}: ${
+          errorText(error)
+        }; replay: npx node test/replication/simulate.ts --from ${seed} --seeds 1 --trace`
       )
     }
     if ((seed - from + 1) % 1000 === 0) print(`seeds ${from} to ${seed}: ${failed} failed`)

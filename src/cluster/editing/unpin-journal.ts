@@ -30,7 +30,7 @@ import { decodeRemoval, encodeRemoval, type RemovalLog } from './removal-log.ts'
 export interface UnpinJournalComponents extends PeerContext {
   /** The log of removed pins, which the journal completes after a crash. Tabs have none. */
   readonly removals?: RemovalLog | undefined
-  /** Keeps the removals that a new peer replays out of that log. */
+  /** Recognizes the old removals that a new peer replays, which must not be logged. */
   readonly initialSync?: InitialSync | undefined
 }
 
@@ -199,7 +199,7 @@ class UnpinJournal {
   }
 }
 
-/** Adds the removals whose write to the log a crash has prevented. */
+/** Adds the removals that are missing from the log because of a crash. */
 async function completeLog (removals: RemovalLog, entries: readonly Entry[], abort: AbortOptions): Promise<void> {
   await removals.flush()
   const known = await Promise.all(entries.map(async ({ cid }) => await removals.get(cid, abort)))

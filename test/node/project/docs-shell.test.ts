@@ -76,7 +76,10 @@ const placeholders: ReadonlyArray<readonly [RegExp, string]> = [
 const excluded: ReadonlyArray<readonly [page: RegExp, begin: RegExp]> = [
   // These blocks are run by test/interop/go-programs/from-go.test.ts.
   [/from-go/, /^/],
-  [/README|development/, /^(?:(?:npm ci \S+ && )?npm (?:test|run (?:check|test|bench|fuzz))|GO_CLUSTER_BIN)/]
+  [
+    /README|development/,
+    /^(?:(?:npm ci \S+ && )?npm (?:test|run (?:check|test|bench|fuzz))|GO_CLUSTER_BIN|TEST_REQUIRES)/
+  ]
 ]
 
 interface Block {
