@@ -32,7 +32,7 @@ export const serverAlerting = (
   history: History,
   gateway: Required<Pick<ProblemSources, 'unservedSites'>>,
   config: () => Config,
-  sources: Pick<ProblemSources, 'divergence' | 'diskProblems'>
+  sources: Pick<ProblemSources, 'divergence' | 'diskProblems' | 'unclaimed'>
 ): Alerting =>
   new Alerting({
     ...peer.context,

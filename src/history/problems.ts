@@ -29,6 +29,8 @@ export interface ProblemSources
   readonly unservedSites?: (options: AbortOptions) => Promise<string | undefined>
   /** Describes what needs attention in this peer's store, although it still works. */
   readonly diskProblems?: (() => readonly string[]) | undefined
+  /** Returns a text while this peer's store has blocks that none of its records explains. */
+  readonly unclaimed?: (() => string | undefined) | undefined
   /** Returns the replication report. Unless `isFresh` is set, it may be several minutes old. */
   readonly report: (isFresh: boolean) => Promise<ReplicationReport | undefined>
 }
@@ -50,7 +52,8 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   untrusted: (peer) => `The changes of ${peer} are accepted now`,
   diverged: (peer) => `${peer} no longer reports changes that the members lack`,
   site: (peer) => `${peer} serves all of its configured websites again`,
-  disk: (peer) => `The disks of ${peer} no longer need attention`
+  disk: (peer) => `The disks of ${peer} no longer need attention`,
+  unclaimed: (peer) => `${peer} has no unclaimed content any longer`
 }
 
 const spaceRemedies = {
@@ -96,17 +99,17 @@ export class ProblemFinder {
     }))).flat()
     const failures = ofServers.filter(({ name }) => name !== 'storage_low')
     const report = followerMode ? undefined : await raceSignal(this.#report(failures), options.signal)
-    const ignored = this.#sources.ignoredChanges?.()
-    const diverged = this.#sources.divergence?.()
-    const unserved = await this.#sources.unservedSites?.(options)
+    const own = (name: AlertName, text: string | undefined): readonly Problem[] =>
+      text === undefined ? [] : [{ name, peer: self.toString(), text }]
     return {
       problems: [
         ...ofServers,
         ...this.#misconfigured(byId),
         ...this.#ofDisks(),
-        ...ignored === undefined ? [] : [{ name: 'untrusted', peer: self.toString(), text: ignored } as const],
-        ...diverged === undefined ? [] : [{ name: 'diverged', peer: self.toString(), text: diverged } as const],
-        ...unserved === undefined ? [] : [{ name: 'site', peer: self.toString(), text: unserved } as const],
+        ...own('unclaimed', this.#sources.unclaimed?.()),
+        ...own('untrusted', this.#sources.ignoredChanges?.()),
+        ...own('diverged', this.#sources.divergence?.()),
+        ...own('site', await this.#sources.unservedSites?.(options)),
         ...report === undefined ? [] : [...ofPins(report, failures), ...ofRepair(report)]
       ],
       resolution: ({ name, peer }) => {
@@ -121,7 +124,7 @@ export class ProblemFinder {
         if (name === 'storage_low' && state?.isAmple !== true) {
           return this.#readings.get(peer) === 'refused' ? `${shown} no longer reports its capacity` : undefined
         }
-        const isKnown = name.startsWith('storage_') || name === 'disk'
+        const isKnown = name.startsWith('storage_') || name === 'disk' || name === 'unclaimed'
           ? state?.isChecked === true
           : member.state === 'present'
         return isKnown ? resolutions[name](shown) : undefined

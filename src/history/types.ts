@@ -31,6 +31,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `diverged`: this reader has changes that no member has.
  * - `site`: this peer's gateway does not serve a configured website.
  * - `disk`: this peer's store still works, but one of its disks is missing or needs attention.
+ * - `unclaimed`: this peer's store has blocks that none of its records explains.
  */
 export const alertNames = [
   'offline',
@@ -46,7 +47,8 @@ export const alertNames = [
   'untrusted',
   'diverged',
   'site',
-  'disk'
+  'disk',
+  'unclaimed'
 ] as const
 export type AlertName = typeof alertNames[number]
 

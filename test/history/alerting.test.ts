@@ -35,7 +35,7 @@ function running (loop: { readonly run: (signal: AbortSignal) => Promise<void> }
 }
 
 /** Starts two peers. The first one watches, and the second one holds the only copy of a pin. */
-async function watching (sources: Pick<ProblemSources, 'unservedSites' | 'diskProblems'> = {}) {
+async function watching (sources: Pick<ProblemSources, 'unservedSites' | 'diskProblems' | 'unclaimed'> = {}) {
   const cluster = new TestCluster()
   const [a, b] = [cluster.create(), cluster.create()]
   await cluster.start()
@@ -115,6 +115,15 @@ it('a problem of a store that still works raises an alert', async () => {
   await receives('firing: A disk of peer-1 needs attention: /mnt/b is missing (and 1 more problem)')
   problems.length = 0
   await receives('resolved: The disks of peer-1 no longer need attention')
+})
+
+it('unclaimed content raises an alert', async () => {
+  let problem: string | undefined = 'peer-1 has 2 MB of unclaimed content'
+  const { receives, active } = await watching({ unclaimed: () => problem })
+  await receives(`firing: ${problem}`)
+  expect(active()).toEqual(['unclaimed'])
+  problem = undefined
+  await receives('resolved: peer-1 has no unclaimed content any longer')
 })
 
 it('a full disk and a dead disk raise alerts, and a disk that dies while full does not count as freed', async () => {
