@@ -45,6 +45,7 @@ export type { AnnounceOptions } from './cluster/tasks/background.ts'
 export type { PeerTracing } from './cluster/traced-components.ts'
 export type { Lacking, Member, StorageState, SyncState } from './cluster/types.ts'
 export type { IpfsConnectorConfig } from './config/config.ts'
+export type { PeerConnector } from './ipfs/peer-connector.ts'
 export type { DecodeOptions } from './config/decode.ts'
 export type { Json as ConfigJson, JsonObject as ConfigJsonObject } from './config/json.ts'
 export type {

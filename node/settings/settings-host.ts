@@ -104,10 +104,10 @@ export const settingsHost = (
     )
   },
 
-  emptyBin: cluster.context.connector.emptyBin && (async (options) => {
-    await cluster.context.connector.emptyBin?.(options)
+  emptyBin: !cluster.context.connector.properties.hasBin ? undefined : async (options) => {
+    await cluster.context.connector.emptyBin(options)
     history.add({ kind: 'settings:changed', text: 'Emptied the bin' })
-  }),
+  },
 
   testWebhook: async (options) => {
     if (config().cluster.alertWebhookUrl === '') throw new Error('no webhook is set')

@@ -8,6 +8,7 @@ import type { AbortOptions, Clock, ComponentLogger, Logger, Startable } from '..
 import type { Consensus, PinsetHooks } from '../consensus/consensus.ts'
 import type { InformerFactory } from '../informer/index.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import type { PeerConnector } from '../ipfs/peer-connector.ts'
 import type { PingValue } from '../monitor/metric.ts'
 import type { Monitor } from '../monitor/monitor.ts'
 import type { PubsubMonitorOptions } from '../monitor/pubsub-monitor.ts'
@@ -265,7 +266,7 @@ export interface PeerContext {
   readonly self: PeerId
   readonly options: ResolvedPeerOptions
   readonly transport: Transport
-  readonly connector: IpfsConnector
+  readonly connector: PeerConnector
   readonly consensus: Consensus
   readonly monitor: Monitor
   readonly tracker: PinTracker

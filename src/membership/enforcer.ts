@@ -104,7 +104,7 @@ export class ListEnforcer implements Startable, TrustPolicy {
     for (const { name, peer } of monitor.newest()) {
       const node = name === 'ping' && this.refuses(peer) ? monitor.latestPing(peer)?.ipfsId : undefined
       if (node === undefined) continue
-      this.#tasks.spawn('disconnecting an IPFS node', async (abort) => await connector.swarmDisconnect?.(node, abort))
+      this.#tasks.spawn('disconnecting an IPFS node', async (abort) => await connector.swarmDisconnect(node, abort))
     }
   }
 

@@ -42,7 +42,7 @@ export function remainingAccess (
   const admitted = standings.filter(({ access }) => access !== 'none')
   const peers = admitted.filter(({ list }) => list === 'none')
   // The ping of a Go peer has no instance ID, and that of a private embedded store has no IPFS addresses.
-  const kubo = connector.feed === undefined || admitted.some(({ id }) => {
+  const kubo = !connector.properties.restrictsReaders || admitted.some(({ id }) => {
     const ping = monitor.latestPing(peerIdFromText(id))
     return ping !== undefined && (ping.instance === undefined || ping.ipfsAddresses.length > 0)
   })

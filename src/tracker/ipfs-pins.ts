@@ -4,8 +4,9 @@
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../component.ts'
-import type { IpfsConnector, IpfsPinStatus } from '../ipfs/ipfs.ts'
-import { cidKey, keyToCid } from '../pin/keys.ts'
+import type { IpfsPinStatus } from '../ipfs/ipfs.ts'
+import type { PeerConnector } from '../ipfs/peer-connector.ts'
+import { keyToCid } from '../pin/keys.ts'
 
 const bits = { recursive: 1, direct: 2, indirect: 4, unpinned: 0 } as const satisfies Record<IpfsPinStatus, number>
 const words = 4
@@ -134,14 +135,10 @@ export class IpfsPins {
 
 /** Lists all current pins of the IPFS node. */
 export async function listIpfs (
-  connector: Pick<IpfsConnector, 'pins' | 'pinnedKeys'>,
+  connector: Pick<PeerConnector, 'pinnedKeys'>,
   options: AbortOptions,
   held = new IpfsPins()
 ): Promise<IpfsPins> {
-  if (connector.pinnedKeys === undefined) {
-    for await (const { cid, status } of connector.pins(options)) held.add(cidKey(cid), status)
-  } else {
-    for await (const chunk of connector.pinnedKeys(options)) for (const [key, status] of chunk) held.add(key, status)
-  }
+  for await (const chunk of connector.pinnedKeys(options)) for (const [key, status] of chunk) held.add(key, status)
   return held
 }

@@ -5,7 +5,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
-import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import type { PeerConnector } from '../ipfs/peer-connector.ts'
 import type { Pin } from '../pin/pin.ts'
 import { isAllocatedTo } from '../pin/pin.ts'
 import type { TrackerStatus } from '../pin/status.ts'
@@ -77,7 +77,7 @@ export interface KeeperComponents {
   readonly peerId: PeerId
   readonly pinset: Pick<PinsetReader, 'get' | 'pins'>
   readonly connector: Pick<
-    IpfsConnector,
+    PeerConnector,
     'pin' | 'unpin' | 'pins' | 'pinnedKeys' | 'blockGet' | 'blockGetLocal'
   >
   /** The store in which the list of locally kept pins is saved. If omitted, the list is not saved. */

@@ -6,13 +6,13 @@
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
 import { errorText, timeSince } from '../component.ts'
-import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import type { PeerConnector } from '../ipfs/peer-connector.ts'
 import { cidKey } from '../pin/keys.ts'
 import { IpfsPins, listIpfs } from './ipfs-pins.ts'
 import type { Operation } from './operation.ts'
 
 export interface LeftoversComponents {
-  readonly connector: Pick<IpfsConnector, 'pins' | 'pinnedKeys'>
+  readonly connector: Pick<PeerConnector, 'pins' | 'pinnedKeys'>
   readonly clock: Clock
   readonly log: Logger
 }

@@ -5,7 +5,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
-import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import type { PeerConnector } from '../ipfs/peer-connector.ts'
 import { cidKey, textKey } from '../pin/keys.ts'
 import type { PinJson } from '../pin/pin-json.ts'
 import type { Pin } from '../pin/pin.ts'
@@ -25,7 +25,7 @@ import type { Operations } from './operations.ts'
 export interface ListingComponents {
   readonly peerId: PeerId
   readonly pinset: Pick<PinsetReader, 'get' | 'listed'>
-  readonly connector: Pick<IpfsConnector, 'pins' | 'pinnedKeys'>
+  readonly connector: Pick<PeerConnector, 'pins' | 'pinnedKeys'>
   readonly operations: Operations
   readonly keeper: Pick<Keeper, 'has' | 'isCountedOn'>
   readonly log: Logger

@@ -5,7 +5,7 @@
 import { abortWith } from '../async/signals.ts'
 import type { AbortOptions, Clock, Logger } from '../component.ts'
 import { errorText } from '../component.ts'
-import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import type { PeerConnector } from '../ipfs/peer-connector.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { Keeper } from './keeper.ts'
 import type { Operation } from './operation.ts'
@@ -18,12 +18,14 @@ type PinAll = (pins: readonly Pin[], options: AbortOptions) => Promise<readonly 
  * that fetch content.
  */
 export function pinAllOf (
-  connector: Pick<IpfsConnector, 'pinLocal' | 'pinSingleBlocks'>,
+  connector: Pick<PeerConnector, 'properties' | 'pinLocal' | 'pinSingleBlocks'>,
   keeper: Keeper
 ): PinAll | undefined {
-  if (connector.pinLocal === undefined) return keeper.takes === undefined ? connector.pinSingleBlocks : undefined
+  const { batchMethod } = connector.properties
+  if (batchMethod === 'none') return undefined
+  if (batchMethod === 'pinSingleBlocks') return keeper.takes === undefined ? connector.pinSingleBlocks : undefined
   return async (pins, options) => {
-    await connector.pinLocal?.(pins.map(({ cid }) => cid), options)
+    await connector.pinLocal(pins.map(({ cid }) => cid), options)
     return pins.map(() => true)
   }
 }

@@ -8,8 +8,8 @@ import { TaskGroup } from '../async/task-group.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../component.ts'
 import { errorText, silentLogger, systemClock } from '../component.ts'
 import { errorCodeOf } from '../error-codes.ts'
-import type { IncompletePinSource } from '../ipfs/embedded/pin-check.ts'
-import type { IpfsConnector, IpfsPinStatus } from '../ipfs/ipfs.ts'
+import type { IpfsPinStatus } from '../ipfs/ipfs.ts'
+import type { PeerConnector } from '../ipfs/peer-connector.ts'
 import type { PingValue } from '../monitor/metric.ts'
 import type { PinInfo } from '../pin/pin-info.ts'
 import type { Pin } from '../pin/pin.ts'
@@ -38,24 +38,7 @@ import { Workers } from './workers.ts'
 export interface StatelessTrackerComponents {
   readonly peerId: PeerId
   readonly pinset: Pick<PinsetReader, 'get' | 'pins' | 'listed'>
-  readonly connector:
-    & Pick<
-      IpfsConnector,
-      | 'pin'
-      | 'pinLocal'
-      | 'pinSingleBlocks'
-      | 'unpin'
-      | 'mayHold'
-      | 'pinStatus'
-      | 'pins'
-      | 'pinnedKeys'
-      | 'repoGc'
-      | 'onSpace'
-      | 'awaits'
-      | 'blockGetLocal'
-      | 'blockGet'
-    >
-    & Partial<IncompletePinSource>
+  readonly connector: PeerConnector
   /** Returns this peer's name, IPFS ID and IPFS addresses. */
   readonly identity: () => PingValue
   /**
@@ -161,12 +144,12 @@ class StatelessTracker implements PinTracker {
       keeper: this.#keeper,
       log: this.#log
     })
-    components.connector.awaits?.(() => this.#awaited(), {
+    components.connector.awaits(() => this.#awaited(), {
       get: async (cid, abort) => await components.pinset.get(cid, abort),
       isElsewhere: async (pin, abort) => await components.reasonToRetain?.(pin, abort, true) === undefined,
       needed: (abort) => this.#needed(abort)
     })
-    components.connector.onSpace?.((cids) => {
+    components.connector.onSpace((cids) => {
       // The periodic recovery tries again after a failure.
       forEachConcurrently(cids, 8, async (cid) => void await this.recover(cid)).catch(() => {})
     })
@@ -176,7 +159,7 @@ class StatelessTracker implements PinTracker {
       log: this.#log,
       retry: (cid) => this.#workers.enqueue('remote', pinWith(cid))
     })
-    components.connector.onIncomplete?.((cid, reason) => void this.#refetch(cid, reason))
+    components.connector.onIncomplete((cid, reason) => void this.#refetch(cid, reason))
     this.#workers = new Workers(
       {
         ...components,
@@ -392,7 +375,7 @@ class StatelessTracker implements PinTracker {
    * Returns true if there is nothing to unpin: the CID is not in the local IPFS node, and no work on it is in progress.
    */
   #hasNothingOf (cid: CID): boolean {
-    return this.#components.connector.mayHold?.(cid) === false && this.#operations.get(cid) === undefined
+    return !this.#components.connector.mayHold(cid) && this.#operations.get(cid) === undefined
       && this.#keeper.makeWay?.(cid) === undefined
   }
 

@@ -8,7 +8,7 @@ import type { AbortOptions, Clock, Logger } from '../component.ts'
 import { asError, errorText, timeSince } from '../component.ts'
 import { errorCodeOf } from '../error-codes.ts'
 import { isStorageFull, PinTimeoutError } from '../ipfs/errors.ts'
-import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import type { PeerConnector } from '../ipfs/peer-connector.ts'
 import type { Pin } from '../pin/pin.ts'
 import { isAllocatedTo, isEverywhere, pinWith } from '../pin/pin.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
@@ -27,8 +27,8 @@ export interface WorkersComponents {
   readonly peerId: PeerId
   readonly pinset: Pick<PinsetReader, 'get'>
   readonly connector: Pick<
-    IpfsConnector,
-    'pin' | 'pinLocal' | 'pinSingleBlocks' | 'unpin' | 'pinStatus' | 'pins' | 'pinnedKeys' | 'onSpace'
+    PeerConnector,
+    'properties' | 'pin' | 'pinLocal' | 'pinSingleBlocks' | 'unpin' | 'pinStatus' | 'pins' | 'pinnedKeys'
   >
   readonly keeper: Keeper
   readonly operations: Operations
@@ -213,7 +213,9 @@ export class Workers {
         this.#components.log.error(`${operation.type} of ${operation.key} failed:`, reason)
       }
       this.#components.operations.fail(operation, reason, this.#components.clock.now(), code)
-      if (isStorageFull(error) && this.#components.connector.onSpace === undefined) this.#handleFull(operation, stopped)
+      if (isStorageFull(error) && !this.#components.connector.properties.freesSpace) {
+        this.#handleFull(operation, stopped)
+      }
     }
   }
 

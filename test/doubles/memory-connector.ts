@@ -5,6 +5,7 @@ import type { CID } from 'multiformats/cid'
 import { raceSignal } from '../../src/async/signals.ts'
 import type { AbortOptions } from '../../src/component.ts'
 import { inlineBlock, linksOf, matchesCid } from '../../src/ipfs/block.ts'
+import { kuboProperties, type StatedProperties, statedProperties } from '../../src/ipfs/connector-properties.ts'
 import { resolvePath } from '../../src/ipfs/dag/resolve.ts'
 import { BlockMismatchError, BlockNotFoundError } from '../../src/ipfs/errors.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from '../../src/ipfs/ipfs.ts'
@@ -47,6 +48,8 @@ export type MemoryHook = (cid: CID | undefined, options: PinProgressOptions) => 
 const keyOf = (cid: CID): string => cid.multihash.bytes.join(',')
 
 export class MemoryConnector implements IpfsConnector {
+  /** Those of kubo. Set to undefined for a custom connector. */
+  [statedProperties]: StatedProperties | undefined = kuboProperties
   /** Log of all calls in order, each as `operation cid`. */
   readonly calls: string[] = []
   readonly #options: MemoryConnectorOptions

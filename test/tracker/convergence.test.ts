@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import type { CID } from 'multiformats/cid'
 import { expect, it, vi } from 'vitest'
 import type { AbortOptions } from '../../src/component.ts'
+import { peerConnector } from '../../src/ipfs/peer-connector.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { parseStatusFilter } from '../../src/pin/status.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
@@ -38,7 +39,13 @@ it.each([['one by one', MemoryConnector], ['several in one call', BatchConnector
         async (steps: readonly Step[]) => {
           const [pinset, connector, clock] = [new TestPinset(), new Connector(), new ManualClock()]
           const tracker = statelessTracker(
-            { peerId: testPeer(1), pinset, connector, clock, identity: () => ({ peerName: '', ipfsAddresses: [] }) },
+            {
+              peerId: testPeer(1),
+              pinset,
+              connector: peerConnector(connector),
+              clock,
+              identity: () => ({ peerName: '', ipfsAddresses: [] })
+            },
             { concurrentPins: 2 }
           )
           const none = async (filter: string): Promise<void> => {

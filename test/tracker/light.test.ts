@@ -6,6 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import { StorageFullError } from '../../src/ipfs/errors.ts'
+import { peerConnector } from '../../src/ipfs/peer-connector.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { parseStatusFilter } from '../../src/pin/status.ts'
@@ -646,7 +647,13 @@ it(
       fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
         const [pinset, connector, clock] = [new TestPinset(), new MemoryConnector(), new ManualClock()]
         const tracker = statelessTracker(
-          { peerId: self, pinset, connector, clock, identity: () => ({ peerName: '', ipfsAddresses: [] }) },
+          {
+            peerId: self,
+            pinset,
+            connector: peerConnector(connector),
+            clock,
+            identity: () => ({ peerName: '', ipfsAddresses: [] })
+          },
           { concurrentPins: 2, light: { keepEverywhere: true } }
         )
         const wanted = new Set<string>()

@@ -4,6 +4,7 @@ import { CID } from 'multiformats/cid'
 import * as Digest from 'multiformats/hashes/digest'
 import { describe, expect, it } from 'vitest'
 import { silentLogger } from '../../src/component.ts'
+import { peerConnector } from '../../src/ipfs/peer-connector.ts'
 import { cidKey } from '../../src/pin/keys.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { IpfsPins } from '../../src/tracker/ipfs-pins.ts'
@@ -17,7 +18,11 @@ import { MemoryConnector } from '../doubles/memory-connector.ts'
 
 it('Leftovers caches the list of IPFS pins, and refreshes it on time even if the clock is set back', async () => {
   const [clock, connector] = [new ManualClock(), new MemoryConnector()]
-  const leftovers = new Leftovers({ connector, clock, log: silentLogger.forComponent('test') })
+  const leftovers = new Leftovers({
+    connector: peerConnector(connector),
+    clock,
+    log: silentLogger.forComponent('test')
+  })
   const listings = async (): Promise<number> => {
     for (let number = 1; number <= 1000; number++) leftovers.add(testCid(number))
     await leftovers.hasNothing(new Operation(testCid(1), queued({ type: 'remote' })), 1000, {})

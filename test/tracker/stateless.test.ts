@@ -1,5 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import { describe, expect, it, vi } from 'vitest'
+import { peerConnector } from '../../src/ipfs/peer-connector.ts'
 import { cidKey } from '../../src/pin/keys.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'
@@ -15,7 +16,10 @@ const identity = () => ({ peerName: 'one', ipfsId: testPeer(101), ipfsAddresses:
 trackerContract(
   'stateless',
   ({ pinset, connector, clock, maxPinQueueSize, concurrentPins }) =>
-    statelessTracker({ peerId: testPeer(1), pinset, connector, clock, identity }, { maxPinQueueSize, concurrentPins })
+    statelessTracker(
+      { peerId: testPeer(1), pinset, connector: peerConnector(connector), clock, identity },
+      { maxPinQueueSize, concurrentPins }
+    )
 )
 
 // Run the contract tests on a light peer too, because it must handle its allocated pins as any other peer does.
@@ -23,7 +27,7 @@ trackerContract(
   'stateless, on a light peer',
   ({ pinset, connector, clock, maxPinQueueSize, concurrentPins }) =>
     statelessTracker(
-      { peerId: testPeer(1), pinset, connector, clock, identity },
+      { peerId: testPeer(1), pinset, connector: peerConnector(connector), clock, identity },
       { maxPinQueueSize, concurrentPins, light: { keepEverywhere: true } }
     ),
   { replicationFactorMin: 1, replicationFactorMax: 1, allocations: [testPeer(1)] }

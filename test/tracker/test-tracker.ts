@@ -1,4 +1,6 @@
 import { onTestFinished } from 'vitest'
+import type { IpfsConnector } from '../../src/ipfs/ipfs.ts'
+import { peerConnector } from '../../src/ipfs/peer-connector.ts'
 import type { StatelessTrackerComponents, StatelessTrackerOptions } from '../../src/tracker/stateless.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
 import type { PinTracker } from '../../src/tracker/tracker.ts'
@@ -6,11 +8,14 @@ import { testPeer } from '../contract/values.ts'
 
 /** Creates a tracker, by default for `testPeer(1)`, and stops it when the test ends. Does not start it. */
 export function testTracker (
-  components: Pick<StatelessTrackerComponents, 'pinset' | 'connector'> & Partial<StatelessTrackerComponents>,
+  components: Pick<StatelessTrackerComponents, 'pinset'> & Partial<Omit<StatelessTrackerComponents, 'connector'>> & {
+    readonly connector: IpfsConnector
+  },
   options?: StatelessTrackerOptions
 ): PinTracker {
   const identity = () => ({ peerName: 'one', ipfsAddresses: [] })
-  const tracker = statelessTracker({ peerId: testPeer(1), identity, ...components }, options)
+  const connector = peerConnector(components.connector)
+  const tracker = statelessTracker({ peerId: testPeer(1), identity, ...components, connector }, options)
   onTestFinished(() => tracker.stop())
   return tracker
 }

@@ -6,6 +6,7 @@ import { silentLogger } from '../../src/component.ts'
 import { blockKey } from '../../src/ipfs/block.ts'
 import { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
 import { lostPinSearch } from '../../src/ipfs/embedded/lost-pins.ts'
+import { peerConnector } from '../../src/ipfs/peer-connector.ts'
 import { pinWith } from '../../src/pin/pin.ts'
 import { statelessTracker } from '../../src/tracker/stateless.ts'
 import { TabHelia } from '../../web/helia/tab-helia.ts'
@@ -56,7 +57,12 @@ it('reports pins with evicted blocks as not pinned, and refetches them on recove
 
   const { connector, storage, store } = await open()
   const tracker = statelessTracker(
-    { peerId: testPeer(1), pinset, connector, identity: () => ({ peerName: '', ipfsAddresses: [] }) },
+    {
+      peerId: testPeer(1),
+      pinset,
+      connector: peerConnector(connector),
+      identity: () => ({ peerName: '', ipfsAddresses: [] })
+    },
     { light: { keepEverywhere: true } }
   )
   await tracker.start()

@@ -9,6 +9,7 @@ import type { ComponentLogger, Startable } from '../../component.ts'
 import { silentLogger, systemClock } from '../../component.ts'
 import type { PinsetHooks } from '../../consensus/consensus.ts'
 import { InvalidConfigError } from '../../errors.ts'
+import { peerConnector } from '../../ipfs/peer-connector.ts'
 import type { PingValue } from '../../monitor/metric.ts'
 import { pubsubMonitor } from '../../monitor/pubsub-monitor.ts'
 import { createRpcClient } from '../../rpc/client.ts'
@@ -95,9 +96,7 @@ export function assemblePeer (
   if (!options.followerMode) consensus.attach?.(context)
 
   const events = new ClusterEmitter()
-  const kuboFeeder = connector.feed === undefined
-    ? undefined
-    : new KuboFeeder({ ...context, feed: connector.feed.bind(connector) })
+  const kuboFeeder = connector.properties.needsFeed ? new KuboFeeder({ ...context, feed: connector.feed }) : undefined
   const members = new Members({
     ...context,
     store: components.store,
@@ -216,7 +215,7 @@ function createContext (
   const { transport, store, tracing, clock = systemClock, logger = silentLogger, random = Math.random } = components
   const self = transport.peerId
   const log = logger.forComponent('cluster')
-  const connector = tracing?.connector(components.connector) ?? components.connector
+  const connector = peerConnector(tracing?.connector(components.connector) ?? components.connector)
   const allMetrics = components.monitor ?? pubsubMonitor({ transport, clock, logger }, options.monitor)
   const consensus = components.consensus({ monitor: allMetrics, hooks })
   const monitor = peersetMonitor(allMetrics, consensus.peerset)

@@ -51,7 +51,7 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
     'PinTracker.StatusMany': (cids, call) => mapInOrder(cids, async (cid) => await tracker.status(cid, call)),
     'PinTracker.Holds': async (cid, call) =>
       (await tracker.status(cid, call)).status === 'pinned'
-      && (await connector.checkStorage?.().then(() => true, () => false) ?? true),
+      && await connector.checkStorage().then(() => true, () => false),
     'PinTracker.Retained': async function* () {
       for (const { cid } of tracker.retained()) yield cid
     },

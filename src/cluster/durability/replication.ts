@@ -144,7 +144,7 @@ export class Replication implements Startable {
       ...this.inventory.handlers,
       'Replication.Drains': async (records) => await this.drains.exchange(records),
       'IPFSConnector.ExpectNoPin': async (roots) => {
-        for (const root of roots) this.#components.connector.expectNoPin?.(root)
+        for (const root of roots) this.#components.connector.expectNoPin(root)
         return {}
       },
       'Replication.Heads': async () => await currentHeads(this.#components),

@@ -72,11 +72,11 @@ async function eraseRoots (
   const { connector } = components
   const results = new Map<string, ErasedContent | undefined>()
   await forEachConcurrently(roots, concurrency, async ({ cid }) => {
-    if (connector.erase !== undefined) return void await unpinNow(components, cid, abort)
+    if (connector.properties.canErase) return void await unpinNow(components, cid, abort)
     const isStored = await connector.blockGetLocal(cid, abort) !== undefined
     results.set(cid.toString(), { deleted: 0, shared: 0, isStored })
   })
-  if (connector.erase === undefined || roots.length === 0) return results
+  if (!connector.properties.canErase || roots.length === 0) return results
   const erased = await connector.erase(roots, abort)
   return new Map(roots.map(({ cid }, at) => [cid.toString(), erased[at]]))
 }
@@ -105,7 +105,7 @@ export async function eraseHere (
     if (plan === undefined) return 'pinned'
     const found = plan.removed.flatMap(({ cid }) => results.get(cid.toString()) ?? [])
     const remains = found.some(({ isStored, shared }) => isStored || shared > 0)
-    if (remains && connector.erase === undefined) return 'kubo'
+    if (remains && !connector.properties.canErase) return 'kubo'
     if (remains || plan.hasPinnedParts) return 'shared'
     return found.some(({ deleted }) => deleted > 0) ? 'erased' : 'absent'
   })

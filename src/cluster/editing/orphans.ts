@@ -34,9 +34,13 @@ export async function* orphanedPins (
 ): AsyncGenerator<CID> {
   const { connector, consensus: { log: { pinset } }, store, tracker } = components
   const abort = { signal }
-  if (connector.emptyBin === undefined) {
+  if (!connector.properties.ownsPins) {
     if (!drop) return
-    throw new PinRefusedError('this peer uses kubo, whose other pins may be yours. Remove them with "ipfs pin rm"')
+    throw new PinRefusedError(
+      connector.properties.kind === 'kubo'
+        ? 'this peer uses kubo, whose other pins may be yours. Remove them with "ipfs pin rm"'
+        : 'the other pins of this IPFS node may be yours. Remove them on that node'
+    )
   }
   const doubt = drop ? await doubtOf(components, abort) : undefined
   if (doubt !== undefined) throw new PinRefusedError(`nothing was dropped. The pinset is not synchronized: ${doubt}`)

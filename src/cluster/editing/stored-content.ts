@@ -3,8 +3,7 @@ import { forEachConcurrently } from '../../async/concurrently.ts'
 import { within } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
-import { checkDag, hashingReader } from '../../ipfs/dag/check-dag.ts'
-import type { IpfsConnector } from '../../ipfs/ipfs.ts'
+import type { PeerConnector } from '../../ipfs/peer-connector.ts'
 import type { ContentState } from '../../pin/editing.ts'
 import { pinWith } from '../../pin/pin.ts'
 import type { DagRoot } from '../../rpc/methods.ts'
@@ -13,10 +12,9 @@ import type { PeerContext } from '../components.ts'
 
 const concurrency = 8
 
-async function isStored (connector: IpfsConnector, root: DagRoot, abort: AbortOptions): Promise<boolean> {
-  if (root.isRestored === true) await connector.keepForRestore?.(root, abort)
-  return await connector.isWhole?.({ ...pinWith(root.cid), ...root }, { ...abort, onBytes: () => {} })
-    ?? await checkDag(root, hashingReader(connector), abort) === undefined
+async function isStored (connector: PeerConnector, root: DagRoot, abort: AbortOptions): Promise<boolean> {
+  if (root.isRestored === true) await connector.keepForRestore(root, abort)
+  return await connector.isWhole({ ...pinWith(root.cid), ...root }, { ...abort, onBytes: () => {} })
 }
 
 /** Checks the local IPFS node without fetching. Roots that are not checked in time stay `unknown`. */

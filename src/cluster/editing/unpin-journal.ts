@@ -114,7 +114,7 @@ class UnpinJournal {
     const before = removed ?? replaced
     if (before === undefined || initialSync?.isReplayed(before) === true) return
     // Without a removal log, only stored content needs an entry.
-    if (removals === undefined && connector.mayHold?.(before.cid) === false) return
+    if (removals === undefined && !connector.mayHold(before.cid)) return
     if (item !== undefined && (!isAllocatedTo(before, self) || isAllocatedTo(item, self))) return
     const removedAt = Math.floor(clock.now())
     this.#sequence = Math.max(this.#sequence + 1, removedAt * 1000)
@@ -172,7 +172,7 @@ class UnpinJournal {
       const { done, failed, queued } = Object.groupBy(entries, (entry) => states.get(entry) ?? 'queued')
       if (done !== undefined) {
         await removals?.flush()
-        await connector.syncUnpins?.()
+        await connector.syncUnpins()
         await records.store.batch(done.map(({ name }) => ({ type: 'del', key: name })))
       }
       if (isRetry && failed !== undefined) await this.#queue(failed, abort)

@@ -52,8 +52,7 @@ export class CopyChecker implements Startable {
 
   async start (): Promise<void> {
     const { connector, tracker } = this.#components
-    // The embedded store hashes every block that it reads. kubo does not hash the blocks that it already has.
-    const hashesOnFetch = connector.markLost !== undefined
+    const { hashesOnFetch } = connector.properties
     this.#unsubscribe = tracker.onChange(({ cid, status }, progress) => {
       const key = cid.toString()
       if (progress !== undefined) this.#fetching.set(key, true)
@@ -93,7 +92,7 @@ export class CopyChecker implements Startable {
   /** Returns undefined if a check is needed. */
   async #stateOf (cid: CID, hash: boolean, since: number, options: AbortOptions): Promise<string | undefined> {
     const { connector, tracker } = this.#components
-    await connector.checkStorage?.()
+    await connector.checkStorage()
     if ((await tracker.status(cid, options)).status !== 'pinned') return 'missing'
     const { completeAt = -Infinity, hashedAt = -Infinity } = this.#evidence.get(cid.toString()) ?? {}
     return hashedAt >= since ? 'hashed' : !hash && completeAt >= since ? 'complete' : undefined
@@ -134,7 +133,7 @@ export class CopyChecker implements Startable {
     const pin = await pinset.get(job.cid, { signal })
     if (pin === undefined) return
     const onBytes = (bytes: number): void => void (job.bytes += bytes)
-    const isWhole = !job.hash && await connector.isWhole?.(pin, { signal, onBytes }) === true
+    const isWhole = !job.hash && await connector.isWhole(pin, { signal, onBytes })
     const damage = isWhole
       ? undefined
       : await checkDag(pin, hashingReader(connector), { signal, onBlock: (_, { length }) => onBytes(length) })

@@ -1,20 +1,21 @@
 /** Replaces corrupt blocks in batches, because each replacement makes kubo scan its whole repository. */
 import type { CID } from 'multiformats/cid'
 import { errorText } from '../../component.ts'
-import type { Block, IpfsConnector } from '../../ipfs/ipfs.ts'
+import type { Block } from '../../ipfs/ipfs.ts'
+import type { PeerConnector } from '../../ipfs/peer-connector.ts'
 
 /** Maximum size, in bytes, of the replacement blocks held in memory before they are written. */
 const maxBatch = 256 * 1024 * 1024
 
 export class BlockRepair {
-  readonly #connector: Pick<IpfsConnector, 'replaceBlocks'>
+  readonly #connector: Pick<PeerConnector, 'replaceBlocks'>
   readonly #signal: AbortSignal
   readonly #failures = new Map<string, string>()
   #batch: Block[] = []
   #bytes = 0
   #replacing = Promise.resolve()
 
-  constructor (connector: Pick<IpfsConnector, 'replaceBlocks'>, signal: AbortSignal) {
+  constructor (connector: Pick<PeerConnector, 'replaceBlocks'>, signal: AbortSignal) {
     this.#connector = connector
     this.#signal = signal
   }
@@ -33,7 +34,6 @@ export class BlockRepair {
     this.#bytes = 0
     await (this.#replacing = this.#replacing.then(async () => {
       if (batch.length === 0) return
-      if (this.#connector.replaceBlocks === undefined) throw new Error('this IPFS node cannot replace corrupt blocks')
       await this.#connector.replaceBlocks(batch, { signal: this.#signal })
     }).catch((error: unknown) => {
       for (const { cid } of batch) this.#failures.set(cid.toString(), errorText(error))

@@ -31,8 +31,7 @@ export async function reportDamage (
   const { connector, tracker } = components
   const current = await heldVersion(components, pin, options)
   if (current === undefined) return false
-  await connector.markLost?.(pin.cid, block)
-  connector.markDamaged?.(pin.cid, block)
-  if (isFirst && connector.markDamaged !== undefined) tracker.track(current)
+  await connector.reportDamage(pin.cid, block)
+  if (isFirst && connector.properties.damageEffect === 'reject') tracker.track(current)
   return true
 }

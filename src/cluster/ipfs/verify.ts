@@ -21,6 +21,10 @@ import { reportDamage } from './report-damage.ts'
 
 type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
 
+const unattended = {
+  replaceBlocks: async () => await Promise.reject(new Error('this IPFS node cannot replace corrupt blocks'))
+}
+
 export interface VerifyOptions extends AbortOptions {
   /** If true, verification also reads every block of the pinned content. @default false */
   readonly full?: boolean | undefined
@@ -130,7 +134,7 @@ class Verification {
     this.#wanted = wanted
     this.#signal = signal
     this.#only = only
-    this.#blocks = new BlockRepair(only === undefined ? components.connector : {}, signal)
+    this.#blocks = new BlockRepair(only === undefined ? components.connector : unattended, signal)
   }
 
   /** Runs the verification. Never rejects: errors are delivered through `steps`. */
@@ -195,9 +199,8 @@ class Verification {
     // Start repinning before the blocks are checked, because garbage collection could remove the remaining blocks while
     // the content is unpinned.
     if (isRecovering) await tracker.recover(pin.cid, { signal: this.#signal })
-    // Skip reading the blocks if the content is being repinned and the IPFS node checks blocks while it pins. A
-    // connector without a `markDamaged` method indicates such a node.
-    const isRead = !isRecovering || connector.markDamaged !== undefined
+    // Skip reading the blocks if the content is being repinned and the IPFS node checks blocks while it pins.
+    const isRead = !isRecovering || !connector.properties.hashesOnFetch
     const damage = isRead ? await this.#read(pin) : undefined
     if (isRead && damage === undefined) {
       if (found.status === 'pinned') return
@@ -228,11 +231,12 @@ class Verification {
   async #mark (pin: Pin, { block, corrupt }: Damage): Promise<boolean> {
     const { connector, consensus: { log: { pinset } } } = this.#components
     const options = { signal: this.#signal }
-    if (await reportDamage(this.#components, pin, block, options)) {
-      return connector.markLost !== undefined || connector.markDamaged !== undefined
-    }
+    const { damageEffect } = connector.properties
+    if (await reportDamage(this.#components, pin, block, options)) return damageEffect !== 'none'
     // kubo would pin a corrupt block that it already has.
-    if (corrupt > 0 && await pinset.has(pin.cid, options)) connector.markDamaged?.(pin.cid, block)
+    if (damageEffect === 'reject' && corrupt > 0 && await pinset.has(pin.cid, options)) {
+      await connector.reportDamage(pin.cid, block)
+    }
     return false
   }
 
@@ -250,7 +254,7 @@ class Verification {
       return
     }
     if (counts !== undefined) {
-      connector.markDamaged?.(pin.cid, undefined)
+      connector.clearDamage(pin.cid)
       await tracker.recover(pin.cid, { signal: this.#signal })
     }
     for (let polls = 1;; polls++) {

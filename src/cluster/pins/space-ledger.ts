@@ -59,7 +59,7 @@ export class SpaceLedger {
   /** Calls `reserve` if the root block is in the embedded store. With kubo, each pin would cost a request. */
   async reserveForPin (pin: Pin, choose: ChoosePeers): Promise<readonly PeerId[] | undefined> {
     const { connector, clock } = this.#context
-    if (isEverywhere(pin) || pin.maxDepth >= 0 || connector.mayHold === undefined) return undefined
+    if (isEverywhere(pin) || pin.maxDepth >= 0 || !connector.properties.hasCheapReads) return undefined
     const root = await within(
       clock,
       lookupTimeout,

@@ -95,7 +95,7 @@ export class Background implements Startable {
       this.#onIpfsRestored()
     })
     // A peer that is out of space publishes no disk metric. An add right after a removal must find it.
-    this.#components.context.connector.onSpace?.(() => {
+    this.#components.context.connector.onSpace(() => {
       if (this.#isReady) this.tasks.spawn('metrics', async (abort) => await this.publishInformers(abort))
     })
     this.tasks.spawn('members', async ({ signal }) => {

@@ -93,8 +93,7 @@ export class MetricsPublisher {
   /** Logs each new failure once. */
   async #hasStorage (options: AbortOptions): Promise<boolean> {
     const { connector, clock, log } = this.#components
-    if (connector.checkStorage === undefined) return true
-    const failure = await within(clock, storageTimeout, options, async () => await connector.checkStorage?.())
+    const failure = await within(clock, storageTimeout, options, connector.checkStorage)
       .then(() => '', errorText)
     options.signal?.throwIfAborted()
     if (failure !== '' && failure !== this.#storageFailure) log.error('the storage has failed:', failure)

@@ -14,6 +14,7 @@ import { newMeasures } from '../../observations/measures.ts'
 import type { Pin } from '../../pin/pin.ts'
 import type { Store } from '../../store/store.ts'
 import { blockKey, inlineBlock, matchesCid, maxBlockSize } from '../block.ts'
+import { embeddedProperties, statedProperties } from '../connector-properties.ts'
 import { checkDag } from '../dag/check-dag.ts'
 import { resolvePath } from '../dag/resolve.ts'
 import { withinDisk } from '../disk-space.ts'
@@ -87,6 +88,8 @@ const statusOf = (maxDepth: number, isIncomplete: boolean): IpfsPinStatus =>
   isIncomplete ? 'indirect' : maxDepth === 0 ? 'direct' : 'recursive'
 
 export class HeliaConnector implements IpfsConnector, IncompletePinSource {
+  /** @internal */
+  readonly [statedProperties] = embeddedProperties
   /** @internal */
   protected readonly pinner: Pinner
   /** @internal */

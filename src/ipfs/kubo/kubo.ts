@@ -16,6 +16,7 @@ import { newMeasures } from '../../observations/measures.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { pinWith } from '../../pin/pin.ts'
 import type { Store } from '../../store/store.ts'
+import { kuboProperties, statedProperties } from '../connector-properties.ts'
 import { checkDag, hashingReader } from '../dag/check-dag.ts'
 import { withinDisk } from '../disk-space.ts'
 import { BlockNotFoundError, UnpinDisabledError } from '../errors.ts'
@@ -108,6 +109,8 @@ function authHeaderOf (secret = ''): string | undefined {
 }
 
 export class KuboConnector implements IpfsConnector {
+  /** @internal */
+  readonly [statedProperties] = kuboProperties
   readonly #http: KuboHttp
   readonly #options: KuboOptions
   readonly #log: Logger

@@ -5,6 +5,7 @@ import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import { type AbortOptions, systemClock } from '../../component.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { blockKey } from '../block.ts'
+import { embeddedProperties, statedProperties } from '../connector-properties.ts'
 import { freeSpaceOf } from '../disk-space.ts'
 import { linksOnly } from '../embedded/block-storage.ts'
 import { type GcComponents, type Root, visitStored } from '../embedded/gc.ts'
@@ -40,6 +41,7 @@ const pruneTimeout = 5000
 const holdRemedy = 'uploads without a pin take up space for a day, or until `pinswarm ipfs gc`'
 
 export class ServerConnector extends HeliaConnector {
+  override readonly [statedProperties] = { ...embeddedProperties, ownsPins: true }
   readonly #bin: Bin
   /** The running time until which each upload without a pin, and each restore, is kept. */
   readonly #holds: RootValues

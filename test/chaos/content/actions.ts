@@ -147,7 +147,7 @@ export class Actions {
   }
 
   emptyBin (member: Member): void {
-    this.run(member, 'empty the bin', async ({ ipfs }) => await ipfs.peer.context.connector.emptyBin?.())
+    this.run(member, 'empty the bin', async ({ ipfs }) => await ipfs.peer.context.connector.emptyBin())
   }
 
   /** Sets a storage limit that holds only some of the files. */

@@ -3,10 +3,12 @@ import { expect, it } from 'vitest'
 import { Holders } from '../../../src/cluster/holders/holders.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { silentLogger } from '../../../src/component.ts'
+import { embeddedProperties, statedProperties } from '../../../src/ipfs/connector-properties.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
+import { MemoryConnector } from '../../doubles/memory-connector.ts'
 import { repairing } from '../durability/drain-helpers.ts'
-import { runningCluster, seeded } from '../test-cluster.ts'
+import { runningCluster, seeded, TestCluster } from '../test-cluster.ts'
 
 const cid = testCid(1)
 
@@ -24,6 +26,29 @@ it('does not count a fetch as a hash if the IPFS node, like kubo, does not hash 
   const confirmation = holders.confirm(cid, [id], 1, {})
   await cluster.clock.advance(6000)
   expect(await confirmation).toMatchObject({ isEnough: false, hashedBy: undefined })
+})
+
+it.each([
+  { name: 'a connector that states `hashesOnFetch`', stated: embeddedProperties, isEnough: true },
+  { name: 'a custom connector, even with `markLost` and `properties`', stated: undefined, isEnough: false }
+])('counts a fetch by $name as a hash: $isEnough', async ({ stated, isEnough }) => {
+  const connector = Object.assign(new MemoryConnector({ id: testPeer(1002) }), {
+    [statedProperties]: stated,
+    properties: embeddedProperties,
+    markLost: async () => {},
+    blockGetLocal: async () => {
+      throw Object.assign(new Error('the block does not match its hash'), { name: 'CorruptBlockError' })
+    }
+  })
+  connector.before('pin', (_, { onProgress }) => onProgress?.(1, 100))
+  const cluster = new TestCluster()
+  const [asker, holder] = [cluster.create(repairing), cluster.create({ ...repairing, components: { connector } })]
+  await cluster.start()
+  await asker.peer.pin(cid)
+  await cluster.clock.advance(6000)
+  const confirmation = new Holders((asker.peer as ClusterPeer).context).confirm(cid, [holder.id], 1, {})
+  await cluster.clock.advance(6000)
+  expect(await confirmation).toMatchObject({ isEnough })
 })
 
 it('finds the only one of 40 servers that has a pin with factor -1, and then asks it first', async () => {

@@ -7,6 +7,7 @@ import { verifyPins } from '../../../src/cluster/ipfs/verify.ts'
 import { systemClock } from '../../../src/component.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { IpfsError, IpfsUnreachableError } from '../../../src/ipfs/kubo/http.ts'
+import { peerConnector } from '../../../src/ipfs/peer-connector.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { rawBlock } from '../../contract/ipfs-connector.ts'
 import { TestPinset } from '../../contract/tracker.ts'
@@ -55,7 +56,7 @@ async function open (names: readonly string[], isFetchable: (name: string) => bo
   connector.calls.length = 0
   const components = {
     self,
-    connector,
+    connector: peerConnector(connector),
     tracker,
     clock: systemClock,
     consensus: { log: { pinset } }

@@ -6,6 +6,7 @@ import { ClusterClient, localTransport } from '../../../src/api/client.ts'
 import { Holders } from '../../../src/cluster/holders/holders.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { RpcError } from '../../../src/errors.ts'
+import { peerConnector } from '../../../src/ipfs/peer-connector.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
@@ -110,7 +111,7 @@ it('a retained copy is checked again after a restart', async () => {
     const tracker = statelessTracker({
       peerId: testPeer(1),
       pinset,
-      connector,
+      connector: peerConnector(connector),
       store,
       clock,
       identity: () => ({ peerName: '', ipfsAddresses: [] }),

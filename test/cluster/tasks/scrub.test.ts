@@ -4,6 +4,7 @@ import type { ScrubComponents } from '../../../src/cluster/tasks/scrub.ts'
 import { Scrub } from '../../../src/cluster/tasks/scrub.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { IpfsError, IpfsTimeoutError, IpfsUnreachableError } from '../../../src/ipfs/kubo/http.ts'
+import { peerConnector } from '../../../src/ipfs/peer-connector.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
 import { cidKey } from '../../../src/pin/keys.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
@@ -69,7 +70,7 @@ async function open (count: number, width: number) {
       let isKilled = false
       const scrub = new Scrub({
         self,
-        connector,
+        connector: peerConnector(connector),
         measures,
         store: {
           get: async (key: string) => await store.get(key),

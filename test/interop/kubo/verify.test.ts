@@ -11,6 +11,7 @@ import type { PinCheck, VerifyOptions } from '../../../src/cluster/ipfs/verify.t
 import { verifyPins } from '../../../src/cluster/ipfs/verify.ts'
 import { silentLogger, systemClock } from '../../../src/component.ts'
 import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
+import { peerConnector } from '../../../src/ipfs/peer-connector.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { TestPinset } from '../../contract/tracker.ts'
 import { testPeer } from '../../contract/values.ts'
@@ -76,7 +77,7 @@ describe.runIf(usable)(`ipfs verify${needs('kubo')}`, () => {
     await tracker.start()
     const parts = {
       self: testPeer(1),
-      connector,
+      connector: peerConnector(connector),
       tracker,
       clock: systemClock,
       consensus: { log: { pinset } }

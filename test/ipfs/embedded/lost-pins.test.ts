@@ -11,6 +11,7 @@ import { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
 import { lostPinSearch } from '../../../src/ipfs/embedded/lost-pins.ts'
 import type { MemberBlocks } from '../../../src/ipfs/embedded/remote-blocks.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { peerConnector } from '../../../src/ipfs/peer-connector.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
@@ -31,7 +32,13 @@ async function setup (members?: MemberBlocks) {
   ]
   const connector = new HeliaConnector({ storage, store, network, members, logger: silentLogger }, { pinTimeout: 200 })
   const tracker = statelessTracker(
-    { peerId: self, pinset, connector, clock, identity: () => ({ peerName: '', ipfsAddresses: [] }) },
+    {
+      peerId: self,
+      pinset,
+      connector: peerConnector(connector),
+      clock,
+      identity: () => ({ peerName: '', ipfsAddresses: [] })
+    },
     { light: { keepEverywhere: true } }
   )
   onTestFinished(async () => {

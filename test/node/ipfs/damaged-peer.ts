@@ -10,6 +10,7 @@ import { silentLogger, systemClock } from '../../../src/component.ts'
 import { blockKey } from '../../../src/ipfs/block.ts'
 import { HeliaConnector } from '../../../src/ipfs/embedded/helia.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { peerConnector } from '../../../src/ipfs/peer-connector.ts'
 import type { Pin } from '../../../src/pin/pin.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
@@ -72,7 +73,12 @@ export class DamagedPeer {
       logger: silentLogger
     })
     const identity = () => ({ peerName: '', ipfsAddresses: [] })
-    const tracker = statelessTracker({ peerId: self, pinset: this.pinset, connector, identity })
+    const tracker = statelessTracker({
+      peerId: self,
+      pinset: this.pinset,
+      connector: peerConnector(connector),
+      identity
+    })
     tracker.onChange(({ cid, status, error }) => this.events.push(`${cid} ${status} ${error}`))
     this.#running = { connector, tracker }
     await connector.start()
@@ -117,7 +123,13 @@ export class DamagedPeer {
 
   async verify (repair: boolean) {
     const { connector, tracker, pinset } = this
-    const components = { self, connector, tracker, clock: systemClock, consensus: { log: { pinset } } }
+    const components = {
+      self,
+      connector: peerConnector(connector),
+      tracker,
+      clock: systemClock,
+      consensus: { log: { pinset } }
+    }
     return await collect(verifyPins(components as unknown as Parameters<typeof verifyPins>[0], { full: true, repair }))
   }
 
