@@ -122,7 +122,8 @@ export type { PinJson } from './pin/pin-json.ts'
 export type { PinConditions, PinRange, PinSelection } from './pin/selection.ts'
 export type { StatusText } from './pin/status-text.ts'
 export type { trackerStatusBits } from './pin/status.ts'
-export type { LogProgress } from './records/progress.ts'
+export type { LogPosition } from './monitor/metric.ts'
+export type { Lag, LagCause, lagCauses, LagState, lagStates, LogProgress } from './records/progress.ts'
 export type { BulkSyncOptions, SyncStreams } from './crdt-map/bulk/bulk-sync.ts'
 export type { AnnouncementRelay, RelayHost } from './crdt-map/relay/relay.ts'
 export type { ReplicaStats } from './crdt-map/crdt-map.ts'
@@ -131,6 +132,7 @@ export type { BatchingOptions } from './crdt-map/writer.ts'
 export type { PinElement } from './replication/host.ts'
 export type { fileKinds, fileStates, missingReasons } from './replication/inventory/report.ts'
 export type {
+  BehindPeer,
   BlockedReason,
   blockedReasons,
   NamedPeer,

@@ -12,11 +12,14 @@ export function forwardedInventory (peer: ClusterPeer): InventorySource {
   let source: PeerId | undefined
   const unavailable = (): ApiError =>
     new ApiError(503, 'no reachable pinswarm server shares its inventory with this tab')
+  const lags = (id: PeerId): number => Number(context.monitor.latestPing(id)?.lag !== undefined)
   return {
     summary: async ({ signal }) => {
       const servers = peer.members()
         .filter(({ id, kind, state }) => kind !== 'tab' && state === 'present' && context.consensus.trust.isTrusted(id))
-        .sort((one, other) => Number(other.id.equals(source)) - Number(one.id.equals(source)))
+        .sort((one, other) =>
+          lags(one.id) - lags(other.id) || Number(other.id.equals(source)) - Number(one.id.equals(source))
+        )
       for (const { id } of servers) {
         try {
           const inventory = JSON.parse(

@@ -16,7 +16,7 @@ import { createHttpServer } from '../http/server.ts'
 export interface MetricsComponents {
   readonly cluster: Pick<Cluster, 'sync' | 'bandwidth'>
   readonly measures: Measures
-  readonly replication: Pick<Replication, 'counts'> | undefined
+  readonly replication: Pick<Replication, 'counts' | 'lagWatch'> | undefined
   readonly rewards?: Rewards | undefined
   readonly logger: ComponentLogger
 }
@@ -75,6 +75,7 @@ function metricsText (
     sync: cluster.sync(),
     bandwidth: cluster.bandwidth(),
     replication: replication?.counts,
+    lag: replication?.lagWatch.lag?.state,
     now: Date.now()
   })
   const registry = new Registry()

@@ -16,6 +16,7 @@ import type { Names } from '../names/names.ts'
 import type { Measures } from '../observations/measures.ts'
 import type { ContentState, PinEditing } from '../pin/editing.ts'
 import type { Pin, PinOptions } from '../pin/pin.ts'
+import type { Lag } from '../records/progress.ts'
 import type { DagRoot } from '../rpc/methods.ts'
 import type { RpcClient, RpcHandlers } from '../rpc/rpc.ts'
 import type { Store } from '../store/store.ts'
@@ -277,6 +278,8 @@ export interface PeerContext {
   readonly log: Logger
   /** Returns the identity that this peer announces in its pings. */
   readonly identity: () => PingValue
+  /** Returns how this peer lacks changes that another server has applied, if it does and can tell. */
+  readonly lag?: (() => Lag | undefined) | undefined
   readonly admission?: PeerComponents['admission']
   readonly isExternal?: PeerComponents['isExternal']
 }

@@ -19,7 +19,7 @@ import type { Pin, PinOptions } from '../pin/pin.ts'
 import type { PinSelection } from '../pin/selection.ts'
 import type { StatusFilter } from '../pin/status.ts'
 import type { PinsFilter } from '../pinset/pinset.ts'
-import { isSynchronized } from '../records/progress.ts'
+import { isSynchronized, progressOfPeer } from '../records/progress.ts'
 import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
@@ -311,7 +311,7 @@ export class ClusterPeer implements Peer {
   lacking (): readonly Lacking[] {
     const { consensus } = this.context
     const { background, metrics } = this.#parts
-    const progress = consensus.progress()
+    const progress = progressOfPeer(this.context)
     const lacks: Readonly<Record<Lacking, boolean>> = {
       // With Raft, the consensus sets `dirty` while the cluster has no leader.
       consensus: !background.isConsensusReady || (consensus.name === 'raft' && progress.dirty),

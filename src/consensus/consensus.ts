@@ -177,6 +177,8 @@ export interface Consensus extends Startable {
   /** Resolves once reads and writes are possible. */
   ready: (options?: AbortOptions) => Promise<void>
   progress: () => LogProgress
+  /** Resolves to the error of the last write of the pinset, unless writing works again. */
+  writeFailure?: () => Promise<Error | undefined>
   /** The blocks that the local history links to but lacks, by ID. Only the CRDT can have such gaps. */
   readonly gaps?: {
     /** Lists up to `limit` of them, without those that were given up. */

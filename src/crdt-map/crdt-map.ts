@@ -3,6 +3,7 @@
  * announces its changes on a pubsub topic. Values are opaque bytes that a `View` decodes.
  */
 import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
 import { raceSignal } from '../async/signals.ts'
 import { TaskGroup } from '../async/task-group.ts'
 import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
@@ -310,6 +311,21 @@ export class CrdtMap<T extends object> implements Startable {
       wanted: wanted.size - lost,
       dirty: markedDirty || wanted.size > lost
     }
+  }
+
+  /** The number of blocks of other peers that were merged since the map was created. */
+  get received (): number {
+    return this.#stored.received
+  }
+
+  /** Resolves to the error of the last write, unless writing works again. */
+  async writeFailure (): Promise<Error | undefined> {
+    return await this.#stored.writeFailure()
+  }
+
+  /** Fetches the heads of a peer as if it had announced them. Does nothing unless that peer is trusted. */
+  fetchHeads (heads: readonly CID[], from: PeerId): void {
+    if (this.#running !== undefined && this.#components.isTrusted(from)) this.#sync.announce(heads, from)
   }
 
   /** Lists the IDs of up to `limit` missing blocks that were not given up. */

@@ -10,7 +10,8 @@ import { errorText } from '../component.ts'
 import { plural } from '../encoding/counts.ts'
 import { freeSpaceOf } from '../ipfs/disk-space.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
-import type { ReplicationReport } from '../replication/report.ts'
+import { lagAdvice } from '../replication/lag-advice.ts'
+import { isOutdated, type ReplicationReport } from '../replication/report.ts'
 import { timedCall } from '../rpc/timed-call.ts'
 import type { Problem, Survey } from './alerts.ts'
 import { hasAmpleSpace, isLowOnSpace, lacksSpace, machineName } from './machines.ts'
@@ -48,6 +49,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   clock: (peer) => `The clock of ${peer} is correct again`,
   identity: (peer) => `Only one machine uses the identity of ${peer} now`,
   history_gap: () => 'No change of the pinset is missing any longer',
+  behind: (peer) => `${peer} is no longer behind the other online servers`,
   no_reconciler: () => 'Repair is active again, or was turned off',
   untrusted: (peer) => `The changes of ${peer} are accepted now`,
   diverged: (peer) => `${peer} no longer reports changes that the members lack`,
@@ -97,13 +99,15 @@ export class ProblemFinder {
       states.set(peer, state)
       return state.problem ?? []
     }))).flat()
-    const failures = ofServers.filter(({ name }) => name !== 'storage_low')
+    const behind = this.#behind(servers)
+    const failures = [...ofServers.filter(({ name }) => name !== 'storage_low'), ...behind]
     const report = followerMode ? undefined : await raceSignal(this.#report(failures), options.signal)
     const own = (name: AlertName, text: string | undefined): readonly Problem[] =>
       text === undefined ? [] : [{ name, peer: self.toString(), text }]
     return {
       problems: [
         ...ofServers,
+        ...behind,
         ...this.#misconfigured(byId),
         ...this.#ofDisks(),
         ...own('unclaimed', this.#sources.unclaimed?.()),
@@ -113,6 +117,7 @@ export class ProblemFinder {
         ...report === undefined ? [] : [...ofPins(report, failures), ...ofRepair(report)]
       ],
       resolution: ({ name, peer }) => {
+        if (peer === undefined && report !== undefined && isOutdated(report)) return undefined
         if (name === 'history_gap' || name === 'no_reconciler') return resolutions[name]('')
         if (peer === undefined) {
           const left = report?.counts[name === 'unavailable' ? name : 'under_replicated'] ?? 0
@@ -124,6 +129,7 @@ export class ProblemFinder {
         if (name === 'storage_low' && state?.isAmple !== true) {
           return this.#readings.get(peer) === 'refused' ? `${shown} no longer reports its capacity` : undefined
         }
+        if (name === 'behind' && this.#sources.monitor.latestPing(member.id)?.lag !== undefined) return undefined
         const isKnown = name.startsWith('storage_') || name === 'disk' || name === 'unclaimed'
           ? state?.isChecked === true
           : member.state === 'present'
@@ -182,6 +188,17 @@ export class ProblemFinder {
   #hasStoppedAnnouncing (peer: PeerId): boolean {
     const { monitor } = this.#sources
     return !['freespace', 'reposize'].some((name) => monitor.latestValid(name).some((each) => each.peer.equals(peer)))
+  }
+
+  #behind (servers: readonly Member[]): readonly Problem[] {
+    return servers.flatMap(({ id, name, state }) => {
+      const { lag, lagCause } = this.#sources.monitor.latestPing(id) ?? {}
+      if (state !== 'present' || lag !== 'behind') return []
+      const text = `${machineName(id, name)} is behind: it does not apply the changes of other servers. ${
+        lagAdvice(lagCause)
+      }`
+      return { name: 'behind', peer: id.toString(), text }
+    })
   }
 
   #ofDisks (): readonly Problem[] {

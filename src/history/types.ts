@@ -26,6 +26,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `clock`: a peer's clock is wrong.
  * - `identity`: two machines use the same identity.
  * - `history_gap`: no peer has supplied a change of the pinset for the grace period.
+ * - `behind`: a server has applied none of the changes of other servers for a minute.
  * - `no_reconciler`: repair is enabled, but no peer repairs.
  * - `untrusted`: no trusted peer takes the changes that this peer made while it was offline.
  * - `diverged`: this reader has changes that no member has.
@@ -48,7 +49,8 @@ export const alertNames = [
   'diverged',
   'site',
   'disk',
-  'unclaimed'
+  'unclaimed',
+  'behind'
 ] as const
 export type AlertName = typeof alertNames[number]
 

@@ -1,6 +1,8 @@
 /** A metric is a named value that a peer publishes. It has a weight and an expiry time. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
+import type { LagCause, LagState } from '../records/progress.ts'
 
 export interface Metric {
   readonly name: string
@@ -37,6 +39,16 @@ export interface Alert extends Metric {
   readonly triggeredAt: number
 }
 
+/** The changes of the pinset that a peer has applied. */
+export interface LogPosition {
+  /** Identifies the pinset, because clusters with different names can share a secret, and so their pings. */
+  readonly log: string
+  /** The number of merged CRDT blocks, or the index of the last applied Raft entry. */
+  readonly applied: number
+  /** The highest CRDT heads. */
+  readonly heads: readonly CID[]
+}
+
 /** The JSON value of a `ping` metric. Absent fields are unknown. */
 export interface PingValue {
   readonly peerName: string
@@ -66,4 +78,9 @@ export interface PingValue {
   readonly memberList?: string | undefined
   /** The hashed ID of the peer's machine. */
   readonly host?: string | undefined
+  /** Go peers, tabs and releases up to 0.4.0 report no position, and therefore no lag. */
+  readonly position?: LogPosition | undefined
+  /** Set while the peer lacks changes that another server has applied. */
+  readonly lag?: LagState | undefined
+  readonly lagCause?: LagCause | undefined
 }

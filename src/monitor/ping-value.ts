@@ -1,16 +1,20 @@
 /** Encodes and decodes the JSON value of a `ping` metric. Absent fields are unknown. */
 import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
 import { stringifyGo } from '../encoding/go/json.ts'
 import { nilList } from '../encoding/go/nil.ts'
 import { isAmount, isObject } from '../encoding/object-fields.ts'
 import { addressesAmong, peerIdOfText } from '../encoding/parse-address.ts'
 import { DecodeError } from '../errors.ts'
-import type { PingValue } from './metric.ts'
+import { lagCauses, lagStates } from '../records/progress.ts'
+import type { LogPosition, PingValue } from './metric.ts'
 
 const maxPingLength = 256 * 1024
 const maxAddresses = 1024
 /** Maximum length of an instance ID or a host ID, in UTF-16 code units. */
 export const maxInstance = 64
+export const maxPositionHeads = 8
+const maxHeadLength = 128
 
 /** Encodes a ping value as JSON, omitting empty fields. */
 export const encodePingValue = (
@@ -26,7 +30,10 @@ export const encodePingValue = (
     storageFailed,
     verifies,
     host,
-    memberList
+    memberList,
+    position,
+    lag,
+    lagCause
   }: PingValue
 ): string =>
   stringifyGo({
@@ -41,12 +48,15 @@ export const encodePingValue = (
     ...(storageFailed === true ? { storage_failed: true } : {}),
     ...(verifies === true ? { verifies } : {}),
     ...(memberList === undefined ? {} : { member_list: memberList }),
-    ...(host === undefined ? {} : { host })
+    ...(host === undefined ? {} : { host }),
+    ...(position === undefined ? {} : { position: { ...position, heads: position.heads.map(String) } }),
+    ...(lag === undefined ? {} : { lag }),
+    ...(lagCause === undefined ? {} : { lag_cause: lagCause })
   })
 
 /**
- * Reads the value of a ping. Throws DecodeError when it is not a JSON object. An ID or an address that does not parse
- * counts as absent.
+ * Reads the value of a ping. Throws DecodeError when it is not a JSON object. An ID, an address or a position that
+ * does not parse counts as absent.
  */
 export function decodePingValue (text: string): PingValue {
   if (text.length > maxPingLength) throw new DecodeError(`ping value is too long (${text.length} characters)`)
@@ -54,6 +64,12 @@ export function decodePingValue (text: string): PingValue {
   if (!isObject(value)) throw new DecodeError('ping value is not a JSON object')
   const { peer_name: peerName, ipfs_id: ipfsId, ipfs_addresses: addresses, light, instance, life, reconciler } = value
   const { host, member_list: memberList } = value
+  const position = parsePosition(value['position'])
+  // A state from a later release must not read as "no lag".
+  const lag = typeof value['lag'] === 'string'
+    ? lagStates.find((each) => each === value['lag']) ?? 'catching_up'
+    : undefined
+  const lagCause = lagCauses.find((each) => each === value['lag_cause'])
   return {
     peerName: typeof peerName === 'string' ? peerName : '',
     ipfsId: typeof ipfsId === 'string' ? parsePeerId(ipfsId) : undefined,
@@ -66,7 +82,23 @@ export function decodePingValue (text: string): PingValue {
     ...value['storage_failed'] === true ? { storageFailed: true } : {},
     ...value['verifies'] === true ? { verifies: true } : {},
     ...typeof memberList === 'string' ? { memberList } : {},
-    ...typeof host === 'string' && host !== '' && host.length <= maxInstance ? { host } : {}
+    ...typeof host === 'string' && host !== '' && host.length <= maxInstance ? { host } : {},
+    ...position && { position },
+    ...lag && { lag },
+    ...lagCause && { lagCause }
+  }
+}
+
+function parsePosition (value: unknown): LogPosition | undefined {
+  if (!isObject(value)) return undefined
+  const { log, applied, heads } = value
+  if (typeof log !== 'string' || log.length > maxInstance || !isAmount(applied)) return undefined
+  if (!Array.isArray(heads) || heads.length > maxPositionHeads) return undefined
+  if (!heads.every((head): head is string => typeof head === 'string' && head.length <= maxHeadLength)) return undefined
+  try {
+    return { log, applied, heads: heads.map((head) => CID.parse(head)) }
+  } catch {
+    return undefined
   }
 }
 

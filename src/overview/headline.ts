@@ -81,6 +81,9 @@ function dangerOf ({ states, peers, caveats }: Inventory): Headline | undefined 
 }
 
 function doubtOf ({ states, peers, caveats }: Inventory): Headline | undefined {
+  if (caveats.includes('behind')) {
+    return unknown('The machine that counts the copies is behind: it lacks changes that others have. Check on another.')
+  }
   if (caveats.includes('syncing')) {
     const note = 'Their state is unknown until the list is complete.'
     return { tone: 'idle', sentence: 'Receiving the list of files…', short: 'Syncing…', notes: [note] }

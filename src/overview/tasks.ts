@@ -60,8 +60,8 @@ function spaceTask (machine: Machine, problem: string): Task {
   }
 }
 
-function machineTasks (machine: Machine): readonly Task[] {
-  const { name, state, holdings } = machine
+function machineTasks (machine: Machine, alerts: readonly ActiveAlert[]): readonly Task[] {
+  const { id, name, state, holdings } = machine
   if (state === 'offline') return [offlineTask(machine)]
   if (state === 'unresponsive') {
     const text = 'It is connected, but does not report its copies. Check its disk and its IPFS daemon.'
@@ -75,7 +75,8 @@ function machineTasks (machine: Machine): readonly Task[] {
     : isLow(machine)
     ? [spaceTask(machine, 'is running out of space')]
     : []
-  if (failed === full) return tasks
+  // Nor can it help a machine that is behind. The alert has the remedy for that.
+  if (failed === full || alerts.some((alert) => alert.name === 'behind' && alert.peer === id)) return tasks
   const title = `${name} failed to store ${plural(failed - full, 'file')}`
   return [...tasks, {
     tone: 'busy',
@@ -134,7 +135,7 @@ export const tasksOf = (sources: TaskSources): readonly Task[] =>
     ...sources.raft?.leader === ''
       ? [{ tone: 'bad', title: 'Files cannot be added or removed', text: raftSummary(sources.raft) } as const]
       : [],
-    ...sources.machines.flatMap((machine) => machine.isTab ? [] : machineTasks(machine)),
+    ...sources.machines.flatMap((machine) => machine.isTab ? [] : machineTasks(machine, sources.alerts)),
     ...clusterTasks(sources),
     ...sources.alerts.flatMap(({ name, text: title }): readonly Task[] => {
       const text = alertRemedies[name] ?? 'To list all alerts, run “pinswarm health problems”.'

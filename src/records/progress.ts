@@ -18,6 +18,36 @@ export interface LogProgress {
   readonly dirty: boolean
 }
 
+/**
+ * How a peer lacks changes that an online, trusted server has applied:
+ * - `catching_up`: it has lacked some for a minute, since its start, or since a failed write.
+ * - `behind`: it has applied none of them for a minute.
+ */
+export const lagStates = ['catching_up', 'behind'] as const
+export type LagState = typeof lagStates[number]
+
+/** Why a peer cannot write its pinset. */
+export const lagCauses = ['disk_full', 'write_failed'] as const
+export type LagCause = typeof lagCauses[number]
+
+export interface Lag {
+  readonly state: LagState
+  /** A lower bound for the number of blocks or entries that the peer lacks. */
+  readonly missing: number
+  readonly cause: LagCause | undefined
+}
+
+/** Returns the progress of a peer, in which the changes that only other servers have applied count as known. */
+export function progressOfPeer (
+  { consensus, lag }: {
+    readonly consensus: { readonly progress: () => LogProgress },
+    readonly lag?: (() => Lag | undefined) | undefined
+  }
+): LogProgress {
+  const progress = consensus.progress()
+  return { ...progress, known: Math.max(progress.known, progress.synced + (lag?.()?.missing ?? 0)) }
+}
+
 /** Returns true if every known block or entry has been applied. */
 export const isSynchronized = ({ dirty, synced, known }: LogProgress): boolean => !dirty && synced >= known
 

@@ -40,6 +40,10 @@ interface SizeSums {
 type Host<Peer extends PeerPresence> =
   & ReportHost<Peer>
   & Partial<Pick<ReconcilerHost, 'draining' | 'audit' | 'isAccepted'>>
+  & {
+    /** Makes every pin that seems safe `unknown` while the local peer lags. @default false */
+    readonly doubtsOldPins?: boolean | undefined
+  }
 
 /** The number of assessments that are shared between pins. A scan must not hold one for every pin. */
 const maxAssessments = 10_000
@@ -78,6 +82,11 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     this.#timing = timing
     this.statuses = new StatusLog(host)
     this.downtime = new Downtime(timing)
+  }
+
+  /** True if the local peer lacked changes of the pinset at the last refresh. */
+  get isLagging (): boolean {
+    return this.peers.get(this.#host.self)?.lag !== undefined
   }
 
   /** Reads the peers from the host. Time counts as downtime only while the local peer is connected. */
@@ -143,7 +152,10 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     )
     const mayBeOnPartialPeer = pin.replication_factor_min < 0 && found.state === 'unavailable'
       && this.#servers.some((peer) => !this.#holdersOfAll.includes(peer) && this.isUp(peer))
-    const made: Assessment = mayBeOnPartialPeer ? { ...found, key: `${found.key}?`, state: 'unknown' } : found
+    const mayHaveChanged = found.state === 'safe' && this.#host.doubtsOldPins === true && this.isLagging
+    const made: Assessment = mayBeOnPartialPeer || mayHaveChanged
+      ? { ...found, key: `${found.key}?`, state: 'unknown' }
+      : found
     const assessment = this.#assessments.get(made.key) ?? made
     if (this.#assessments.size < maxAssessments) this.#assessments.set(isOrdinary ? layout : made.key, assessment)
     return assessment
@@ -194,6 +206,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     // What an incomplete listing does contain is known.
     if (ofPeer !== null && (kind === undefined || kind === 'outdated' || !this.#isResponsive(peer))) return ofPeer
     if (this.#host.audit?.(peer, cid) === 'failed') return 'error'
+    if (kind === 'absent' && this.peers.get(peer)?.lag === 'behind') return 'error'
     if (kind === 'fetching' || kind === 'absent') return hasFailed ? 'error' : 'fetching'
     return kind === 'outdated' ? undefined : kind
   }
@@ -252,7 +265,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     const outgoing = Map.groupBy(transfers, ({ replaces }) => replaces)
     const peers = Array.from(this.peers, ([id, peer]) => ({
       ...peer,
-      responsive: this.#isResponsive(id),
+      // A peer that lags would not learn of a new replica.
+      responsive: this.#isResponsive(id) && peer.lag === undefined,
       leaving: this.draining.has(id) || (!this.isUp(id) && this.downtime.of(id) >= this.#timing.grace),
       stable: this.downtime.isStable(id),
       load: (this.loads.get(id) ?? 0) + (extraLoads.get(id) ?? 0),
@@ -286,19 +300,22 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
 
   /** Summarizes the peers as far as they affect the assessments. Tabs and followers that come and go mostly do not. */
   summary (): string {
-    const sound = this.#holdersOfAll.filter((peer) => this.problemOf(peer) === null).length
+    const lagOf = (peer: string): string | undefined => this.peers.get(peer)?.lag
+    const sound = this.#holdersOfAll.filter((peer) => this.problemOf(peer) === null && lagOf(peer) === undefined).length
     const troubled = [...new Set([...this.loads.keys(), ...this.offline()])].filter((peer) =>
       this.problemOf(peer) !== null
     )
     const problems = troubled.map((peer) => `${peer} ${this.problemOf(peer) ?? ''}`).sort()
-    return [this.#minimumOfAll, Math.min(2, sound), ...this.draining, ...problems].join()
+    const lags = [this.#host.self, ...this.loads.keys()].filter(lagOf).map((peer) => `${peer} ${lagOf(peer) ?? ''}`)
+      .sort()
+    return [this.#minimumOfAll, Math.min(2, sound), ...this.draining, ...problems, ...lags].join()
   }
 
   /** Returns true if the peers have changed since the last call, and no longer match this summary. */
   differsFrom (summary: string | undefined): boolean {
     const inputs: unknown[] = [this.peers.size, this.#holdersOfAll.length, this.#host.isStarting?.(), ...this.draining]
-    for (const { id, online, storageFailed, awaited } of this.peers.values()) {
-      if (!online || storageFailed === true) inputs.push(id, online, awaited)
+    for (const { id, online, storageFailed, awaited, lag } of this.peers.values()) {
+      if (!online || storageFailed === true || lag !== undefined) inputs.push(id, online, awaited, lag)
     }
     const before = this.#compared
     this.#compared = [summary, inputs, ...this.statuses.failures].join()

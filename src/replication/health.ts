@@ -7,6 +7,8 @@ import type { ReplicationReport, ReplicationState } from './report.ts'
 export interface Findings
   extends Pick<ReplicationReport, 'scannedAt' | 'pins' | 'counts' | 'states' | 'blocked' | 'overdue' | 'outOfSpace'>
 {
+  /** True if the pinset lacked changes that another server had applied. */
+  readonly isOutdated?: boolean | undefined
   /** The offline peers that pins depend on, with the number of pins allocated to each. */
   readonly offline: ReadonlyMap<string, number>
   /** The number of pins that still name each draining peer. */

@@ -5,6 +5,7 @@
 import type { AbortOptions, Clock } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
 import type { TrackerStatus } from '../pin/status.ts'
+import type { LagState } from '../records/progress.ts'
 import type { FileSizes } from './file-sizes.ts'
 
 /** One live version of a pin. */
@@ -24,6 +25,8 @@ export interface PeerPresence {
   readonly partial?: boolean | undefined
   /** True if its ping says that its disk or IPFS node does not work. */
   readonly storageFailed?: boolean | undefined
+  /** Set if it is online, and lacks changes of the pinset that another server has applied. */
+  readonly lag?: LagState | undefined
   /** True if this peer has just started, and has not received a ping from that one yet. */
   readonly awaited?: boolean | undefined
 }

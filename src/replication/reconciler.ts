@@ -98,7 +98,7 @@ export class Reconciler {
   /** Whether this peer's ping should announce it as a candidate. A peer that cannot do the work makes way. */
   get isCandidate (): boolean {
     const isStuck = !this.#isWorkable() && this.#host.monotonic() - this.#currentAt >= this.timing.pause
-    return this.#host.mayReconcile() && !this.#isRefused && !isStuck
+    return this.#host.mayReconcile() && !this.#isRefused && !isStuck && !this.#hasSuccessor()
   }
 
   /** The active reconciler as of the last tick. */
@@ -191,6 +191,13 @@ export class Reconciler {
     this.#active = active
   }
 
+  /** Returns true if this peer lags, and another candidate does not. */
+  #hasSuccessor (): boolean {
+    const { peers, isLagging } = this.#view
+    const others = isLagging ? [...peers.values()].filter(({ lag }) => lag === undefined) : []
+    return activeAmong(others) !== undefined
+  }
+
   /** A gap in the history must not stop repair for good. The missing change may matter, so nothing is removed. */
   #isWorkable (): boolean {
     return this.#host.isCurrent() || this.#host.hasGap?.() === true
@@ -231,7 +238,9 @@ export class Reconciler {
     const layout = this.#layout()
     const { targets, underused, overused } = layout
     const balance = this.#rebalance ? [targets.map(({ id }) => id), underused.map(({ id }) => id), [...overused]] : []
-    const inputs = [this.#host.pinsetVersion(), this.#mayRemove(), ...view.sound(), ...balance].join(' ')
+    const inputs = [this.#host.pinsetVersion(), this.#mayRemove(), view.isLagging, ...view.sound(), ...balance].join(
+      ' '
+    )
     const isQuiet = !view.statuses.hasProblems && view.draining.size === 0 && this.#host.audit === undefined
     if (
       isQuiet && this.#findings !== undefined && this.#idle?.inputs === inputs && at - this.#idle.at < this.timing.grace

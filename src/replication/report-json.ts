@@ -18,6 +18,7 @@ import {
   text,
   time
 } from '../encoding/json-codec.ts'
+import { lagCauses } from '../records/progress.ts'
 import { fileStates } from './assessment.ts'
 import type { PinReplication, ReplicationReport } from './report.ts'
 import { blockedReasons, replicationCaveats } from './report.ts'
@@ -62,6 +63,10 @@ export const replicationJson: Codec<ReplicationReport> = struct(
       ),
       storageFailed: mark.about('true if it is online, but its storage does not work')
     }, names)),
+    behind: optional(listOf(struct({
+      ...peer,
+      cause: optional(choice(lagCauses)).about('set if it cannot write its pinset')
+    }, names))).about('the servers that have applied none of the changes of other servers for a minute'),
     transfers: listOf(struct({ ...peer, pins: integer.about('number of added replicas that it is fetching') }, names)),
     queued: integer.about('number of pins whose allocations the reconciler is about to change'),
     repaired: optional(integer).about('number of lost replicas that the reconciler has replaced since it started'),

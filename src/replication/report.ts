@@ -1,4 +1,5 @@
 /** The replication report of a peer, as the REST API and its client present it. */
+import type { LagCause } from '../records/progress.ts'
 import type { FileState } from './assessment.ts'
 
 /**
@@ -20,9 +21,15 @@ export type BlockedReason = typeof blockedReasons[number]
  * - `starting`: the peer has not run long enough to receive the pings of all other peers.
  * - `isolated`: other servers are known, but none is online, so the peer itself may be cut off.
  * - `syncing`: the peer's pinset may be incomplete.
+ * - `catching_up`: it lacks changes that another server has applied. This implies `syncing`.
+ * - `behind`: it has applied none of those changes for a minute. This implies `syncing`.
  */
-export const replicationCaveats = ['starting', 'isolated', 'syncing'] as const
+export const replicationCaveats = ['starting', 'isolated', 'syncing', 'catching_up', 'behind'] as const
 export type ReplicationCaveat = typeof replicationCaveats[number]
+
+/** Returns true if a report or an inventory comes from a peer that does not speak for the cluster. */
+export const isOutdated = ({ caveats }: Pick<ReplicationReport, 'caveats'>): boolean =>
+  caveats.includes('catching_up') || caveats.includes('behind')
 
 export interface NamedPeer {
   readonly id: string
@@ -43,6 +50,11 @@ export interface OfflineHolder extends PeerPins {
   readonly downtime?: number | undefined
   /** True if it is online, but its disk or its IPFS node does not work. */
   readonly storageFailed?: boolean | undefined
+}
+
+export interface BehindPeer extends NamedPeer {
+  /** Set if it cannot write its pinset. */
+  readonly cause?: LagCause | undefined
 }
 
 export interface ReplicationReport {
@@ -77,6 +89,8 @@ export interface ReplicationReport {
   readonly missingChanges?: number | undefined
   /** The offline peers that pins depend on, those with the most pins first. */
   readonly offline: readonly OfflineHolder[]
+  /** The servers that are behind, if there are any. */
+  readonly behind?: readonly BehindPeer[] | undefined
   /** The peers that are fetching replicas that the reconciler has added, with the number of those replicas. */
   readonly transfers: readonly PeerPins[]
   /** The number of pins whose allocations the reconciler is about to change. */

@@ -90,6 +90,7 @@ export class Scanner {
     const view = this.#view
     const started = this.#host.monotonic()
     const now = this.#host.clock.now()
+    const isOutdated = view.isLagging
     const counts = { under_replicated: 0, unavailable: 0, blocked: 0, unverified: 0, reappeared: 0 }
     const blocked = { 'no source': 0, 'no eligible peer': 0, 'too many failed replicas': 0 }
     const shortSince = new Map<string, number>()
@@ -201,7 +202,8 @@ export class Scanner {
         overdue,
         outOfSpace,
         offline,
-        draining
+        draining,
+        ...isOutdated && { isOutdated }
       },
       backlog: [...new Set(queues.flat())].slice(0, maxBacklog)
     }

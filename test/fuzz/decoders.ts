@@ -350,7 +350,12 @@ const wire: readonly Decoder[] = [
   ofText(
     'ping',
     decodeError,
-    [pubsub.ping_value_json, pubsub.ping_value_empty, '{"light":true,"instance":"a","life":30000}'],
+    [
+      pubsub.ping_value_json,
+      pubsub.ping_value_empty,
+      '{"light":true,"instance":"a","life":30000}',
+      `{"position":{"log":"a","applied":1,"heads":["${cid.toString()}"]},"lag":"behind","lag_cause":"disk_full"}`
+    ],
     decodePingValue,
     encodePingValue
   ),

@@ -11,7 +11,7 @@ import { repairRecorder } from '../../src/history/repairs.ts'
 import { Webhook, type WebhookComponents } from '../../src/history/webhook.ts'
 import { MemoryStore } from '../../src/store/memory.ts'
 import { watched } from '../cluster/durability/watched.ts'
-import { repinning, TestCluster } from '../cluster/test-cluster.ts'
+import { type MemberOptions, repinning, TestCluster } from '../cluster/test-cluster.ts'
 import { ManualClock, testCid } from '../contract/values.ts'
 
 const minute = 60_000
@@ -35,9 +35,12 @@ function running (loop: { readonly run: (signal: AbortSignal) => Promise<void> }
 }
 
 /** Starts two peers. The first one watches, and the second one holds the only copy of a pin. */
-async function watching (sources: Pick<ProblemSources, 'unservedSites' | 'diskProblems' | 'unclaimed'> = {}) {
+async function watching (
+  sources: Pick<ProblemSources, 'unservedSites' | 'diskProblems' | 'unclaimed'> = {},
+  ofSecond?: MemberOptions
+) {
   const cluster = new TestCluster()
-  const [a, b] = [cluster.create(), cluster.create()]
+  const [a, b] = [cluster.create(), cluster.create(ofSecond)]
   await cluster.start()
   await a.peer.pin(testCid(1), { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [b.id] })
   const [peer, replication, sent] = [a.peer as ClusterPeer, await watched(a), [] as string[]]
@@ -124,6 +127,15 @@ it('unclaimed content raises an alert', async () => {
   expect(active()).toEqual(['unclaimed'])
   problem = undefined
   await receives('resolved: peer-1 has no unclaimed content any longer')
+})
+
+it('a server that is behind raises an alert with the cause, which ends when it has caught up', async () => {
+  const { a, b, receives } = await watching({}, repinning(1))
+  const batch = vi.spyOn(b.store, 'batch').mockRejectedValue(new Error('EROFS'))
+  await a.peer.pin(testCid(2), { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [a.id] })
+  await receives(expect.stringMatching(/^firing: peer-2 is behind: .*It cannot write its pinset\. Fix the disk error/))
+  batch.mockRestore()
+  await receives('resolved: peer-2 is no longer behind the other online servers')
 })
 
 it('a full disk and a dead disk raise alerts, and a disk that dies while full does not count as freed', async () => {

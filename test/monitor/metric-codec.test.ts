@@ -1,11 +1,16 @@
 import { publicKeyFromProtobuf } from '@libp2p/crypto/keys'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { fromHex, toHex } from 'multiformats/bytes'
+import { CID } from 'multiformats/cid'
+import { identity } from 'multiformats/hashes/identity'
 import { describe, expect, it } from 'vitest'
 import { peerIdFromBytes } from '../../src/encoding/peer-ids.ts'
 import { decodeMetric, encodeMetric } from '../../src/monitor/metric-codec.ts'
-import { decodePingValue, encodePingValue } from '../../src/monitor/ping-value.ts'
+import { decodePingValue, encodePingValue, maxPositionHeads } from '../../src/monitor/ping-value.ts'
+import { lagCauses, lagStates } from '../../src/records/progress.ts'
 import { messageId } from '../../src/transport/libp2p/message-id.ts'
+import { testCid } from '../contract/values.ts'
+import { seededRandom } from '../doubles/random.ts'
 import live from '../vectors/wire/live-capture.json' with { type: 'json' }
 import vectors from '../vectors/wire/pubsub.json' with { type: 'json' }
 
@@ -50,6 +55,31 @@ describe('ping value', () => {
       expect(encodePingValue(decodePingValue(text))).toBe(text)
     }
     expect(decodePingValue(decodeMetric(fromHex(vectors.metric.data_hex)).value).peerName).toBe('peer-a')
+  })
+
+  it('round-trips random positions and lags', () => {
+    const random = seededRandom(1)
+    const below = (limit: number): number => Math.floor(random() * limit)
+    for (let round = 0; round < 200; round++) {
+      const heads = Array.from({ length: below(maxPositionHeads + 1) }, () => testCid(below(1000)))
+      const position = { log: below(2 ** 40).toString(36), applied: below(2 ** 50), heads }
+      const value = { position, lag: lagStates[below(3)], lagCause: lagCauses[below(3)] }
+      const decoded = decodePingValue(encodePingValue({ peerName: '', ipfsAddresses: [], ...value }))
+      expect([decoded.position?.heads.map(String), decoded.position?.log, decoded.position?.applied])
+        .toEqual([heads.map(String), position.log, position.applied])
+      expect([decoded.lag, decoded.lagCause]).toEqual([value.lag, value.lagCause])
+    }
+  })
+
+  it('drops a position that is malformed or too large, and takes an unknown lag for a lag', () => {
+    const valid = { log: 'a', applied: 1, heads: [testCid(1).toString()] }
+    const tooMany = Array.from({ length: maxPositionHeads + 1 }, () => valid.heads[0])
+    const long = CID.createV1(0x55, identity.digest(new Uint8Array(100))).toString()
+    const faults = [{ log: 1 }, { log: 'x'.repeat(65) }, { applied: -1 }, { applied: '1' }]
+    for (const fault of [...faults, ...[null, ['x'], [1], [long], tooMany].map((heads) => ({ heads }))]) {
+      expect(decodePingValue(JSON.stringify({ position: { ...valid, ...fault } })).position).toBeUndefined()
+    }
+    expect(decodePingValue('{"lag":"new","lag_cause":"new"}')).toMatchObject({ lag: 'catching_up' })
   })
 
   it('drops invalid fields and rejects values that are not JSON objects', () => {

@@ -12,6 +12,7 @@ import { InvalidConfigError } from '../../errors.ts'
 import { peerConnector } from '../../ipfs/peer-connector.ts'
 import type { PingValue } from '../../monitor/metric.ts'
 import { pubsubMonitor } from '../../monitor/pubsub-monitor.ts'
+import type { Lag } from '../../records/progress.ts'
 import { createRpcClient } from '../../rpc/client.ts'
 import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
@@ -158,10 +159,14 @@ export function assemblePeer (
     announce: async (isCandidate, abort) => {
       metrics.isReconciler = isCandidate
       await metrics.publishPing(abort)
+    },
+    onLagChange: async (abort) => {
+      if (background.isReady) await metrics.publishPing(abort)
     }
   })
   const drains = replication?.drains
   metrics.verifies = replication !== undefined
+  metrics.lagWatch = replication?.lagWatch
   if (drains !== undefined) consensus.guardLeave?.(async (leave) => await drains.leave(leave))
   Object.assign(handlers, rpcHandlers({ context, background, drains, members, peers, status }), replication?.handlers)
 
@@ -223,6 +228,7 @@ function createContext (
   const rpc = tracing?.rpc(calls) ?? calls
   const metrics = new MetricsPublisher({ self, options, connector, consensus, monitor, clock, log })
   const identity = (): PingValue => metrics.identity
+  const lag = (): Lag | undefined => metrics.lagWatch?.lag
   const holders = new Holders({ monitor, rpc, clock, random, log })
   const tracker = statelessTracker(
     {
@@ -238,7 +244,10 @@ function createContext (
         monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
           monitor.latestPing(peer)?.storageFailed !== true
         ),
-      reasonToRetain: async (pin, abort, isSpare) => await holders.reasonToRetain(pin, abort, isSpare)
+      reasonToRetain: async (pin, abort, isSpare) =>
+        lag() === undefined
+          ? await holders.reasonToRetain(pin, abort, isSpare)
+          : 'retained: this peer lacks changes of the pinset, which may allocate the pin to it'
     },
     { ...options.tracker, light: options.lightPeer }
   )
@@ -260,6 +269,7 @@ function createContext (
       random,
       log,
       identity,
+      lag,
       admission: components.admission,
       isExternal: components.isExternal
     }

@@ -1,7 +1,7 @@
 /** Ends the drains of peers that have left the cluster for good, or that were removed and have joined again. */
 import { CID } from 'multiformats/cid'
 import { type AbortOptions, timeSince } from '../../component.ts'
-import { isSynchronized } from '../../records/progress.ts'
+import { isSynchronized, progressOfPeer } from '../../records/progress.ts'
 import { timingFor } from '../../replication/timing.ts'
 import type { Members } from '../members/members.ts'
 import { type DrainRecords, isRemoval, type KnownRecord } from './drain-records.ts'
@@ -36,7 +36,7 @@ export class DrainCleanup {
       if (record.state === 'gone' && lastSeen > record.learnedAt) await this.#rejoined(record)
       else if (state === 'silent') await membership.forget(record.peer, options)
     }
-    if (!isSynchronized(consensus.progress())) return
+    if (!isSynchronized(progressOfPeer(this.#components))) return
     for (const record of this.#records.all()) {
       if (record.state !== 'ended') await this.#check(record, options)
     }

@@ -65,6 +65,12 @@ async function lastAfterChecks (
   }
 }
 
+/** The error for a removal that would rely on an incomplete pinset. */
+const unknownPins = (peer: PeerId): DrainRefusedError =>
+  new DrainRefusedError(
+    `peer ${peer.toString()} may hold pins that this peer does not know yet. Try again when "health sync" shows no missing changes`
+  )
+
 /** Rejects if the peer is running and holds the last replica of a pin. With `byStatus`, no blocks are checked. */
 export async function requireOtherReplicas (
   components: DrainRemovalComponents,
@@ -74,6 +80,7 @@ export async function requireOtherReplicas (
 ): Promise<void> {
   const survey = new DrainSurvey(components, peer, options)
   if (!await survey.isRunning()) return
+  if (components.lag?.() !== undefined) throw unknownPins(peer)
   await refuseIfAny(
     components,
     peer,
@@ -111,11 +118,7 @@ export async function removeSafely (
   const survey = new DrainSurvey(components, peer, options)
   const isRunning = await survey.isRunning()
   if (isRunning && !force) {
-    if (!await hasChangesOf(components, peer, options)) {
-      throw new DrainRefusedError(
-        `peer ${id} may hold pins that this peer does not know yet. Try again when "health sync" shows no missing changes`
-      )
-    }
+    if (!await hasChangesOf(components, peer, options) || components.lag?.() !== undefined) throw unknownPins(peer)
     const allocated = repairs ? await firstCids(survey.allocated()) : ''
     if (allocated !== '') {
       throw new DrainRefusedError(

@@ -6,7 +6,7 @@ import { TimeoutError, within } from '../../async/signals.ts'
 import { TaskGroup } from '../../async/task-group.ts'
 import { type AbortOptions, errorText, monotonicTime, type Startable } from '../../component.ts'
 import { FollowerModeError } from '../../errors.ts'
-import { isSynchronized } from '../../records/progress.ts'
+import { isSynchronized, progressOfPeer } from '../../records/progress.ts'
 import type { DrainRecord } from '../../rpc/methods.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
@@ -139,7 +139,7 @@ export class Drains implements Startable {
   }
 
   async status (peer: PeerId, options: AbortOptions = {}): Promise<DrainStatus> {
-    const { reconciler, consensus } = this.#components
+    const { reconciler } = this.#components
     const survey = new DrainSurvey(this.#components, peer, options)
     const draining = this.draining().has(peer.toString())
     const isBehind = draining && await survey.isRunning() && !await hasChangesOf(this.#components, peer, options)
@@ -178,7 +178,8 @@ export class Drains implements Startable {
       peer: peer.toString(),
       draining,
       // Missing parts of the pinset may name the peer.
-      complete: draining && allocated + blocked + unhashed === 0 && !isBehind && isSynchronized(consensus.progress()),
+      complete: draining && allocated + blocked + unhashed === 0 && !isBehind
+        && isSynchronized(progressOfPeer(this.#components)),
       online: await survey.isRunning(),
       reconciler: reconciler.active(),
       allocated,

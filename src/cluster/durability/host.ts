@@ -7,7 +7,7 @@ import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import { freeSpaceOf } from '../../ipfs/disk-space.ts'
 import type { Metric } from '../../monitor/metric.ts'
 import type { PinJson } from '../../pin/pin-json.ts'
-import { isSynchronized } from '../../records/progress.ts'
+import { isSynchronized, progressOfPeer } from '../../records/progress.ts'
 import { FileSizes } from '../../replication/file-sizes.ts'
 import type {
   PeerFacts,
@@ -129,7 +129,8 @@ export class PeerHost implements ReconcilerHost {
   presence = (): readonly PeerPresence[] => this.#components.members().map((member) => this.#presenceOf(member))
 
   #presenceOf ({ id, state, kind }: Member): PeerPresence {
-    const { partial, storageFailed } = this.#components.monitor.latestPing(id) ?? {}
+    const { self, monitor, lag: ownLag } = this.#components
+    const { partial, storageFailed, lag } = monitor.latestPing(id) ?? {}
     const online = state === 'present'
     return {
       id: id.toString(),
@@ -137,6 +138,7 @@ export class PeerHost implements ReconcilerHost {
       light: kind === 'tab',
       partial,
       storageFailed: online && storageFailed,
+      lag: id.equals(self) ? ownLag?.()?.state : online ? lag : undefined,
       awaited: state === 'awaited'
     }
   }
@@ -213,15 +215,16 @@ export class PeerHost implements ReconcilerHost {
   /** Returns the active reconciler according to the pings. */
   active = (): string | undefined => this.#first('reconciler')
 
-  /** Returns the server that asks the holders for the report, so that the others need not. */
-  reporter = (): string | undefined => this.active() ?? this.#first('verifies')
+  /** Returns the server that asks the holders for the report, so that the others need not. It never lags. */
+  reporter = (): string | undefined => this.#first('reconciler', true) ?? this.#first('verifies', true)
 
-  #first (flag: 'reconciler' | 'verifies'): string | undefined {
+  #first (flag: 'reconciler' | 'verifies', mustBeCurrent = false): string | undefined {
     const { monitor, consensus: { trust }, members, self } = this.#components
     return activeAmong(
       members().filter(({ id }) => monitor.latestPing(id)?.[flag] === true)
         .filter(({ id }) => flag === 'reconciler' || !id.equals(self) || trust.includesSelf?.() !== false)
         .map((member) => ({ ...this.#presenceOf(member), trusted: trust.isTrusted(member.id), candidate: true }))
+        .filter(({ lag }) => !mustBeCurrent || lag === undefined)
     )
   }
 
@@ -261,11 +264,13 @@ export class PeerHost implements ReconcilerHost {
       && (acceptance.known === 'accepted' || consensus.trust.includesSelf?.() !== false)
   }
 
-  isSynchronized = (): boolean => isSynchronized(this.#components.consensus.progress())
+  isSynchronized = (): boolean => isSynchronized(progressOfPeer(this.#components))
 
   isCurrent = (): boolean => this.isSynchronized() && !this.#isAhead()
 
-  hasGap = (): boolean => this.#components.isGapOverdue?.() === true && !this.#isAhead()
+  /** A gap that another server does not have is no reason to work without the missing changes. */
+  hasGap = (): boolean =>
+    this.#components.isGapOverdue?.() === true && this.#components.lag?.() === undefined && !this.#isAhead()
 
   #isAhead (): boolean {
     return (clockLead(this.#components) ?? 0) > 0

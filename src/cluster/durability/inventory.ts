@@ -13,12 +13,15 @@ import { statusRequests } from '../holders/status-requests.ts'
 import type { HostComponents, PeerHost } from './host.ts'
 
 export interface InventoryComponents extends HostComponents {
-  readonly caveats: () => readonly ReplicationCaveat[]
+  /** `wasLagging` is true if this peer lagged when the result was computed. */
+  readonly caveats: (wasLagging?: boolean) => readonly ReplicationCaveat[]
+  readonly checkLag: () => Promise<void>
 }
 
 interface Scan {
   /** Summarizes the pinset and the peers at the start of the scan. */
   readonly inputs: string
+  readonly wasLagging: boolean
   readonly startedAt: number
   readonly endedAt: number
   /** The minimum pause between this scan and the next, in ms. */
@@ -68,6 +71,7 @@ export class InventoryService {
   }
 
   async summary (): Promise<Inventory> {
+    await this.#components.checkLag()
     const table = await this.#current()
     const { peers, ...totals } = table.totals()
     const members = new Map(this.#components.members().map((member) => [member.id.toString(), member]))
@@ -75,7 +79,7 @@ export class InventoryService {
       source: this.#host.self,
       version: table.version,
       scanned_at: formatTime(this.#last?.startedAt ?? 0),
-      caveats: this.#components.caveats(),
+      caveats: this.#components.caveats(this.#last?.wasLagging),
       ...totals,
       servers: [...members.values()].filter(({ kind }) => kind === 'server').length,
       measuring: this.#measuring !== undefined,
@@ -151,7 +155,8 @@ export class InventoryService {
       throw error
     })
     const endedAt = this.#host.monotonic()
-    this.#last = { inputs, startedAt, endedAt, rest: Math.min(maxAge, restAfter(endedAt - started)) }
+    const wasLagging = table.survey.view.isLagging
+    this.#last = { inputs, wasLagging, startedAt, endedAt, rest: Math.min(maxAge, restAfter(endedAt - started)) }
     this.#measuring ??= table.measure(unmeasured, options).catch((error: unknown) => {
       log.debug('failed to read the sizes of pins: %s', errorText(error))
     }).finally(() => {

@@ -8,8 +8,10 @@ import { errorText } from '../../component.ts'
 import { plural } from '../../encoding/counts.ts'
 import { parseJson } from '../../encoding/go/json.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
+import { CodedError } from '../../error-codes.ts'
 import { FollowerModeError, InvalidValueError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
+import type { Lag } from '../../records/progress.ts'
 import { everywhereMinimum } from '../../replication/assessment.ts'
 import { conflictOf } from '../../replication/conflicts.ts'
 import type { Reconciler } from '../../replication/reconciler.ts'
@@ -22,7 +24,7 @@ import type {
   ReplicationReport,
   ReplicationState
 } from '../../replication/report.ts'
-import { replicationCaveats, replicationStates } from '../../replication/report.ts'
+import { isOutdated, replicationCaveats, replicationStates } from '../../replication/report.ts'
 import { Reporter, type ReporterFindings } from '../../replication/reporter.ts'
 import { type Timing, timingFor } from '../../replication/timing.ts'
 import type { RpcHandlers } from '../../rpc/rpc.ts'
@@ -36,9 +38,10 @@ import { HistoryGaps } from './history-gaps.ts'
 import { PeerHost } from './host.ts'
 import { InventoryService } from './inventory.ts'
 import { currentHeads } from './known-changes.ts'
+import { LagWatch, type LagWatchComponents } from './lag-watch.ts'
 import { Repair, type RepairComponents } from './repair.ts'
 
-export type ReplicationComponents = RepairComponents & Omit<DrainsComponents, 'reconciler'>
+export type ReplicationComponents = RepairComponents & LagWatchComponents & Omit<DrainsComponents, 'reconciler'>
 
 /** The number of ping intervals after the start in which a holder that appears offline may just not have pinged yet. */
 const startupPings = 3
@@ -49,6 +52,11 @@ const blockedCodes = {
   'too many failed replicas': 'too_many_failures'
 } as const
 
+const outdatedError = (): Error =>
+  new CodedError('this peer lacks changes of the pinset that other servers have. Run the command on one of them', {
+    errorCode: 'conflict'
+  })
+
 export class Replication implements Startable {
   /** The peer starts it earlier than this service, and stops it later. */
   readonly drains: Drains
@@ -56,6 +64,7 @@ export class Replication implements Startable {
   readonly copies: CopyChecker
   readonly gaps: HistoryGaps
   readonly inventory: InventoryService
+  readonly lagWatch: LagWatch
   readonly space: SpaceLedger
   readonly #components: ReplicationComponents
   readonly #timing: Timing
@@ -71,7 +80,9 @@ export class Replication implements Startable {
   /** The last alert, while pins are overdue or reappeared. */
   #alerted: { readonly at: number, readonly pins: number } | undefined
 
-  constructor (components: ReplicationComponents) {
+  constructor (given: ReplicationComponents) {
+    this.lagWatch = new LagWatch(given)
+    const components = { ...given, lag: (): Lag | undefined => this.lagWatch.lag }
     const { replicationGracePeriod, followerMode } = components.options
     this.#components = components
     this.#tasks = new TaskGroup(components)
@@ -114,12 +125,23 @@ export class Replication implements Startable {
       this.#tasks.signal,
       followerMode ? undefined : statusRequests(components)
     )
-    const caveats = (): readonly ReplicationCaveat[] => this.#caveats()
-    this.inventory = new InventoryService({ ...components, caveats }, host, this.#timing, this.#tasks.signal)
+    this.inventory = new InventoryService(
+      {
+        ...components,
+        caveats: (wasLagging) => this.#caveats(wasLagging),
+        checkLag: async () => await this.lagWatch.check()
+      },
+      host,
+      this.#timing,
+      this.#tasks.signal
+    )
     this.#repair = followerMode ? undefined : new Repair(components, host)
   }
 
-  /** The counts of the last periodic check. Undefined until the pings of other peers have had time to arrive. */
+  /**
+   * The counts of the last periodic check. Undefined until the pings of other peers have had time to arrive, and while
+   * they would come from a peer that lags.
+   */
   get counts (): ReplicationReport['counts'] | undefined {
     return this.#counts
   }
@@ -150,7 +172,12 @@ export class Replication implements Startable {
       'Replication.Heads': async () => await currentHeads(this.#components),
       'Replication.Gaps': async () => this.gaps.givenUp,
       'PinTracker.Check': async (request, call) => await this.copies.check(request, call),
-      'Replication.Report': async (isFresh) => JSON.stringify(replicationJson.encode(await this.#ownReport(isFresh))),
+      'Replication.Report': async (isFresh) => {
+        const report = await this.#ownReport(isFresh)
+        // The caller then makes its own report. An earlier release would ignore the caveat.
+        if (isOutdated(report)) throw outdatedError()
+        return JSON.stringify(replicationJson.encode(report))
+      },
       'Replication.Pins': async function* (states, { signal }) {
         for await (const wanted of states) {
           const state = replicationStates.find((each) => each === wanted)
@@ -166,13 +193,14 @@ export class Replication implements Startable {
     const { options } = this.#components
     const interval = Math.max(this.#timing.tick, Math.min(options.monitorPingInterval, this.#timing.scan))
     await this.gaps.load()
+    await this.lagWatch.start()
     this.#startedAt = this.#host.monotonic()
     this.#tasks.spawn('repair', async ({ signal }) => await this.#repair?.run(signal))
     this.#tasks.repeat('the replication check', interval, async () => await this.#check())
   }
 
   async stop (): Promise<void> {
-    await Promise.all([this.#tasks.stop(), this.#reporter.idle(), this.inventory.idle()])
+    await Promise.all([this.#tasks.stop(), this.lagWatch.stop(), this.#reporter.idle(), this.inventory.idle()])
   }
 
   /**
@@ -183,10 +211,10 @@ export class Replication implements Startable {
     return await this.#report(isFresh)
   }
 
-  /** Lists the pins that `report` counts in a state. */
+  /** Lists the pins that `report` counts in a state. Rejects if the list would come from a peer that lags. */
   async *list (state: ReplicationState, { signal }: AbortOptions = {}): AsyncGenerator<PinReplication> {
     const from = this.#host.reporter()
-    await this.report()
+    if (isOutdated(await this.report())) throw outdatedError()
     if (from === undefined || this.#fetched?.from !== from || this.#fetched.report === undefined) {
       return yield* this.#ownList(state, { signal })
     }
@@ -215,8 +243,9 @@ export class Replication implements Startable {
    */
   async *#blocked (options: AbortOptions): AsyncGenerator<BlockedPin> {
     if (this.active === undefined) return
-    const { counts } = await this.#report(false)
-    for (const state of (['blocked', 'unverified'] as const).filter((each) => counts[each] > 0)) {
+    const report = await this.#report(false)
+    if (isOutdated(report)) return
+    for (const state of (['blocked', 'unverified'] as const).filter((each) => report.counts[each] > 0)) {
       for await (const { cid, reason } of this.list(state, options)) {
         if (state === 'blocked') yield { cid, code: reason && blockedCodes[reason], reason: reason ?? 'unknown' }
         else if (reason === undefined) yield { cid, code: 'status_refused', reason: 'a holder refuses status requests' }
@@ -239,6 +268,7 @@ export class Replication implements Startable {
   }
 
   async #ownReport (isFresh: boolean): Promise<ReplicationReport> {
+    await this.lagWatch.check()
     const { active } = this
     if (isFresh && active === this.#host.self) await this.#repair?.scan()
     const reconciler = this.#repair?.reconciler
@@ -248,6 +278,7 @@ export class Replication implements Startable {
   }
 
   #ownList (state: ReplicationState, options: AbortOptions): AsyncIterable<PinReplication> {
+    if (this.lagWatch.lag !== undefined) throw outdatedError()
     const reconciler = this.#repair?.reconciler
     return (reconciler?.findings === undefined ? this.#reporter : reconciler).list(state, options)
   }
@@ -278,24 +309,27 @@ export class Replication implements Startable {
   }
 
   #present (
-    { offline, draining, ...findings }: ReporterFindings,
+    { offline, draining, isOutdated: wasLagging, ...findings }: ReporterFindings,
     active: string | undefined,
     source?: Reconciler
   ): ReplicationReport {
-    const { members } = this.#components
+    const { members, monitor } = this.#components
     const failed = new Set(this.#host.presence().flatMap(({ id, storageFailed }) => storageFailed === true ? id : []))
     const known = new Map(members().map((member) => [member.id.toString(), member]))
     const named = (id: string): NamedPeer => ({ id, name: known.get(id)?.name ?? '' })
     const ranked = (counts: Iterable<readonly [string, number]>): PeerPins[] =>
       Array.from(counts, ([id, pins]) => ({ ...named(id), pins })).sort((one, other) => other.pins - one.pins)
     const transfers = Map.groupBy(source?.transfers ?? [], ({ peer }) => peer)
+    const behind = this.#host.presence().filter(({ lag }) => lag === 'behind')
+      .map(({ id }) => ({ ...named(id), cause: monitor.latestPing(peerIdFromText(id))?.lagCause }))
     return {
       ...findings,
+      ...behind.length > 0 && { behind },
       reconciler: active === undefined ? undefined : named(active),
       missingChanges: this.gaps.overdue,
       gracePeriod: this.#timing.grace,
       repair: this.#repairMode(),
-      caveats: this.#caveats(),
+      caveats: this.#caveats(wasLagging),
       offline: ranked(offline).map((peer) => ({
         ...peer,
         lastSeen: known.get(peer.id)?.lastSeen,
@@ -314,13 +348,17 @@ export class Replication implements Startable {
     return this.#host.monotonic() - this.#startedAt < startupPings * this.#components.options.monitorPingInterval
   }
 
-  #caveats (): readonly ReplicationCaveat[] {
+  /** `wasLagging` marks a result that is older than the changes which this peer has applied since. */
+  #caveats (wasLagging = false): readonly ReplicationCaveat[] {
     const others = this.#host.presence().filter(({ id, light }) => !light && id !== this.#host.self)
     const starting = this.#isStarting()
+    const lag = this.lagWatch.lag?.state ?? (wasLagging ? 'catching_up' : undefined)
     const applies = {
       starting,
       isolated: !starting && others.length > 0 && others.every(({ online }) => !online),
-      syncing: !this.#host.isSynchronized()
+      syncing: lag !== undefined || !this.#host.isSynchronized(),
+      catching_up: lag === 'catching_up',
+      behind: lag === 'behind'
     }
     return replicationCaveats.filter((caveat) => applies[caveat])
   }
@@ -330,8 +368,8 @@ export class Replication implements Startable {
     await this.gaps.update(this.#tasks)
     if (this.#isStarting()) return
     const report = await this.#report(false)
-    this.#counts = report.counts
-    if (this.#components.options.followerMode) return
+    this.#counts = isOutdated(report) ? undefined : report.counts
+    if (this.#components.options.followerMode || isOutdated(report)) return
     this.#alert(report)
     this.#warnWithoutRepair(report)
   }

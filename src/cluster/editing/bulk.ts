@@ -5,7 +5,7 @@ import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { FollowerModeError, PinRefusedError } from '../../errors.ts'
 import type { Pin } from '../../pin/pin.ts'
-import { catchesUp } from '../../records/progress.ts'
+import { catchesUp, type LogProgress } from '../../records/progress.ts'
 import type { PinEditorComponents } from '../components.ts'
 import { hasChangesOf } from '../durability/known-changes.ts'
 
@@ -25,8 +25,13 @@ export async function catchUp (
 }
 
 /** Waits briefly for the changes that this peer knows of but has not applied, and rejects if some remain. */
-export async function requireSynced ({ consensus, clock }: PinEditorComponents, abort: AbortOptions): Promise<void> {
-  if (await catchesUp(async () => consensus.progress(), clock, abort)) return
+export async function requireSynced (
+  { consensus, lag, clock }: PinEditorComponents,
+  abort: AbortOptions
+): Promise<void> {
+  // A peer that lags does not know how many changes it lacks.
+  const read = async (): Promise<LogProgress> => ({ ...consensus.progress(), ...lag?.() && { known: Infinity } })
+  if (await catchesUp(read, clock, abort)) return
   throw new PinRefusedError('this peer is still receiving the pinset. Follow it with "health sync"', {
     errorCode: 'conflict'
   })

@@ -7,7 +7,7 @@ import type { AbortOptions } from '../../component.ts'
 import { PinRefusedError } from '../../errors.ts'
 import type { OrphanOptions } from '../../pin/editing.ts'
 import { pinWith } from '../../pin/pin.ts'
-import { isSynchronized } from '../../records/progress.ts'
+import { isSynchronized, progressOfPeer } from '../../records/progress.ts'
 import type { PinEditorComponents } from '../components.ts'
 import { isFormerPin } from '../former-pins.ts'
 import { hasAllChanges, inChunks } from './bulk.ts'
@@ -17,7 +17,7 @@ import { unpinNow } from './local-unpin.ts'
 async function doubtOf (components: PinEditorComponents, abort: AbortOptions): Promise<string | undefined> {
   const { self, consensus, members } = components
   const isCurrent = await hasAllChanges(components, abort)
-  const progress = consensus.progress()
+  const progress = progressOfPeer(components)
   if (progress.height === 0) return 'it has no history. Connect this peer to its cluster, or run "state import"'
   if (!isCurrent || !isSynchronized(progress)) return 'changes are missing. Follow the progress with "health sync"'
   const hasOthers = members?.().some(({ id, kind }) =>

@@ -166,6 +166,8 @@ export class Holders {
     }
     if (ping.light === true) return { unknown: 'is a browser tab' }
     if (ping.storageFailed === true) return { unknown: 'has a failed storage' }
+    // One of the changes that it has yet to apply may make it unpin the content.
+    if (ping.lag !== undefined) return { unknown: 'lacks changes of the pinset' }
     const failure = this.#failures.get(key)
     if (failure !== undefined && monotonicTime(clock) - failure.at < failureBackoff) return failure
     this.#failures.delete(key)

@@ -72,30 +72,57 @@ export function statusRequests ({ rpc, monitor, consensus, clock, log }: Compone
     }
     return Object.assign(statuses, { isPartial: true })
   }
+  const list = async (
+    id: string,
+    options: AbortOptions,
+    withSkipped: boolean,
+    withPinned = false
+  ): Promise<StatusResponse> =>
+    await collect(id, options, async function* (peer, limited) {
+      const isCompared = consensus.log.pinset.count() <= maxCompared
+      const filter = bits.pin_error | bits.pinning | bits.pin_queued | (isCompared ? bits.unexpectedly_unpinned : 0)
+        | (withPinned ? bits.pinned : 0)
+      // The ping of a Go peer or an earlier release does not say whether its IPFS node works.
+      if (!isCompared && monitor.latestPing(peer)?.verifies !== true) {
+        await rpc.call(peer, 'IPFSConnector.RepoStat', {}, limited)
+      }
+      const infos = rpc.stream(peer, 'PinTracker.StatusAll', [filter | (withSkipped ? bits.remote : 0)], limited)
+      // Go lists direct pins, such as a list of shards, as lost. Its status of a single CID is correct.
+      const isGo = monitor.latestPing(peer)?.instance === undefined
+      const doubtful: CID[] = []
+      for await (const info of infos) {
+        const isDoubtful = isGo && info.status === 'unexpectedly_unpinned'
+          && (await consensus.log.pinset.get(info.cid, limited))?.maxDepth === 0
+        if (isDoubtful) doubtful.push(info.cid)
+        else if (matchesFilter(info.status, filter) || isSkipped(info)) yield info
+      }
+      if (doubtful.length === 0) return
+      for await (const info of requestStatuses({ rpc, monitor }, peer, doubtful, limited)) {
+        if (matchesFilter(info.status, filter)) yield info
+      }
+    })
+  /** A holder cannot list the pins that have not reached it, so they are the rest of those that it should hold. */
+  const listLagging = async (id: string, options: AbortOptions, withSkipped: boolean): Promise<StatusResponse> => {
+    const isCompared = consensus.log.pinset.count() <= maxCompared
+    const response = await list(id, options, withSkipped, isCompared)
+    if (typeof response === 'string') return response
+    const statuses = response.filter(({ status }) => status !== 'pinned')
+    if (!isCompared || response.isPartial === true) return Object.assign(statuses, { isPartial: true })
+    const listed = new Set(response.map(({ cid }) => cid))
+    const holdsAll = withSkipped || monitor.latestPing(peerIdFromText(id))?.partial !== true
+    for await (const pins of consensus.log.pinset.listed(options)) {
+      for (const { cid, type, allocations, timestamp, replication_factor_min: min } of pins) {
+        if (listed.has(cid) || type === 'meta-pin' || !(min < 0 ? holdsAll : allocations?.includes(id) === true)) {
+          continue
+        }
+        statuses.push({ cid, allocations, timestamp, status: 'unpinned', outOfSpace: false })
+      }
+    }
+    return statuses
+  }
   return {
     unfinished: async (id, options, withSkipped = false) =>
-      await collect(id, options, async function* (peer, limited) {
-        const isCompared = consensus.log.pinset.count() <= maxCompared
-        const filter = bits.pin_error | bits.pinning | bits.pin_queued | (isCompared ? bits.unexpectedly_unpinned : 0)
-        // The ping of a Go peer or an earlier release does not say whether its IPFS node works.
-        if (!isCompared && monitor.latestPing(peer)?.verifies !== true) {
-          await rpc.call(peer, 'IPFSConnector.RepoStat', {}, limited)
-        }
-        const infos = rpc.stream(peer, 'PinTracker.StatusAll', [filter | (withSkipped ? bits.remote : 0)], limited)
-        // Go lists direct pins, such as a list of shards, as lost. Its status of a single CID is correct.
-        const isGo = monitor.latestPing(peer)?.instance === undefined
-        const doubtful: CID[] = []
-        for await (const info of infos) {
-          const isDoubtful = isGo && info.status === 'unexpectedly_unpinned'
-            && (await consensus.log.pinset.get(info.cid, limited))?.maxDepth === 0
-          if (isDoubtful) doubtful.push(info.cid)
-          else if (matchesFilter(info.status, filter) || isSkipped(info)) yield info
-        }
-        if (doubtful.length === 0) return
-        for await (const info of requestStatuses({ rpc, monitor }, peer, doubtful, limited)) {
-          if (matchesFilter(info.status, filter)) yield info
-        }
-      }),
+      await (monitor.latestPing(peerIdFromText(id))?.lag === undefined ? list : listLagging)(id, options, withSkipped),
     statuses: async (id, texts, options) =>
       await collect(
         id,

@@ -9,8 +9,8 @@ import { wrongClocks } from '../members/clock-skew.ts'
 
 /**
  * Returns a function that tests whether this peer is responsible for a CID. The trusted peer that is closest to the CID
- * is responsible. Browser tabs are ignored, because they may be asleep or read-only. So are peers with a wrong clock.
- * If a Raft cluster's leader runs pinswarm, that leader is responsible for every CID.
+ * is responsible. Browser tabs are ignored, because they may be asleep or read-only. So are peers with a wrong clock,
+ * and peers that lag. If a Raft cluster's leader runs pinswarm, that leader is responsible for every CID.
  */
 export async function closestFor (
   { self, consensus, monitor }: Pick<PeerContext, 'self' | 'consensus' | 'monitor'>
@@ -22,7 +22,7 @@ export async function closestFor (
     self,
     (await peerset.peers()).filter((peer) =>
       !peer.equals(self) && trust.isTrusted(peer) && monitor.latestPing(peer)?.light !== true
-      && !wrong.some((each) => each.peer.equals(peer))
+      && monitor.latestPing(peer)?.lag === undefined && !wrong.some((each) => each.peer.equals(peer))
     )
   )
 }

@@ -1,5 +1,6 @@
 /** The Prometheus metrics of a peer. A scrape only reads existing counters, and computes nothing. */
 import type { Measures } from '../../observations/measures.ts'
+import type { LagState } from '../../records/progress.ts'
 import { type ReplicationReport, replicationStates } from '../../replication/report.ts'
 import type { Bandwidth } from '../../transport/transport.ts'
 import type { SyncState } from '../types.ts'
@@ -12,6 +13,7 @@ export interface Readings {
   readonly bandwidth: ReadonlyMap<string, Bandwidth>
   /** The number of pins in each replication state. Undefined until it is known. */
   readonly replication?: ReplicationReport['counts'] | undefined
+  readonly lag?: LagState | undefined
   /** The current Unix time in ms. */
   readonly now: number
 }
@@ -124,6 +126,12 @@ const ownMetrics: readonly ClusterMetric[] = [
     'Bytes sent to cluster peers, by protocol',
     (from) => byProtocol(from, ({ totalOut }) => totalOut),
     'protocol'
+  ),
+  metric(
+    'gauge',
+    'pinset_behind',
+    '1 if this peer has applied none of the changes of other servers for a minute',
+    ({ lag }) => lag === 'behind' ? 1 : 0
   ),
   metric(
     'gauge',

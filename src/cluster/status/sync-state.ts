@@ -1,9 +1,10 @@
 /** Returns how far this peer has got with syncing the pinset and with pinning the content allocated to it. */
+import { progressOfPeer } from '../../records/progress.ts'
 import type { PeerContext } from '../components.ts'
 import type { SyncState } from '../types.ts'
 
-export const syncState = ({ consensus, tracker }: PeerContext): SyncState => ({
-  ...consensus.progress(),
+export const syncState = ({ consensus, lag, tracker }: PeerContext): SyncState => ({
+  ...progressOfPeer({ consensus, lag }),
   pins: consensus.log.pinset.count(),
   ...tracker.counts(),
   oldestQueued: tracker.oldestQueued()

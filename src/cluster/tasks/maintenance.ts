@@ -10,11 +10,13 @@ import type { Members } from '../members/members.ts'
 import { closestFor } from '../pins/closest-peer.ts'
 import type { PinPipeline } from '../pins/pin-pipeline.ts'
 
-type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'clock' | 'log'> & {
-  readonly pipeline: PinPipeline,
-  readonly members: Pick<Members, 'isClockReliable'>,
-  readonly acceptance: Pick<Acceptance, 'check'>
-}
+type Components =
+  & Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'clock' | 'log' | 'lag'>
+  & {
+    readonly pipeline: PinPipeline,
+    readonly members: Pick<Members, 'isClockReliable'>,
+    readonly acceptance: Pick<Acceptance, 'check'>
+  }
 
 export interface MaintenanceOptions {
   /**
@@ -112,6 +114,8 @@ export class Maintenance {
         try {
           // Read the pin again, because its expiry may have been extended while earlier pins were being unpinned.
           const pin = await pinset.get(cid, options)
+          // So may a change that this peer lacks.
+          if (this.#components.lag?.() !== undefined) return
           if (pin?.expireAt === undefined || pin.expireAt > Math.min(now, clock.now())) continue
           // Parts leave with their last root.
           if (pin.type === 'shard-pin' || pin.type === 'clusterdag-pin') continue

@@ -4,8 +4,9 @@ import { pauseFor, within, withTimeout } from '../../async/signals.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import type { Informer } from '../../informer/informer.ts'
-import type { Metric, PingValue } from '../../monitor/metric.ts'
+import type { LogPosition, Metric, PingValue } from '../../monitor/metric.ts'
 import { encodePingValue } from '../../monitor/ping-value.ts'
+import type { Lag } from '../../records/progress.ts'
 import { isReachable } from '../../transport/addresses.ts'
 import type { PeerContext } from '../components.ts'
 
@@ -41,6 +42,8 @@ export class MetricsPublisher {
   isReconciler = false
   /** Whether the ping announces that this peer checks its blocks on request. */
   verifies = false
+  /** Provides the position and the lag for the ping. Only peers with a replication service have one. */
+  lagWatch: { readonly lag: Lag | undefined, readonly positions: { readonly own: () => LogPosition } } | undefined
 
   constructor (components: Components) {
     this.#components = components
@@ -194,7 +197,10 @@ export class MetricsPublisher {
       verifies: this.verifies,
       memberList: this.#components.consensus?.trust.policy?.version,
       host: this.#components.options.hostId || undefined,
-      partial: this.#components.options.tracker?.share !== undefined
+      partial: this.#components.options.tracker?.share !== undefined,
+      position: this.lagWatch?.positions.own(),
+      lag: this.lagWatch?.lag?.state,
+      lagCause: this.lagWatch?.lag?.cause
     }
     await this.#components.monitor.publish(this.#ping(this.#components.self, encodePingValue(value), life), options)
   }

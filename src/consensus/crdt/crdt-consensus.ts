@@ -109,6 +109,10 @@ export interface CrdtConsensus extends Consensus {
   readonly blocks: LocalBlocks
   readonly topic: string
   stats: () => ReplicaStats
+  /** Returns the number of blocks of other peers that this process has merged. */
+  received: () => number
+  /** Fetches the heads of a peer as if it had announced them. Does nothing unless that peer is trusted. */
+  fetchHeads: (heads: readonly CID[], from: PeerId) => void
   /** Fetches missing blocks now instead of at the next repair interval. */
   repair: () => Promise<void>
   /** Sets whether the next repair walks the whole DAG. */
@@ -220,6 +224,18 @@ class MerkleCrdtConsensus implements CrdtConsensus {
 
   progress (): LogProgress {
     return this.#map.progress()
+  }
+
+  received (): number {
+    return this.#map.received
+  }
+
+  fetchHeads (heads: readonly CID[], from: PeerId): void {
+    this.#map.fetchHeads(heads, from)
+  }
+
+  async writeFailure (): Promise<Error | undefined> {
+    return await this.#map.writeFailure()
   }
 
   heardAt (): number {

@@ -5,7 +5,7 @@ import { Mutex } from '../../async/mutex.ts'
 import { raceSignal, within } from '../../async/signals.ts'
 import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions, Clock, ComponentLogger, Startable } from '../../component.ts'
-import { errorText } from '../../component.ts'
+import { asError, errorText } from '../../component.ts'
 import { peerIdOfText } from '../../encoding/parse-address.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
 import { traced, type Tracer } from '../../observations/tracer.ts'
@@ -196,6 +196,11 @@ export class RaftConsensus implements Consensus {
 
   progress (): LogProgress {
     return progressOf(this.#components.voter)
+  }
+
+  async writeFailure (): Promise<Error | undefined> {
+    const { failure } = this.#components.voter
+    return failure === undefined ? undefined : asError(failure)
   }
 
   async raftStatus (options: AbortOptions = {}): Promise<RaftStatus> {

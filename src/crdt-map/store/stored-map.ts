@@ -5,7 +5,7 @@
 import type { CID } from 'multiformats/cid'
 import { Mutex } from '../../async/mutex.ts'
 import type { Logger } from '../../component.ts'
-import { errorText } from '../../component.ts'
+import { asError, errorText } from '../../component.ts'
 import { type DeltaBlock, encodeBlock } from '../../crdt/block.ts'
 import { type Heads, nextPriority, sortedHeads } from '../../crdt/heads.ts'
 import { maxLinks, maxPriority } from '../../crdt/limits.ts'
@@ -79,6 +79,8 @@ export type BlockMerger = Omit<
 export class StoredMap<T extends object> {
   readonly records: Records<T>
   observer: MergeObserver | undefined
+  /** The number of fetched blocks that were merged. */
+  received = 0
   readonly #storage: MapStorage<T> & { readonly view: CachingView<T> }
   readonly #store: Store
   readonly #layout: Layout
@@ -93,6 +95,8 @@ export class StoredMap<T extends object> {
   #dirty = false
   /** True after a failed batch, when the state in memory may be older than the store. */
   #stale = false
+  /** The error of the last batch, if it failed. */
+  #failure: Error | undefined
   #rebuilding = false
   /** The background repair of damaged records, if one is running. */
   #repairing: Promise<void> | undefined
@@ -329,16 +333,23 @@ export class StoredMap<T extends object> {
     return winner === undefined ? [] : [winner, ...inWinningOrder(others)].map(({ value }) => value)
   }
 
-  async setDirty (dirty: boolean): Promise<void> {
+  /** Without an argument, stores the current value again. */
+  async setDirty (dirty?: boolean): Promise<void> {
     await this.#mutex.run(async () => {
       await this.#refresh()
+      const isDirty = dirty ?? this.#dirty
       await this.#batch([
-        dirty
+        isDirty
           ? { type: 'put', key: this.#layout.dirty, value: new Uint8Array(0) }
           : { type: 'del', key: this.#layout.dirty }
       ])
-      this.#dirty = dirty
+      this.#dirty = isDirty
     })
+  }
+
+  /** Returns the error of the last batch, unless a write that changes nothing succeeds now. */
+  async writeFailure (): Promise<Error | undefined> {
+    return this.#failure && await this.setDirty().then(() => undefined, asError)
   }
 
   /** Scans all merged blocks for links to missing blocks, and adds the missing blocks to `wanted`. */
@@ -383,6 +394,7 @@ export class StoredMap<T extends object> {
         await earlyTombstones(this.#reads, this.#layout, reads.states, [...elements, ...tombstones])
       }
       await this.#write(fresh, reads)
+      this.received += fresh.length
     })
   }
 
@@ -435,8 +447,10 @@ export class StoredMap<T extends object> {
   async #batch (operations: readonly StoreOperation[], sync = false): Promise<void> {
     try {
       await this.#store.batch(operations, { sync })
+      this.#failure = undefined
     } catch (error) {
       this.#stale = true
+      this.#failure = asError(error)
       throw error
     }
   }

@@ -17,7 +17,7 @@ export class CopySurvey {
 
   constructor (host: SurveyHost, timing: Timing) {
     this.#host = host
-    this.view = new ClusterView(host, timing)
+    this.view = new ClusterView({ ...host, doubtsOldPins: true }, timing)
   }
 
   /** True if the next survey may differ even though the pinset and the peers stay the same. */

@@ -79,7 +79,10 @@ it('exposes each value under exactly one metric name', () => {
     Object.fromEntries(
       clusterMetrics.map((
         { name, read }
-      ) => [name.replace('ipfscluster_', ''), read({ measures, sync, bandwidth, replication, now: 1_000_000 })])
+      ) => [
+        name.replace('ipfscluster_', ''),
+        read({ measures, sync, bandwidth, replication, lag: 'behind', now: 1_000_000 })
+      ])
     )
   ).toEqual({
     pins_pin_add: 1,
@@ -106,6 +109,7 @@ it('exposes each value under exactly one metric name', () => {
     pins_pin_queued_oldest_seconds: 25,
     pins_pinning: 19,
     pins_pin_error: 20,
+    pinset_behind: 1,
     replication_pins: new Map([
       ['under_replicated', 24],
       ['unavailable', 23],

@@ -93,6 +93,7 @@ describe('the headline', () => {
     ['when the peer stops responding', { kind: 'outdated' }],
     ['after a failed request', { kind: 'failed', error: new ApiError(503, 'no server') }],
     ['while the pinset is incomplete', loaded({ safe: 10 }, { caveats: ['syncing'] })],
+    ['if the counting machine is behind', loaded({ safe: 10 }, { caveats: ['behind'] })],
     ['if one file could not be checked', loaded({ safe: 9, unknown: 1 })],
     ['while one file is being copied', loaded({ safe: 9, pending: 1 })],
     ['if one file is at risk', loaded({ safe: 9, at_risk: 1 })],
@@ -148,6 +149,15 @@ describe('machines', () => {
       .toMatchObject([{ title: 'a lacks the space for 2 files', remedy: { kind: 'show-files' } }])
     expect(tasksWith({ free: 1e9 }, { failed: 3, full: 2 })[1])
       .toMatchObject({ title: 'a failed to store 1 file', remedy: { kind: 'retry' } })
+  })
+
+  it('that are behind get the remedy of the alert instead of a retry', () => {
+    const inventory = inventoryOf({ at_risk: 2 }, { peers: [peer('a'), peer('c', { failed: 2 })] })
+    const machines = machinesOf({ self: 'a', members: [member('a'), member('c')], inventory, spaces: new Map() })
+    const alerts = [{ name: 'behind', peer: 'c', since: '', text: 'c is behind' }] as const
+    expect(tasksOf({ machines, inventory, report: undefined, alerts }).map(({ title }) => title)).toEqual([
+      'c is behind'
+    ])
   })
 
   it('include a removed peer that files depend on, and get one task per problem', () => {

@@ -2,12 +2,12 @@
 import { formatCount, plural } from '../../../../src/encoding/counts.ts'
 import { formatDuration } from '../../../../src/encoding/go/duration.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
+import { lagAdvice } from '../../../../src/replication/lag-advice.ts'
 import { pinReplicationJson } from '../../../../src/replication/report-json.ts'
 import type {
   BlockedReason,
   NamedPeer,
   OfflineHolder,
-  PeerPins,
   ReplicationCaveat,
   ReplicationReport
 } from '../../../../src/replication/report.ts'
@@ -23,7 +23,9 @@ const caveatTexts: Readonly<Record<ReplicationCaveat, string>> = {
   starting: 'The reporting peer has just started, and may not have received the pings of all other peers yet.',
   isolated:
     'No other server is online, so the reporting peer may be cut off. Check its network, or run this on another peer.',
-  syncing: 'The pinset of the reporting peer is not fully synchronized, so the report may miss pins.'
+  syncing: 'The pinset of the reporting peer is not fully synchronized, so the report may miss pins.',
+  catching_up: 'It lacks changes that other servers have applied. Run this command on one of them, or wait.',
+  behind: 'It is behind the other servers, so these counts prove nothing. Run this command on one of them.'
 }
 const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
   'no source': 'A pin without a source needs one of its holders back, or its content added again.',
@@ -48,7 +50,7 @@ const holderLine = (holder: OfflineHolder, now: number): string =>
     ...holder.pins === 0 ? [] : [`${plural(holder.pins, 'pin')} allocated`]
   )
 
-const section = <Peer extends PeerPins>(
+const section = <Peer extends NamedPeer>(
   title: string,
   peers: readonly Peer[],
   line: (peer: Peer) => string
@@ -162,14 +164,18 @@ function remedies (report: ReplicationReport, program: string): readonly string[
 }
 
 export function formatReplication (report: ReplicationReport, program: string, now: number, isPlain = false): string {
-  const { offline, transfers, draining, caveats } = report
+  const { offline, behind = [], transfers, draining, caveats } = report
   const gap = (report.missingChanges ?? 0) === 0 ? [] : [
     `A change of the pinset is missing, so repair only adds replicas. Start the peer that made it, or run "${program} health sync --give-up".`
   ]
-  const steps = [...gap, ...caveats.includes('starting') ? [] : remedies(report, program)]
+  const lags = behind.slice(0, maxListed).map(({ id, name, cause }) =>
+    `${name === '' ? id : name} does not apply the changes of other servers. ${lagAdvice(cause)}.`
+  )
+  const steps = [...lags, ...gap, ...caveats.includes('starting') ? [] : remedies(report, program)]
   const paragraphs = [
     countLines(report, isPlain),
     section('Offline peers:', offline, (holder) => holderLine(holder, now)),
+    section('Peers that are behind:', behind, peerLine),
     section('Fetching new replicas:', transfers, (peer) => peerLine(peer, plural(peer.pins, 'pin'))),
     section('Draining peers:', draining, (peer) => peerLine(peer, `${plural(peer.pins, 'pin')} allocated`)),
     [...sourceLines(report), ...caveats.map((caveat) => caveatTexts[caveat])],

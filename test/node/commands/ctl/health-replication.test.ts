@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest'
 import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
+import { StoreError } from '../../../../src/store/errors.ts'
 import { watched } from '../../../cluster/durability/watched.ts'
 import { repinning, runningCluster, TestCluster } from '../../../cluster/test-cluster.ts'
 import { testCid } from '../../../contract/values.ts'
@@ -122,6 +123,29 @@ it('reports a shard that reappeared, and removes it only after a confirmation', 
   expect(a.peer.pinCount()).toBe(2)
   expect(await ctl('pin', 'rm', '--reappeared', '--yes')).toMatchObject({ code: 0, out: '1 unpinned\n' })
   expect([a.peer.pinCount(), (await ctl('pin', 'rm', '--reappeared')).error]).toEqual([1, 'No pins have reappeared.\n'])
+})
+
+it('exits with 1 if the peer that counts cannot write its pinset, even within the first minute', async () => {
+  const cluster = await runningCluster(2, { replicationFactorMin: 2, replicationFactorMax: 2 })
+  const [a, b] = [cluster.at(0), cluster.at(1)]
+  const { ctl } = await ctlFor(a.peer, { routes: replicationRoutes(await watched(a)) })
+  await cluster.clock.advance(60_000)
+  const batch = vi.spyOn(a.store, 'batch').mockRejectedValue(new StoreError('full', 'no space left'))
+  await b.peer.pin(testCid(1))
+  await cluster.clock.advance(1000)
+  const refusal = { code: 1, error: expect.stringContaining('lacks changes') as string }
+  expect(await ctl('health', 'replication')).toMatchObject(refusal)
+  await cluster.clock.advance(70_000)
+  const result = await ctl('health', 'replication')
+  expect(result).toMatchObject(refusal)
+  expect(result.out).toMatch(/^Pins: +0\n.*Peers that are behind:.*these counts prove nothing/s)
+  expect((await ctl('health', 'replication', '--list', 'unavailable')).code).toBe(2)
+  batch.mockRestore()
+  await cluster.clock.advance(30_000)
+  expect(await ctl('health', 'replication')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^Pins: +1/) as string
+  })
 })
 
 it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTestFinished }) => {

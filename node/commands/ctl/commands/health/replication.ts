@@ -1,7 +1,7 @@
 /** `ipfs-cluster-ctl health replication`. */
 import { plural } from '../../../../../src/encoding/counts.ts'
 import { replicationJson } from '../../../../../src/replication/report-json.ts'
-import { replicationStates } from '../../../../../src/replication/report.ts'
+import { isOutdated, replicationStates } from '../../../../../src/replication/report.ts'
 import { command, DamageError, optional, UsageError } from '../../command.ts'
 import { formatPinReplication, formatReplication } from '../../format/replication.ts'
 
@@ -15,7 +15,7 @@ One server asks all holders for their statuses: the active reconciler, which rep
 
 A pin is unavailable if it has no healthy replica, blocked if it needs a replica that cannot be added, unverified if a holder refuses status requests, and reappeared if it was probably removed during a repair.
 
-The exit code is 4 if any pin is under-replicated, or 1 if the peer has just started and cannot tell yet. With --list, the exit code does not depend on the pins.`,
+The exit code is 4 if any pin is under-replicated, or 1 if the peer cannot tell, because it has just started or lacks changes that other servers have. With --list, the exit code does not depend on the pins.`,
   examples: [
     ['health replication', 'print the report'],
     ['health replication --list unavailable', 'list the pins that have no healthy replica'],
@@ -33,6 +33,9 @@ The exit code is 4 if any pin is under-replicated, or 1 if the peer has just sta
       (value) => formatReplication(replicationJson.decode(value, 'report'), program, Date.now(), out.isPlain)
     )
     const { counts: { under_replicated: short }, caveats } = replicationJson.decode(json, 'report')
+    if (short === 0 && isOutdated({ caveats })) {
+      throw new Error('the reporting peer lacks changes that other servers have. Run the command on one of them')
+    }
     if (short === 0) return
     if (caveats.includes('starting')) throw new Error('the peer has just started. Run the command again in a minute')
     throw new DamageError(

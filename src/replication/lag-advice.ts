@@ -1,0 +1,9 @@
+import type { LagCause } from '../records/progress.ts'
+
+/** Returns the cause and the remedy for a server that is behind, without a final period. */
+export const lagAdvice = (cause: LagCause | undefined): string =>
+  cause === 'disk_full'
+    ? 'The disk with its pinset is full. Free space there, but delete nothing in its folder. It then catches up by itself'
+    : cause === undefined
+    ? 'They do not arrive. Check its log and its network, and restart it if that does not help'
+    : 'It cannot write its pinset. Fix the disk error that its log shows. It then catches up by itself'
