@@ -11,6 +11,7 @@ import { Actions, type Member } from './actions.ts'
 import { watchBin } from './bin-oracle.ts'
 import { EmbeddedIpfs } from './embedded-ipfs.ts'
 import { createFile, type SimFile } from './files.ts'
+import { FullPinsets } from './full-pinset.ts'
 import { withSimulatedGlobals } from './globals.ts'
 import { HealthCheck } from './health-check.ts'
 import { LinkActions } from './links.ts'
@@ -54,6 +55,7 @@ export const features = [
   'names',
   'links',
   'revocation',
+  'full-pinset',
   'packs'
 ] as const
 export type Feature = typeof features[number]
@@ -123,6 +125,7 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
   // These features take no random number, so that the recorded seeds keep their events.
   const fixed: Partial<Record<Feature, boolean>> = {
     revocation: [2, 8].includes(seed % 10),
+    'full-pinset': [4, 7, 9].includes(seed % 20),
     packs: seed >= firstPackSeed
   }
   const drawn = features.filter((name) => fixed[name] ?? dice.chance(0.25))
@@ -164,6 +167,8 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
   const health = new HealthCheck(cluster, oracle, actions, violate)
   const add: Step = (member) => actions.add(member, used.includes('expiry'))
   const optional = stepsOf(cluster, actions, names, links, revocations)
+  const fullPinsets = new FullPinsets(cluster, oracle, actions, violate)
+  optional['full-pinset'] = [async (member) => await fullPinsets.fill(member)]
   const others = used.flatMap((name) => optional[name] ?? [])
   const step = async (): Promise<void> =>
     await (others.length === 0 || dice.chance(0.3) ? add : dice.of(others))(dice.of(actions.members))
