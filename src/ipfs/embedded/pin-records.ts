@@ -8,9 +8,8 @@ import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import type { AbortOptions } from '../../component.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
 import { prefixRange } from '../../store/store.ts'
+import { decodePinValue, encodePinValue, pinKey as keyOf, pinPrefix as prefix, type PinValue } from './pin-value.ts'
 
-const prefix = 'pin/'
-const keyOf = (cid: CID): string => `${prefix}${cid}`
 const incompletePrefix = 'incomplete/'
 const incompleteKeyOf = (cid: CID): string => `${incompletePrefix}${cid}`
 const putText = (key: string, text: string): StoreOperation => ({
@@ -19,14 +18,13 @@ const putText = (key: string, text: string): StoreOperation => ({
   value: new TextEncoder().encode(text)
 })
 
-/**
- * Decodes a depth from decimal text: -1 is recursive, 0 is direct, and higher values limit the depth. A damaged record
- * is treated as recursive, because this peer may hold the only copy of the blocks below the root.
- */
-function decodeDepth (value: Uint8Array): number {
-  const text = new TextDecoder().decode(value)
-  return /^-?\d{1,9}$/.test(text) ? Number(text) : -1
-}
+const putPin = (cid: CID, maxDepth: number): StoreOperation => ({
+  type: 'put',
+  key: keyOf(cid),
+  value: encodePinValue(cid, maxDepth)
+})
+
+const damagedRecord = 'its record in the pin database is damaged'
 
 function cidOf (key: string): CID | undefined {
   try {
@@ -36,10 +34,21 @@ function cidOf (key: string): CID | undefined {
   }
 }
 
+/** Returns the operations that add the checksum to the record of an earlier release, or restore a damaged key. */
+function repairOf (key: string, value: PinValue): readonly StoreOperation[] {
+  if (value.state === 'misplaced') return [{ type: 'del', key }, putPin(value.cid, value.maxDepth)]
+  if (value.state === 'intact') return []
+  const cid = cidOf(key)
+  if (cid === undefined) return [{ type: 'del', key }]
+  return value.state === 'unchecked' ? [putPin(cid, value.maxDepth)] : []
+}
+
 export interface PinRecord {
   readonly cid: CID
   readonly maxDepth: number
   readonly isIncomplete: boolean
+  /** The depth is unknown, and the CID may be wrong. The record keeps the stored blocks until it is pinned again. */
+  readonly isDamaged?: true
 }
 
 export interface PinState {
@@ -47,6 +56,8 @@ export interface PinState {
   readonly maxDepth: number | undefined
   /** The reason why the pin is incomplete, if it is. */
   readonly fault: string | undefined
+  /** See `PinRecord`. */
+  readonly isDamaged?: true
 }
 
 export class PinRecords {
@@ -60,14 +71,18 @@ export class PinRecords {
   }
 
   /**
-   * Loads the keys of all pin records into memory, so that `mayHave` need not query the store. Returns the number of
-   * records.
+   * Loads the keys of all pin records into memory, so that `mayHave` need not query the store. Repairs and
+   * upgrades the records, and returns their number.
    */
   async load (options: AbortOptions = {}): Promise<number> {
     const keys = new FingerprintSet()
     let count = 0
-    for await (const chunk of this.#store.keys({ ...prefixRange(prefix), signal: options.signal })) {
-      for (const key of chunk) keys.add(key)
+    for await (const chunk of this.#store.entries({ ...prefixRange(prefix), signal: options.signal })) {
+      const repairs = chunk.flatMap(([key, value]) => repairOf(key, decodePinValue(key, value)))
+      // The store must also open on a full disk.
+      if (repairs.length > 0) await this.#store.batch(repairs).catch(() => {})
+      for (const [key] of chunk) keys.add(key)
+      for (const { key } of repairs) keys.add(key)
       count += chunk.length
     }
     this.#keys = keys
@@ -80,8 +95,12 @@ export class PinRecords {
   }
 
   async get (cid: CID): Promise<PinState> {
-    const [depth, fault] = await this.#store.getMany([keyOf(cid), incompleteKeyOf(cid)])
-    return { maxDepth: depth && decodeDepth(depth), fault: fault && new TextDecoder().decode(fault) }
+    const key = keyOf(cid)
+    const [bytes, fault] = await this.#store.getMany([key, incompleteKeyOf(cid)])
+    const value = bytes && decodePinValue(key, bytes)
+    if (value?.state === 'damaged') return { maxDepth: value.maxDepth, fault: damagedRecord, isDamaged: true }
+    const maxDepth = value?.state === 'misplaced' ? undefined : value?.maxDepth
+    return { maxDepth, fault: fault && new TextDecoder().decode(fault) }
   }
 
   /**
@@ -90,16 +109,16 @@ export class PinRecords {
    */
   async put (cid: CID, maxDepth: number, fault?: string | null): Promise<void> {
     this.#keys?.add(keyOf(cid))
-    const operations = [putText(keyOf(cid), String(maxDepth))]
+    const operations = [putPin(cid, maxDepth)]
     if (fault === null) operations.push({ type: 'del', key: incompleteKeyOf(cid) })
     else if (fault !== undefined) operations.push(putText(incompleteKeyOf(cid), fault))
     await this.#store.batch(operations)
   }
 
   async putRecursive (cids: readonly CID[]): Promise<void> {
-    const keys = cids.map(keyOf)
-    for (const key of keys) this.#keys?.add(key)
-    await this.#store.batch(keys.map((key) => putText(key, '-1')))
+    const operations = cids.map((cid) => putPin(cid, -1))
+    for (const { key } of operations) this.#keys?.add(key)
+    await this.#store.batch(operations)
   }
 
   /** Marks a pin as incomplete. Returns false if the CID is not pinned or is already marked. */
@@ -145,9 +164,17 @@ export class PinRecords {
     for await (
       const chunk of this.#store.entries({ lt, signal, ...after === undefined ? { gte } : { gt: prefix + after } })
     ) {
-      for (const [key, value] of chunk) {
-        const cid = cidOf(key)
-        if (cid !== undefined) yield { cid, maxDepth: decodeDepth(value), isIncomplete: incomplete.has(key) }
+      for (const [key, bytes] of chunk) {
+        const value = decodePinValue(key, bytes)
+        const [cid, { maxDepth }] = [value.state === 'misplaced' ? value.cid : cidOf(key), value]
+        if (cid === undefined) continue
+        if (value.state === 'misplaced') {
+          this.#keys?.add(keyOf(cid))
+          await this.#store.batch(repairOf(key, value)).catch(() => {})
+        }
+        yield value.state === 'damaged'
+          ? { cid, maxDepth, isIncomplete: true, isDamaged: true }
+          : { cid, maxDepth, isIncomplete: incomplete.has(value.state === 'misplaced' ? keyOf(cid) : key) }
       }
     }
   }

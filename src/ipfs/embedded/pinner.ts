@@ -49,7 +49,8 @@ export class Pinner {
 
   async pin (pin: Pin, options: PinProgressOptions & FetchHooks): Promise<void> {
     const { storage, records, measures, onPinned } = this.#components
-    const { maxDepth: held, fault } = await records.get(pin.cid)
+    const { maxDepth: recorded, fault, isDamaged } = await records.get(pin.cid)
+    const held = isDamaged === true ? undefined : recorded
     if (held !== undefined && held < 0 && pin.maxDepth === 0) {
       throw new Error(`pin: ${pin.cid} already pinned recursively`)
     }
@@ -64,7 +65,7 @@ export class Pinner {
         await sync()
         // Write the record even if an unsupported codec makes the pin fail, so that the fetched blocks are protected.
         await records.put(pin.cid, maxDepth, unsupported?.message ?? (fault === undefined ? undefined : null))
-        if (held === undefined) measures.ipfsPins++
+        if (recorded === undefined) measures.ipfsPins++
         return unsupported
       })
       onPinned(pin.cid)

@@ -2,14 +2,15 @@
  * Records the removed pins whose content the embedded store still keeps.
  *
  * bin/removed/<time>/<depth>/<cid>   a removed pin
- * bin/time                           the running time
+ * bin/time                           the running time, and its checksum
  *
  * Times are the ms for which the store has run. They do not depend on the system clock, so a wrong clock can neither
  * empty the bin nor reorder it.
  */
 import { CID } from 'multiformats/cid'
 import { type Clock, monotonicTime } from '../../component.ts'
-import { prefixRange, type Store } from '../../store/store.ts'
+import { checksum } from '../../encoding/checksum.ts'
+import { prefixRange, type Store, type StoreOperation } from '../../store/store.ts'
 import type { Root } from '../embedded/gc.ts'
 
 export const day = 86_400_000
@@ -36,6 +37,24 @@ export function decodeBinKey (key: string): BinEntry | undefined {
   }
 }
 
+const entryKey = ({ time, maxDepth, cid }: BinEntry): string => `${keyAt(time)}/${maxDepth}/${cid}`
+const putEntry = (entry: BinEntry): StoreOperation => ({ type: 'put', key: entryKey(entry), value: new Uint8Array() })
+
+const timeText = (time: number): string => `${time} #${checksum(String(time))}`
+const putTime = (time: number): StoreOperation => ({
+  type: 'put',
+  key: timeKey,
+  value: new TextEncoder().encode(timeText(time))
+})
+
+/** Returns undefined for a damaged value. Up to 0.4.0, it had no checksum, and could be older than a removal. */
+export function decodeBinTime (text: string): { readonly time: number, readonly isChecked: boolean } | undefined {
+  const time = Number(/^\d{1,14}/.exec(text)?.[0])
+  return Number.isNaN(time) || ![timeText(time), String(time)].includes(text)
+    ? undefined
+    : { time, isChecked: text !== String(time) }
+}
+
 export class Bin {
   readonly #store: Store
   readonly #clock: Clock
@@ -55,25 +74,31 @@ export class Bin {
   }
 
   async load (): Promise<void> {
-    const saved = new TextDecoder().decode(await this.#store.get(timeKey))
-    for await (const { time } of this.entries()) {
-      this.#lastRemoval = time
-      break
+    const { time: saved = 0, isChecked = false } =
+      decodeBinTime(new TextDecoder().decode(await this.#store.get(timeKey))) ?? {}
+    const repairs: StoreOperation[] = []
+    for await (const entry of this.entries()) {
+      this.#lastRemoval = isChecked ? Math.min(entry.time, saved) : entry.time
+      if (this.#lastRemoval === entry.time) break
+      // The key is damaged. Its time would make all other removals expire.
+      repairs.push({ type: 'del', key: entryKey(entry) }, putEntry({ ...entry, time: saved }))
     }
-    this.#savedAt = Math.max(/^\d{1,14}$/.test(saved) ? Number(saved) : 0, this.#lastRemoval)
+    if (repairs.length > 0) this.#lastRemoval = saved
+    this.#savedAt = Math.max(saved, this.#lastRemoval)
     this.#offset = this.#savedAt - monotonicTime(this.#clock)
+    if (!isChecked && this.#savedAt > 0) repairs.push(putTime(this.#savedAt))
+    // The store must also open on a full disk.
+    await this.#store.batch(repairs).catch(() => {})
   }
 
   /** Saves the running time, if that is due. */
   async saveTime (): Promise<void> {
-    if (this.now - this.#savedAt < saveInterval) return
-    this.#savedAt = this.now
-    await this.#store.batch([{ type: 'put', key: timeKey, value: new TextEncoder().encode(String(this.#savedAt)) }])
+    if (this.now - this.#savedAt >= saveInterval) await this.#store.batch([putTime(this.#savedAt = this.now)])
   }
 
   async add ({ cid, maxDepth }: Root): Promise<void> {
     const time = this.#lastRemoval = this.now
-    await this.#store.batch([{ type: 'put', key: `${keyAt(time)}/${maxDepth}/${cid}`, value: new Uint8Array() }])
+    await this.#store.batch([putEntry({ cid, maxDepth, time }), putTime(time)])
   }
 
   /** Yields the removals at or after `since`, latest first. A CID that was removed twice is listed twice. */
