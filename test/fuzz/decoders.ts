@@ -11,6 +11,7 @@ import { gzipSync } from 'node:zlib'
 import { decodeIndex } from '../../node/backup/car-index.ts'
 import { readInvitation } from '../../node/commands/service/join/invitation-text.ts'
 import { decodeInvitations, encodeInvitations } from '../../node/invitations/invitations-file.ts'
+import { decodeCounterName } from '../../node/ipfs/disks/counter.ts'
 import { decodeDiskList, decodeDiskReport } from '../../node/ipfs/store/disk-list.ts'
 import { readManifest } from '../../node/store/level-manifest.ts'
 import { readTable as readLevelTable } from '../../node/store/level-table.ts'
@@ -71,8 +72,9 @@ import { readSize } from '../../src/input/size.ts'
 import { decodeText, parseJsonText } from '../../src/input/text.ts'
 import { linksOf } from '../../src/ipfs/block.ts'
 import { unixFsNode } from '../../src/ipfs/dag/unixfs-node.ts'
+import { decodePinValue, encodePinValue } from '../../src/ipfs/embedded/pin-value.ts'
 import * as kubo from '../../src/ipfs/kubo/responses.ts'
-import { decodeBinKey } from '../../src/ipfs/space/bin.ts'
+import { decodeBinKey, decodeBinTime } from '../../src/ipfs/space/bin.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../src/join/join-link.ts'
 import { decodeWelcome, encodeWelcome } from '../../src/join/welcome.ts'
 import { decodeRecords as decodeMemberRecords } from '../../src/membership/records.ts'
@@ -688,6 +690,14 @@ const texts: readonly Decoder[] = [
   ofText('pin-list', [], pinLists, readPinList),
   ofText('pin-list-removal', [], pinLists, (text) => readPinList(text, { purpose: 'remove' })),
   ofText('bin-key', [], ['bin/removed/000000000000042/-1/bafkqaaa'], decodeBinKey),
+  ofText('bin-time', [], ['42', '42 #2279835011'], decodeBinTime),
+  ofText('counter-name', [], ['counter-0123456789abcdef-42'], decodeCounterName),
+  {
+    name: 'pin-value',
+    errors: [],
+    seeds: () => [encodePinValue(cid, -1), encodePinValue(cid, 0), encoder.encode('2')],
+    decode: (bytes) => decodePinValue(`pin/${cid}`, bytes)
+  },
   ofText('rate', [], ['1MB/s', '8 Mbit/s', 'off'], readRate),
   ofText('size', [], ['10GB', '1,5 TiB', '75 g'], readSize),
   ofText('duration', invalidValue, ['1h30m', '-1.5s', '3d4µs'], parseDuration),

@@ -3,48 +3,57 @@
  * partial blocks. Blocks are verified against their CID on read. They are durable after `sync`; concurrent callers
  * share one sync. Small blocks go into a key-value store, if one is provided.
  */
+import { varint } from 'multiformats'
 import type { CID } from 'multiformats/cid'
 import { access, constants, mkdir, readdir, rm } from 'node:fs/promises'
-import { basename, join, resolve, sep } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { forEachConcurrently } from '../../../src/async/concurrently.ts'
 import { Semaphore } from '../../../src/async/semaphore.ts'
 import type { Logger } from '../../../src/component.ts'
-import { errorText } from '../../../src/component.ts'
+import { errorText, systemClock } from '../../../src/component.ts'
+import { cidOfKey } from '../../../src/ipfs/block-key.ts'
 import { blockKey, isPbLeaf, matchesCid } from '../../../src/ipfs/block.ts'
 import type { BlockInfo, BlockStorage, DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { LimitReachedError } from '../../../src/ipfs/space/errors.ts'
 import type { Store } from '../../../src/store/store.ts'
 import { diskFree } from '../../system/disk-free.ts'
-import { codeOf } from '../../system/files.ts'
+import { codeOf, lacksDescriptors } from '../../system/files.ts'
 import { rename } from '../../system/rename.ts'
-import { cidOfKey } from '../block-key.ts'
 import { DiskFullError, isDiskFull } from '../disk-full.ts'
+import type { DiskCounter } from '../disks/counter.ts'
+import { DamagedBlocks, damageProblem } from '../disks/damaged-blocks.ts'
+import { nodeFileSystem } from '../disks/file-system.ts'
+import { DiskHealth } from '../disks/health.ts'
+import { watchedFileSystem, writeProbe } from '../disks/watched.ts'
+import { blockFile, isBlockName, temporary } from './block-names.ts'
 import { readFile, readStart, stat, unlink, writeFile } from './file-io.ts'
 import { FileSync } from './file-sync.ts'
 import { smallBlock, SmallBlocks } from './small-blocks.ts'
 import { UsedSpace } from './used-space.ts'
 
-export const temporary = '.tmp'
 /** Number of files measured concurrently in a recount. More would delay other work in Node's thread pool. */
 const countConcurrency = 8
 /** Number of blocks that `all` yields in one turn of the event loop. */
 const blocksPerTurn = 500
 /** Maximum number of open files. A batch may contain thousands of blocks, and file descriptors are limited. */
 const maxOpenFiles = 64
+/** A write that hangs still changes the size of the store when it ends. */
+const awaitedWrite = { isWrite: true, isAwaited: true } as const
 const isMissing = (error: unknown): boolean => codeOf(error) === 'ENOENT'
 
-/** Returns the subfolder and the file of a block in the block folder `root`. */
-export function blockFile (root: string, key: string): { readonly folder: string, readonly file: string } {
-  const folder = `${root}${sep}${key.slice(-3, -1)}`
-  return { folder, file: `${folder}${sep}${key}` }
+/** Returns a copy that starts like a DAG-PB leaf of the same size. */
+function withLeafPrefix (bytes: Uint8Array): Uint8Array {
+  const copy = bytes.slice()
+  const length = [2, 3, 4, 5].map((prefix) => bytes.length - prefix)
+    .find((rest) => rest >= 0 && 1 + varint.encodingLength(rest) + rest === bytes.length)
+  if (length !== undefined) varint.encodeTo(length, copy.fill(0x0a, 0, 1), 1)
+  return copy
 }
 
 const hasBytes = async (file: string, bytes: Uint8Array): Promise<boolean> =>
   await readFile(file).then((found) => Buffer.compare(found, bytes) === 0, () => false)
-
-export const isBlockName = (name: string): boolean => /^b[a-z2-7]{10,300}$/.test(name)
 
 /** Returns the keys of the block files in a subfolder. Ignores files with other names. */
 const keysIn = async (folder: string): Promise<readonly string[]> => (await readdir(folder)).filter(isBlockName)
@@ -64,24 +73,28 @@ export interface FileBlocksOptions {
   readonly sync?: boolean | undefined
   /** Key-value store for small blocks. The caller closes it. @default small blocks are stored as files */
   readonly store?: Store | undefined
+  /** The pin database, which lists the damaged blocks. @default the list is lost at a restart */
+  readonly records?: Store | undefined
   /** Rejects if the folder is no longer on the disk that was opened. Runs before each change. @default no check */
   readonly check?: (() => Promise<void>) | undefined
+  /** @default the folder has no counter */
+  readonly counter?: DiskCounter | undefined
 }
 
 export class FileBlocks implements BlockStorage {
   /** May be changed at any time. A lower limit removes no blocks. */
   storageMax: bigint
+  /** Increases when blocks that counted as missing are available again. */
+  finds = 0
   readonly check: () => Promise<void>
   readonly #folder: string
   readonly #log: Logger
   readonly #folders = new Map<string, Promise<unknown>>()
   readonly #writing = new Map<string, Promise<void>>()
   readonly #used: UsedSpace
-  /**
-   * Keys of files that could not be read. These blocks are reported as missing, but their files are not deleted,
-   * because the error may be temporary.
-   */
-  readonly #unreadable = new Set<string>()
+  readonly #damaged: DamagedBlocks
+  readonly #health: DiskHealth
+  readonly #counter: DiskCounter | undefined
   #onDamage: DamageHandler = (remove) => remove()
   #closed = false
   #serial = 0
@@ -90,8 +103,11 @@ export class FileBlocks implements BlockStorage {
   readonly #files = new Semaphore(maxOpenFiles)
 
   private constructor (folder: string, storageMax: bigint, log: Logger, options: FileBlocksOptions) {
-    const { sync = true, store, check = async () => {} } = options
-    this.check = check
+    const { sync = true, store, records, check = async () => {}, counter } = options
+    this.#health = new DiskHealth(folder, systemClock)
+    this.#damaged = new DamagedBlocks({ records, now: () => performance.now() })
+    this.#counter = counter
+    this.check = async () => await this.#health.run('check', check)
     this.#folder = resolve(folder)
     this.storageMax = storageMax
     this.#log = log
@@ -116,6 +132,7 @@ export class FileBlocks implements BlockStorage {
     const blocks = new FileBlocks(folder, storageMax, log, options)
     await mkdir(folder, { recursive: true })
     await blocks.#removeTemporaryFiles()
+    await blocks.#damaged.load()
     await blocks.#used.open({
       outsideFolders: async (signal) => await blocks.#small?.count(signal) ?? 0,
       folders: async () => await blocks.#subfolders(),
@@ -147,17 +164,22 @@ export class FileBlocks implements BlockStorage {
 
   async get (cid: CID): Promise<Uint8Array | undefined> {
     const key = blockKey(cid)
-    const read = async (): Promise<Uint8Array | undefined> => await this.#small?.get(key) ?? await this.#read(key)
-    const bytes = await read()
-    if (bytes === undefined || await matchesCid(cid, bytes)) return bytes
-    await this.#onDamage(async () => {
-      // Verify the block again before deleting it, because an intact copy may have been stored in the meantime.
-      const current = await read()
-      if (current === undefined || await matchesCid(cid, current)) return
-      await this.delete(cid)
-      this.#log.warn('removed corrupt block %s from disk', cid)
-    })
-    return undefined
+    let result = await this.#read(cid)
+    if (typeof result === 'string' && !this.#damaged.has(key)) {
+      await this.#onDamage(async () => {
+        // An intact copy may have been stored since the first read.
+        result = await this.#read(cid)
+        if (typeof result !== 'string') return
+        this.#log.warn('failed to read block %s, which is kept and read again later: %s', cid, result)
+        await this.#damaged.add(key, '')
+      })
+    }
+    if (typeof result === 'string') return undefined
+    if (this.#damaged.has(key) && await this.#damaged.delete(key) && result !== undefined) {
+      this.#log.warn('block %s is readable again', cid)
+      this.finds++
+    }
+    return result
   }
 
   async #withFile<T> (work: () => Promise<T>): Promise<T> {
@@ -169,34 +191,40 @@ export class FileBlocks implements BlockStorage {
     }
   }
 
-  async #read (key: string): Promise<Uint8Array | undefined> {
-    try {
-      const bytes = await this.#withFile(async () => await readFile(this.#path(key).file))
-      this.#unreadable.delete(key)
-      return bytes
-    } catch (error) {
-      if (isMissing(error) || this.#unreadable.has(key)) return undefined
-      this.#log.warn('failed to read block %s: %s', cidOfKey(key), errorText(error))
-      await this.#onDamage(async () => {
-        this.#unreadable.add(key)
+  /** Returns the bytes, undefined for a missing block, or the reason why they could not be read. */
+  async #read (cid: CID): Promise<Uint8Array | string | undefined> {
+    const key = blockKey(cid)
+    const bytes = await this.#small?.get(key)
+      ?? await this.#withFile(async () => await readFile(this.#path(key).file)).catch((error: unknown) => {
+        if (lacksDescriptors(error)) throw error
+        return isMissing(error) ? undefined : errorText(error)
       })
-      return undefined
-    }
+    return !(bytes instanceof Uint8Array) || await matchesCid(cid, bytes) ? bytes : 'the bytes do not match the CID'
   }
 
   async has (cid: CID): Promise<boolean> {
     const key = blockKey(cid)
-    if (await this.#small?.has(key) === true) return true
-    return !this.#unreadable.has(key) && await stat(this.#path(key).file).then(() => true, () => false)
+    if (this.#damaged.has(key)) return false
+    return await this.#small?.has(key) === true || await stat(this.#path(key).file).then(() => true, () => false)
   }
 
   async peek (cid: CID): Promise<BlockInfo | undefined> {
     const key = blockKey(cid)
+    if (this.#damaged.has(key)) return undefined
     const small = await this.#small?.get(key)
     if (small !== undefined) return { size: small.length, isLeaf: isPbLeaf(small) }
-    if (this.#unreadable.has(key)) return undefined
     return await this.#withFile(async () => await readStart(this.#path(key).file))
       .then(({ size, start }) => ({ size, isLeaf: isPbLeaf(start, size) }), () => undefined)
+  }
+
+  async peekDamaged (cid: CID): Promise<BlockInfo | undefined> {
+    const key = blockKey(cid)
+    if (!this.#damaged.has(key)) return undefined
+    const { file } = this.#path(key)
+    const bytes = await this.#small?.get(key) ?? await this.#withFile(() => readFile(file)).catch(() => undefined)
+    if (bytes === undefined) return await stat(file).then(({ size }) => ({ size, isLeaf: false }), () => undefined)
+    // The damage may be in the first bytes, which tell a leaf from other blocks.
+    return { size: bytes.length, isLeaf: isPbLeaf(bytes) || await matchesCid(cid, withLeafPrefix(bytes)) }
   }
 
   async purge (): Promise<void> {
@@ -210,7 +238,7 @@ export class FileBlocks implements BlockStorage {
     })
     this.#writing.set(key, writing)
     await writing
-    this.#unreadable.delete(key)
+    await this.#damaged.delete(key)
   }
 
   async #store (key: string, bytes: Uint8Array): Promise<void> {
@@ -239,6 +267,7 @@ export class FileBlocks implements BlockStorage {
   async #write (key: string, bytes: Uint8Array): Promise<void> {
     const { folder, file } = this.#path(key)
     const loss = this.#unsynced?.lastLoss
+    this.#counter?.use()
     const present = await stat(file).catch(() => undefined)
     // Skip the write if the file already has the right content. A damaged file is overwritten.
     if (present?.size === bytes.length && await hasBytes(file, bytes)) {
@@ -253,11 +282,12 @@ export class FileBlocks implements BlockStorage {
     this.#requireSpace(growth)
     const partial = join(this.#folder, `${this.#serial++}${temporary}`)
     try {
-      await this.#used.change(folder, growth, async () => {
+      const write = async (): Promise<void> => {
         await this.#makeFolder(folder)
         await writeFile(partial, bytes)
         await rename(partial, file)
-      })
+      }
+      await this.#used.change(folder, growth, async () => await this.#health.run('write', write, awaitedWrite))
       await this.#unsynced?.add(folder, file)
     } catch (error) {
       await this.#removeTemporary(partial)
@@ -267,13 +297,15 @@ export class FileBlocks implements BlockStorage {
 
   /** Syncs a file of any age. A clean file costs little, and timestamps cannot show which process wrote it. */
   async reuse (cid: CID): Promise<void> {
+    this.#counter?.use()
     if (this.#unsynced === undefined) return
     const { folder, file } = this.#path(blockKey(cid))
     if (await stat(file).then(() => true, () => false)) await this.#unsynced.add(folder, file)
   }
 
   async sync (): Promise<void> {
-    await this.#unsynced?.run().catch((error: unknown) => {
+    const syncing = this.#health.run('sync', async () => await this.#unsynced?.run(), awaitedWrite)
+    await Promise.all([syncing, this.#counter?.advanceIfDue()]).catch((error: unknown) => {
       throw this.#mapError(error)
     })
     // The sync skips missing files, so it also succeeds if the disk is gone.
@@ -312,15 +344,20 @@ export class FileBlocks implements BlockStorage {
     const key = blockKey(cid)
     const { folder, file } = this.#path(key)
     await this.check()
-    const wasSmall = await this.#small?.delete(key) === true
+    let existed = await this.#small?.delete(key) === true
     try {
       const { size } = await stat(file)
-      await this.#used.change(folder, -size, async () => await unlink(file))
-      return true
+      await this.#used.change(
+        folder,
+        -size,
+        async () => await this.#health.run('unlink', () => unlink(file), awaitedWrite)
+      )
+      existed = true
     } catch (error) {
-      if (isMissing(error)) return wasSmall
-      throw error
+      if (!isMissing(error)) throw error
     }
+    await this.#damaged.delete(key)
+    return existed
   }
 
   async *all (): AsyncGenerator<CID> {
@@ -351,10 +388,26 @@ export class FileBlocks implements BlockStorage {
   /** Rejects if the disk is gone, or was remounted read-only after errors. The peer then announces no free space. */
   async diskFree (): Promise<bigint | undefined> {
     await this.check()
+    if (this.#health.failure !== undefined) throw this.#health.failure
     await access(this.#folder, constants.W_OK).catch((cause: unknown) => {
       throw new Error(`the block folder is not writable (${codeOf(cause) ?? 'unknown error'})`, { cause })
     })
-    return await diskFree(this.#folder)
+    return await this.#health.run('space', () => diskFree(this.#folder))
+  }
+
+  /** Does the background work that is due. The owner calls it every few seconds. */
+  async maintain (): Promise<void> {
+    await this.#health.probe(async () =>
+      await writeProbe(watchedFileSystem(nodeFileSystem, this.#health), this.#folder)
+    )
+    if (this.#health.failure === undefined) await this.#counter?.flush()
+    for (const key of this.#damaged.due()) if (!this.#closed) await this.get(cidOfKey(key))
+  }
+
+  /** Describes what needs the owner's attention. */
+  problems (): readonly string[] {
+    const [{ failure }, { size }] = [this.#health, this.#damaged]
+    return [...failure === undefined ? [] : [failure.message], ...size === 0 ? [] : [damageProblem(size, this.#folder)]]
   }
 
   async close (): Promise<void> {
@@ -364,7 +417,9 @@ export class FileBlocks implements BlockStorage {
       await Promise.allSettled(this.#writing.values())
       await this.#small?.idle()
       await this.#unsynced?.idle()
-      return await this.check().then(() => true, () => false)
-    })
+      const hasDisk = await this.check().then(() => true, () => false)
+      if (hasDisk) await this.#counter?.flush()
+      return hasDisk
+    }).finally(() => this.#health.close())
   }
 }

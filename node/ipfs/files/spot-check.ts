@@ -3,7 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { blockKey, inlineBlock, linksOf } from '../../../src/ipfs/block.ts'
 import { PinRecords } from '../../../src/ipfs/embedded/pin-records.ts'
 import type { Store } from '../../../src/store/store.ts'
-import { blockFile } from './file-blocks.ts'
+import { blockFile } from './block-names.ts'
 import { stat } from './file-io.ts'
 import { SmallBlocks } from './small-blocks.ts'
 

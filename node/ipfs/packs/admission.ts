@@ -2,9 +2,9 @@
 import { TaskGroup } from '../../../src/async/task-group.ts'
 import { LimitReachedError } from '../../../src/ipfs/space/errors.ts'
 import { DiskFullError } from '../disk-full.ts'
-import type { CompactionContext } from './compaction.ts'
 import type { Disk } from './disk.ts'
 import type { Maintenance } from './maintenance.ts'
+import type { CompactionContext } from './mover.ts'
 import { maxPrefixLength } from './records.ts'
 
 export class Admission {
@@ -42,6 +42,7 @@ export class Admission {
     // A block that exceeds the limit by now must not fail the other writes that share its compaction.
     const fits = (): boolean => this.#exceedsLimit(growth) || this.diskFor(size, growth) !== undefined
     await this.#tasks.singleFlight('measure', async () => {
+      await disks.probe()
       await disks.measure()
       await this.#maintenance.restoreReserves()
     })

@@ -30,18 +30,25 @@ export class Audit {
 
   /** Reads the whole index. Afterwards, every intact block that was not deleted has an entry, if its pack is readable. */
   async run (): Promise<void> {
-    const { index, signal } = this.#context
+    const { index, newer, signal } = this.#context
     await this.compareLengths()
     await index.recount(signal)
     for (const pack of index.packs.values()) {
-      if (!pack.isPresent || pack.state.isOpen || pack.gap === 0 || pack.gap === this.#scannedGaps.get(pack)) continue
-      if (await this.#scan(pack, 0)) this.#scannedGaps.set(pack, pack.gap)
+      if (!pack.isPresent || pack.state.isOpen) continue
+      const isUnscanned = pack.gap !== 0 && pack.gap !== this.#scannedGaps.get(pack)
+      if (isUnscanned || pack.isInDoubt) await this.rescan(pack)
+      if (pack.gap === 0) await newer.unflag(pack)
     }
+  }
+
+  async rescan (pack: Pack): Promise<void> {
+    if (await this.#scan(pack, 0)) this.#scannedGaps.set(pack, pack.gap)
   }
 
   /** Indexes what the packs hold beyond their indexed lengths, and reports the packs that are shorter or missing. */
   async compareLengths (onProgress?: ScanProgress): Promise<void> {
-    const { index, disks, onDamage } = this.#context
+    const { index, disks, newer, signal, onDamage } = this.#context
+    await newer.recordIndexed(index, signal)
     const listed = disks.present
     const packs = await this.#findPacks(listed)
     const excess = ({ state: { size, indexed = 0 } }: Pack): number => size - indexed
@@ -59,7 +66,7 @@ export class Audit {
     await (longer.some(({ state }) => state.indexed === undefined) ? onDamage(scanLonger) : scanLonger())
 
     // A pack that was not found may be on a missing disk, and then keeps its entries and marks.
-    const hasAllDisks = disks.all.every((disk) => disk.failure === undefined && listed.includes(disk))
+    const hasAllDisks = disks.missing.length === 0 && disks.present.every((disk) => listed.includes(disk))
     const lost = packs.filter((pack) => pack.isPresent ? excess(pack) < 0 : hasAllDisks)
     // A duplicate may now be the only copy of its block.
     if (lost.length > 0) this.#scannedGaps = new WeakMap()
@@ -93,18 +100,17 @@ export class Audit {
   }
 
   async #listFiles (disks: readonly Disk[]): Promise<ReadonlyMap<string, PackFile>> {
-    const { fs } = this.#context
     const files = new Map<string, PackFile>()
     const strayCopies: string[] = []
     for (const disk of disks) {
-      const names = await fs.list(disk.folder).catch(async (error: unknown) => {
+      const names = await disk.fs.list(disk.folder).catch(async (error: unknown) => {
         await this.#context.disks.lose(disk, error)
         return []
       })
       await forEachConcurrently(names, 8, async (name) => {
         const id = packIdOf(name)
         if (id === undefined) return
-        const file = { disk, size: await fs.size(join(disk.folder, name)).catch(() => undefined) }
+        const file = { disk, size: await disk.fs.size(join(disk.folder, name)).catch(() => undefined) }
         const other = files.get(id)
         const [used, stray] = other !== undefined && (other.size ?? 0) >= (file.size ?? 0)
           ? [other, file]

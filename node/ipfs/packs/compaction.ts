@@ -1,19 +1,8 @@
 /** Moves the live blocks out of a pack, and deletes it. This is the only code that removes stored bytes. */
 import { errorText } from '../../../src/component.ts'
-import { matchesCid } from '../../../src/ipfs/block.ts'
-import { cidOfKey } from '../block-key.ts'
-import type { Location } from './index-values.ts'
-import type { Keyed } from './pack-index.ts'
+import { plural } from '../../../src/encoding/counts.ts'
+import { type CompactionContext, type Destination, Mover } from './mover.ts'
 import type { Pack } from './pack.ts'
-import { type Found, scan, type ScanContext } from './scan.ts'
-import type { PackWriter } from './writer.ts'
-
-export interface CompactionContext extends ScanContext {
-  readonly writer: PackWriter
-}
-
-/** Stores blocks durably, and updates their entries. Returns their new locations, if those are in packs. */
-export type Destination = (records: readonly Found[], source: Pack) => Promise<readonly Location[]>
 
 /** Copies blocks to the open pack. It ignores the storage limit, and may use the reserve. */
 export const toOpenPack = ({ disks, writer }: CompactionContext): Destination => async (records, { disk: source }) => {
@@ -24,7 +13,7 @@ export const toOpenPack = ({ disks, writer }: CompactionContext): Destination =>
   if (disk === undefined) throw Object.assign(new Error('no disk has space to compact a pack'), { code: 'ENOSPC' })
   if (disk.free < length) await disk.releaseReserve()
   const copies = records.map(({ key, cid, bytes, entry }) =>
-    writer.append({ key, cid, bytes, disk, growth: 0, source: entry })
+    writer.append({ key, cid, bytes, disk, growth: 0, source: entry, isLeaf: entry.isLeaf })
   )
   await Promise.allSettled(copies)
   await writer.commit()
@@ -32,30 +21,50 @@ export const toOpenPack = ({ disks, writer }: CompactionContext): Destination =>
   return await Promise.all(copies)
 }
 
+/**
+ * Why a pack is compacted. For `space`, a pack with damage is skipped. The others are requested by the owner, so they
+ * discard bytes that no entry names once two scans have read the same. Only `erase` copies damaged blocks.
+ */
+export type Purpose = 'space' | 'move' | 'erase'
+
+/** A pack was kept, because some of its bytes could not be read correctly. Its other blocks were moved. */
+export class DamagedPackError extends Error {
+  override name = 'DamagedPackError'
+}
+
 /** Keeps the pack if any step fails. Its caller runs only one audit or compaction at a time. */
-export async function compact (context: CompactionContext, pack: Pack, destination: Destination): Promise<void> {
-  const { index, disks, reader, writer, onDamage } = context
-  /** For each other pack that this compaction relies on, the last such record. */
-  const needed = new Map<string, Location>()
-  const relyOn = (copy: Location): void => {
-    if (copy.pack !== pack.id && copy.offset > (needed.get(copy.pack)?.offset ?? 0)) needed.set(copy.pack, copy)
-  }
-  const move = async (records: readonly Found[]): Promise<void> => {
-    for (const copy of await destination(records, pack)) relyOn(copy)
-  }
-
+export async function compact (
+  context: CompactionContext,
+  pack: Pack,
+  destination: Destination,
+  purpose: Purpose
+): Promise<void> {
+  const { index, newer, reader, writer, signal, onDamage } = context
   await writer.seal((open) => open === pack)
-  const { isDamaged, readError } = await scan(context, pack, 0, { onLive: move, onDuplicate: relyOn })
-  const rest = isDamaged || pack.state.used !== 0 ? await moveIndexed(context, pack, move) : { corrupt: [] }
-  const cause = readError ?? rest.readError
-  if (cause !== undefined) throw new Error(`a part of ${pack.path} is unreadable: ${errorText(cause)}`, { cause })
+  await newer.recordIndexed(index, signal)
+  const mover = new Mover(context, pack, destination)
+  let rest = await mover.moveIntact()
+  const isUnconfirmed = (): boolean => rest.hasUnnamed && pack.state.doubt?.confirmedFor === undefined
+  if (purpose !== 'space' && isUnconfirmed()) rest = await mover.moveIntact()
+  const damaged = purpose === 'erase' ? await mover.copyUnchanged(rest.damaged) : rest.damaged
+  await mover.requireCopies()
 
-  await disks.check()
-  for (const copy of needed.values()) {
-    if (!await reader.isValid(copy, 0)) throw new Error(`pack ${copy.pack} disappeared during compaction`)
+  if (!rest.hasUnnamed) pack.update({ doubt: undefined })
+  const isInDoubt = purpose === 'space' ? pack.isInDoubt : isUnconfirmed()
+  const readError = rest.hasUnnamed ? rest.readError : undefined
+  if (damaged.length > 0 || isInDoubt || readError !== undefined) {
+    await mover.retireMoved()
+    if (readError !== undefined) throw new DamagedPackError(`a part of it is unreadable: ${errorText(readError)}`)
+    if (purpose === 'space') return
+    throw new DamagedPackError(
+      damaged.length === 0
+        ? 'two reads of it returned different bytes'
+        : `${plural(damaged.length, 'block is', 'blocks are')} damaged or unreadable`
+    )
   }
+
   const remove = async (): Promise<void> => {
-    if (rest.corrupt.length > 0) await index.drop(rest.corrupt)
+    if (rest.truncated.length > 0) await index.drop(rest.truncated)
     const { disk, path, state: { size } } = pack
     pack.update({ disk: undefined })
     await reader.close([pack])
@@ -64,28 +73,7 @@ export async function compact (context: CompactionContext, pack: Pack, destinati
       throw error
     })
   }
-  await (isDamaged || rest.corrupt.length > 0 ? onDamage(remove) : remove())
+  await (rest.truncated.length > 0 ? onDamage(remove) : remove())
   await index.forget(pack)
-}
-
-/** Moves the blocks that only the index can find, because the length or the CID of their record is damaged. */
-async function moveIndexed (
-  { index, reader, signal }: CompactionContext,
-  pack: Pack,
-  move: (records: readonly Found[]) => Promise<void>
-): Promise<{ readonly corrupt: readonly Keyed[], readonly readError?: unknown }> {
-  const corrupt: Keyed[] = []
-  let readError: unknown
-  for await (const chunk of index.entries(signal)) {
-    for (const { key, entry } of chunk) {
-      if (entry.pack !== pack.id) continue
-      const cid = cidOfKey(key)
-      const bytes = entry.offset + entry.length > pack.state.size
-        ? undefined
-        : await reader.read(entry).catch((error: unknown) => void (readError ??= error))
-      if (bytes !== undefined && await matchesCid(cid, bytes)) await move([{ key, entry, cid, bytes }])
-      else corrupt.push({ key, entry })
-    }
-  }
-  return { corrupt, readError }
+  await newer.unflag(pack)
 }

@@ -1,14 +1,17 @@
 import type { Logger } from '../../../src/component.ts'
 import type { DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
+import type { DamagedBlocks } from '../disks/damaged-blocks.ts'
 import type { Disks } from './disks.ts'
-import type { FileSystem } from './file-system.ts'
+import type { NewerPacks } from './newer-packs.ts'
 import type { PackIndex } from './pack-index.ts'
 
 /** What the parts of one pack store share. */
 export interface PackContext {
-  readonly fs: FileSystem
   readonly index: PackIndex
   readonly disks: Disks
+  /** The place of a damaged block is the ID of its pack. */
+  readonly damaged: DamagedBlocks
+  readonly newer: NewerPacks
   readonly log: Logger
   /** Returns a monotonic time in ms. */
   readonly now: () => number
@@ -16,6 +19,8 @@ export interface PackContext {
   readonly signal: AbortSignal
   /** Surrounds every step that can make a stored block unavailable, so that the pins are checked even after a crash. */
   readonly onDamage: DamageHandler
+  /** Called when a block that counted as missing may be available again. */
+  readonly onFound: () => void
   /** Asks for an audit in the background. */
   readonly requestAudit: () => void
 }

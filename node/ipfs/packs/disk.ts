@@ -1,18 +1,31 @@
-/** One folder of the pack store: whether its disk is present, its free space, and its reserve. */
+/** One folder of the pack store: whether its disk is present, its health, its free space, and its reserve. */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { Mutex } from '../../../src/async/mutex.ts'
-import { type Clock, errorText, monotonicTime } from '../../../src/component.ts'
+import { type Clock, monotonicTime } from '../../../src/component.ts'
+import type { Store } from '../../../src/store/store.ts'
 import { codeOf } from '../../system/files.ts'
-import { type FileSystem, type Space, withFile, writeAll } from './file-system.ts'
+import { DiskCounter } from '../disks/counter.ts'
+import { type FileSystem, type Space, withFile, writeAll } from '../disks/file-system.ts'
+import { DiskHealth, notWritable } from '../disks/health.ts'
+import { watchedFileSystem, writeProbe } from '../disks/watched.ts'
 
 export interface DiskSettings {
   /** The folder that holds the packs. The store never creates it. */
   readonly folder: string
-  /** Rejects if the folder is missing, or belongs to another store. */
+  /** Rejects if the folder is missing, belongs to another store, or is used by another process. */
   readonly check: () => Promise<void>
   /** Whether compaction moves all blocks to the other disks. @default false */
   readonly isDraining?: boolean | undefined
+}
+
+export interface DiskComponents {
+  readonly fs: FileSystem
+  readonly clock: Clock
+  /** The pin database. @default the disk has no counter */
+  readonly records?: Store | undefined
+  /** Returns 16 hexadecimal digits. @default random ones */
+  readonly newId?: (() => string) | undefined
 }
 
 /** The file that is deleted when its disk is full, so that the databases and compaction can continue. */
@@ -30,8 +43,8 @@ export class Disk {
   settings: DiskSettings
   /** Set while the disk is missing. */
   failure: Error | undefined
-  /** Set while the disk is not writable. */
-  writeFailure: Error | undefined
+  /** True if the folder had no packs when it was attached, and has received none. */
+  isEmpty = false
   /** The time of the last failed write. */
   failedAt = -Infinity
   /** The totals of its packs, which `Pack` maintains. `dead` counts only what compaction can reclaim. */
@@ -39,19 +52,24 @@ export class Disk {
   /** The bytes of the records that are waiting to be written. */
   claimed = 0
   needsReserve = false
-  readonly #fs: FileSystem
+  readonly fs: FileSystem
+  readonly health: DiskHealth
+  readonly counter: DiskCounter | undefined
   readonly #clock: Clock
   readonly #reserveLock = new Mutex()
   #hasReserve = false
+  #spaceFailure: Error | undefined
   #space: Space = { free: 0, total: Infinity, device: NaN }
   /** The bytes that the store has written in total, and before `#space` was measured. */
   readonly #written = { total: 0, measured: 0 }
   /** An unlink on the full disk whose space has not appeared yet. */
   #unlinked: { readonly at: number, readonly free: number } | undefined
 
-  constructor (settings: DiskSettings, fs: FileSystem, clock: Clock) {
-    this.settings = settings
-    this.#fs = fs
+  constructor (settings: DiskSettings, { fs, clock, records, newId }: DiskComponents) {
+    const { folder } = this.settings = settings
+    this.health = new DiskHealth(folder, clock)
+    this.fs = watchedFileSystem(fs, this.health)
+    this.counter = records && new DiskCounter({ folder, fs: this.fs, records, now: () => monotonicTime(clock), newId })
     this.#clock = clock
   }
 
@@ -65,6 +83,11 @@ export class Disk {
 
   get packSize (): number {
     return Math.min(maxPackSize, this.#space.total / 64)
+  }
+
+  /** Set while the disk takes no writes. */
+  get writeFailure (): Error | undefined {
+    return this.health.failure ?? this.#spaceFailure
   }
 
   get isWritable (): boolean {
@@ -123,6 +146,18 @@ export class Disk {
     return join(this.folder, reserveName)
   }
 
+  async check (): Promise<void> {
+    await this.health.run('check', () => this.settings.check())
+  }
+
+  /** Tests whether a disk on which a write failed works again. Never rejects. */
+  async probe (): Promise<void> {
+    await this.health.probe(async () => {
+      await this.check()
+      await writeProbe(this.fs, this.folder)
+    })
+  }
+
   /** Ends the claim of a record, whether or not its write succeeded. */
   wrote (bytes: number): void {
     this.claimed -= bytes
@@ -133,11 +168,11 @@ export class Disk {
   async measure (): Promise<void> {
     const written = this.#written.total
     try {
-      this.#space = await this.#fs.space(this.folder)
+      this.#space = await this.fs.space(this.folder)
       this.#written.measured = written
-      this.writeFailure = undefined
+      this.#spaceFailure = undefined
     } catch (cause) {
-      this.writeFailure = new Error(`${this.folder} is not writable (${codeOf(cause) ?? errorText(cause)})`, { cause })
+      this.#spaceFailure = notWritable(this.folder, cause)
     }
     if (this.#unlinked === undefined) return
     const { at, free } = this.#unlinked
@@ -152,8 +187,8 @@ export class Disk {
     // Other writes to the disk can hide the gain from a small pack.
     const before = this.room < this.packSize && size >= this.packSize / 2 ? this.#space.free : undefined
     const written = this.#written.measured
-    await this.#fs.unlink(path)
-    await this.#fs.syncFolder(this.folder)
+    await this.fs.unlink(path)
+    await this.fs.syncFolder(this.folder)
     if (before !== undefined) {
       this.#unlinked = { at: monotonicTime(this.#clock), free: before - (this.#written.total - written) - this.claimed }
     }
@@ -171,7 +206,7 @@ export class Disk {
   /** Looks for the reserve of an earlier process, and deletes an incomplete one. Never rejects. */
   async findReserve (): Promise<void> {
     await this.#reserveLock.run(async () => {
-      const size = await this.#fs.size(this.#reservePath).catch(() => undefined)
+      const size = await this.fs.size(this.#reservePath).catch(() => undefined)
       // The reported size of some file systems varies.
       this.#hasReserve = size !== undefined && size >= 0.9 * this.#reserveSize
       this.needsReserve ||= size !== undefined
@@ -189,10 +224,10 @@ export class Disk {
     await this.#reserveLock.run(async () => {
       if (!this.#lacksReserve || !this.isWritable || this.free < this.#restoreSpace) return
       // The reserve also looks missing if the disk was just unmounted.
-      await this.settings.check()
+      await this.check()
       const size = this.#reserveSize
       try {
-        await withFile(this.#fs.open(this.#reservePath, 'create'), async (file) => {
+        await withFile(this.fs.open(this.#reservePath, 'create'), async (file) => {
           for (let at = 0; at < size; at += 1 << 20) {
             signal.throwIfAborted()
             await writeAll(file, [randomBytes(Math.min(1 << 20, size - at))], at)
@@ -208,7 +243,7 @@ export class Disk {
   }
 
   async #deleteReserve (): Promise<void> {
-    this.#hasReserve = await this.#fs.unlink(this.#reservePath)
+    this.#hasReserve = await this.fs.unlink(this.#reservePath)
       .then(() => false, (error: unknown) => this.#hasReserve && codeOf(error) !== 'ENOENT')
     await this.measure()
   }

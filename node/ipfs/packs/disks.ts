@@ -1,13 +1,14 @@
 /** The disks of a pack store: notices their loss and return, and chooses the one that receives blocks. */
-import { asError, type Clock, errorText, type Logger, monotonicTime } from '../../../src/component.ts'
+import { asError, errorText, type Logger, monotonicTime } from '../../../src/component.ts'
 import { lacksDescriptors } from '../../system/files.ts'
-import { Disk, type DiskSettings } from './disk.ts'
-import type { FileSystem } from './file-system.ts'
+import type { DiskAge } from '../disks/counter.ts'
+import { Disk, type DiskComponents, type DiskSettings } from './disk.ts'
+import { packIdOf } from './records.ts'
 
-export interface DisksComponents {
-  readonly fs: FileSystem
+export interface DisksComponents extends DiskComponents {
   readonly log: Logger
-  readonly clock: Clock
+  /** Called before a disk with these packs is used, if its counter differs from that in the pin database. */
+  readonly onMismatch: (age: DiskAge, packs: readonly string[]) => Promise<void>
   /** Must call `remove`, which makes the blocks of a disk unavailable. */
   readonly onLoss: (error: unknown, remove: () => void) => Promise<void>
   /** Called when a disk has been added, has returned or has been given up. */
@@ -38,11 +39,26 @@ export class Disks {
   constructor (components: DisksComponents, { databaseFolders = [], createsReserves = true }: ReserveOptions) {
     this.#createsReserves = createsReserves
     const { fs, clock } = this.#components = components
-    this.#databases = databaseFolders.map((folder) => new Disk({ folder, check: async () => {} }, fs, clock))
+    this.#databases = databaseFolders.map((folder) => new Disk({ folder, check: async () => {} }, { fs, clock }))
   }
 
   get present (): readonly Disk[] {
     return this.all.filter(({ failure }) => failure === undefined)
+  }
+
+  /** The missing disks that may have packs. */
+  get missing (): readonly Disk[] {
+    return this.all.filter(({ failure, isEmpty }) => failure !== undefined && !isEmpty)
+  }
+
+  /** The disks for which a request waits. One that hangs without having packs must not delay the others. */
+  get inUse (): readonly Disk[] {
+    const used = this.present.filter(({ totals }) => totals.packs > 0)
+    return used.length > 0 ? used : this.present
+  }
+
+  get hasWritable (): boolean {
+    return this.#writable.length > 0
   }
 
   get #writable (): readonly Disk[] {
@@ -67,46 +83,69 @@ export class Disks {
   }
 
   requireAll (): void {
-    const cause = this.all.find(({ failure }) => failure !== undefined)?.failure
+    const cause = this.missing[0]?.failure
     if (cause !== undefined) throw new Error(`nothing is deleted while a disk is missing: ${cause.message}`, { cause })
   }
 
-  /** Applies a new list. A disk that it omits is given up. */
-  async set (list: readonly DiskSettings[]): Promise<void> {
-    const { fs, clock, onChange } = this.#components
+  /** Applies a new list. A disk that it omits is given up. `isUpgrade` trusts the disks that have no counter. */
+  async set (list: readonly DiskSettings[], isUpgrade = false): Promise<void> {
     const disks: Disk[] = []
     for (const settings of list) {
-      const disk = this.all.find(({ folder }) => folder === settings.folder) ?? new Disk(settings, fs, clock)
+      const disk = this.all.find(({ folder }) => folder === settings.folder) ?? new Disk(settings, this.#components)
       disk.settings = settings
-      if (!this.all.includes(disk)) await this.#attach(disk)
+      if (!this.all.includes(disk)) await this.#attach(disk, isUpgrade)
       disks.push(disk)
     }
     const removed = this.all.filter((disk) => !disks.includes(disk))
     for (const disk of removed) await this.lose(disk, new Error(`${disk.folder} was removed from the store`))
-    if (removed.length > 0 || disks.length !== this.all.length) onChange()
+    if (removed.length > 0 || disks.length !== this.all.length) this.#components.onChange()
     this.all = disks
   }
 
-  /** Checks that the present disks are still there. */
-  async check (): Promise<void> {
-    await Promise.all(this.present.map(async (disk) => {
-      await disk.settings.check().catch(async (error: unknown) => await this.lose(disk, error))
+  /** Checks that disks are still there. */
+  async check (disks = this.present): Promise<void> {
+    await Promise.all(disks.map(async (disk) => {
+      await disk.check().catch(async (error: unknown) => await this.lose(disk, error))
     }))
   }
 
-  /** Looks for the missing disks. */
+  /** Looks for the missing disks, and tests and measures the others. */
   async reattach (): Promise<void> {
     for (const disk of this.all) {
       if (disk.failure === undefined || !await this.#attach(disk)) continue
       this.#components.log.warn('%s is available again', disk.folder)
       this.#components.onChange()
     }
+    await Promise.all([this.probe(), this.measure()])
   }
 
-  async #attach (disk: Disk): Promise<boolean> {
+  /** Tests the disks on which a write has failed. Never rejects. */
+  async probe (): Promise<void> {
+    await Promise.all(this.present.map(async (disk) => await disk.probe()))
+  }
+
+  /** Advances the counters of the disks that were used. Never rejects. */
+  async count (when: 'advanceIfDue' | 'flush'): Promise<void> {
+    const working = this.present.filter(({ writeFailure }) => writeFailure === undefined)
+    await Promise.all(working.map(async ({ counter }) => await counter?.[when]()))
+  }
+
+  close (): void {
+    for (const { health } of [...this.all, ...this.#databases]) health.close()
+  }
+
+  async #attach (disk: Disk, isUpgrade = false): Promise<boolean> {
+    const { log, onMismatch } = this.#components
     try {
-      await disk.settings.check()
-      await this.#components.fs.list(disk.folder)
+      await disk.check()
+      const names = await disk.fs.list(disk.folder)
+      const packs = names.flatMap((name) => packIdOf(name) ?? [])
+      disk.isEmpty = packs.length === 0
+      await disk.counter?.compare(names, isUpgrade, async (age) => {
+        if (age === 'newer' && packs.length === 0) return
+        log.warn('%s is %s than the pin database: checking all pins', disk.folder, age)
+        await onMismatch(age, packs)
+      })
     } catch (error) {
       disk.failure = asError(error)
       return false
@@ -128,8 +167,8 @@ export class Disks {
   }
 
   /** Never rejects. */
-  async measure (): Promise<void> {
-    await Promise.all(this.present.map(async (disk) => await disk.measure()))
+  async measure (disks = this.present): Promise<void> {
+    await Promise.all(disks.map(async (disk) => await disk.measure()))
   }
 
   /** Returns a disk that has the space. It stays with one until that is full, so that a pin's blocks stay together. */
@@ -140,7 +179,7 @@ export class Disks {
     const isSound = ({ failedAt }: Disk): boolean => monotonicTime(this.#components.clock) - failedAt > avoidTime
     if (this.#current !== undefined && fits(this.#current) && isSound(this.#current)) return this.#current
     const emptiestFirst = this.all.filter(fits).sort((one, other) => roomOf(other) - roomOf(one))
-    return this.#current = emptiestFirst.find(isSound) ?? emptiestFirst[0]
+    return this.#current = emptiestFirst.find((disk) => isSound(disk) && !disk.health.isSlow) ?? emptiestFirst[0]
   }
 
   /** Returns true if the disks have space for the bytes that a compaction on `source` has to copy. */

@@ -1,5 +1,5 @@
 /** Joins concurrent reads of small neighboring blocks, because a system call costs more than their bytes do. */
-import { type OpenFile, readRange } from './file-system.ts'
+import { type OpenFile, readRange } from '../disks/file-system.ts'
 
 /** A larger block gets its own read, which needs no copy. It is also the largest gap that a joined read spans. */
 const smallBlock = 16_384

@@ -1,10 +1,14 @@
 /** Decides which packs to compact, and runs one audit or compaction at a time. */
 import { Mutex } from '../../../src/async/mutex.ts'
 import { type AbortOptions, asError } from '../../../src/component.ts'
+import type { ErasedBlock } from '../../../src/ipfs/embedded/block-storage.ts'
 import { codeOf } from '../../system/files.ts'
 import { isDiskFull } from '../disk-full.ts'
+import { damageProblem } from '../disks/damaged-blocks.ts'
 import { Audit, type ScanProgress } from './audit.ts'
-import { compact, type CompactionContext, type Destination, toOpenPack } from './compaction.ts'
+import { compact, DamagedPackError, type Purpose, toOpenPack } from './compaction.ts'
+import { packsWithCopies } from './erased-copies.ts'
+import type { CompactionContext, Destination } from './mover.ts'
 import type { Pack } from './pack.ts'
 import { noteFailure } from './scan.ts'
 
@@ -15,7 +19,19 @@ export const deadBy = (fraction: number): Selection => ({ dead, recordBytes, gap
   (dead > 0 && dead >= fraction * recordBytes) || (!state.isOpen && (recordBytes === 0 || gap !== 0))
   || state.failure !== undefined
 
+const isDraining = ({ disk }: Pack): boolean => disk.settings.isDraining === true
+
 const liveFraction = ({ state, recordBytes }: Pack): number => state.used / (recordBytes || 1)
+
+const keptText = ({ path, state }: Pack, others = 0): string =>
+  `cannot compact ${path}${others > 0 ? ` and ${others} more` : ''}: ${state.failure?.error.message}. Check the disks`
+
+export interface CompactOptions extends AbortOptions {
+  /** @default the open pack */
+  readonly destination?: Destination
+  /** Receives each pack that was kept because of damage. @default that counts as a failure */
+  readonly onDamaged?: (path: string, reason: string) => void
+}
 
 export class Maintenance {
   readonly #context: CompactionContext
@@ -30,7 +46,9 @@ export class Maintenance {
   /** Describes what needs the owner's attention. */
   problems (): readonly string[] {
     const { index, disks } = this.#context
-    const failed = [...index.packs.values()].filter(({ isPresent, state }) => isPresent && state.failure !== undefined)
+    const present = [...index.packs.values()].filter(({ isPresent }) => isPresent)
+    const failed = present.filter(({ state }) => state.failure !== undefined)
+    const damaged = Map.groupBy(present.filter(({ state }) => state.damaged > 0), ({ disk }) => disk.folder)
     const free = disks.all.reduce((sum, { isWritable, capacity }) => sum + (isWritable ? capacity : 0), 0)
     const stuck = disks.present.filter(({ settings, totals }) => settings.isDraining === true && totals.live > free)
     return [
@@ -41,9 +59,10 @@ export class Maintenance {
       ...stuck.map(({ folder }) =>
         `the other disks have no space for the blocks in ${folder}. Add a disk, or remove pins and run "ipfs gc"`
       ),
-      ...failed.slice(0, 1).map(({ path, state }) =>
-        `cannot compact ${path}${failed.length > 1 ? ` and ${failed.length - 1} more` : ''}: `
-        + `${state.failure?.error.message}. Check the disks`
+      ...failed.slice(0, 1).map((pack) => keptText(pack, failed.length - 1)),
+      ...Array.from(
+        damaged,
+        ([folder, packs]) => damageProblem(packs.reduce((sum, { state }) => sum + state.damaged, 0), folder)
       ),
       ...this.#audit.strayCopies.slice(0, 1).map((path) =>
         `${path} also exists on another disk. Move this copy out of the store`
@@ -75,6 +94,18 @@ export class Maintenance {
     })
   }
 
+  /** Scans the packs in doubt again that are due. */
+  async rescan (): Promise<void> {
+    const { index, now } = this.#context
+    const isDue = ({ isPresent, isInDoubt, state: { doubt, failure } }: Pack): boolean =>
+      isPresent && isInDoubt && Math.max(doubt?.scanAt ?? 0, failure?.retryAt ?? -Infinity) <= now()
+    for (const pack of [...index.packs.values()].filter(isDue)) {
+      await this.#exclusive(async () => {
+        if (isDue(pack)) await this.#audit.rescan(pack)
+      })
+    }
+  }
+
   async #isWhole ({ id, state }: Pack): Promise<boolean> {
     return await this.#context.reader.isValid({ pack: id, offset: 0, length: state.size }, 0)
   }
@@ -90,16 +121,17 @@ export class Maintenance {
       const [pack] = this.#emptiestFirst((one) =>
         isSelected(one) && !one.disk.awaitsSpace && (one.state.failure?.retryAt ?? -Infinity) <= now()
         && disks.canCopy(one.state.used, one.disk)
+        && (isDraining(one) || (!one.isHeld && one.disk.writeFailure === undefined))
       )
-      return pack !== undefined && !isDiskFull(await this.#compact(pack, toOpenPack(this.#context)))
+      return pack !== undefined && !isDiskFull(await this.#compact(pack, isDraining(pack) ? 'move' : 'space'))
     })
   }
 
   /** Compacts all packs that are selected now. It continues after a failure, and then rejects with the first one. */
   async compactAll (
     isSelected: Selection,
-    { signal }: AbortOptions,
-    destination = toOpenPack(this.#context)
+    purpose: Purpose,
+    { signal, destination, onDamaged }: CompactOptions = {}
   ): Promise<void> {
     const { index, disks, writer } = this.#context
     let failure: Error | undefined
@@ -115,22 +147,29 @@ export class Maintenance {
       const error = await this.#exclusive(async () => {
         if (!index.packs.has(pack.id) || pack.state.disk === undefined) return undefined
         await pack.disk.waitForSpace(this.#context.signal)
-        return pack.disk.isPaused ? new Error(this.problems().join('; ')) : await this.#compact(pack, destination)
+        if (pack.disk.isPaused) return new Error(this.problems().join('; '))
+        return await this.#compact(pack, purpose, destination)
       })
-      failure ??= error
+      if (!(error instanceof DamagedPackError)) failure ??= error
+      else if (onDamaged !== undefined) onDamaged(pack.path, error.message)
+      else failure ??= new Error(keptText(pack), { cause: error })
     }
     if (failure !== undefined) throw failure
   }
 
-  /** Removes every dead byte, because older copies of a deleted block can be in any pack. */
-  async purge (): Promise<void> {
-    const { fs, disks } = this.#context
+  /** Removes the dead bytes of the packs that may hold one of these deleted blocks. By default, of all packs. */
+  async purge (erased?: readonly ErasedBlock[]): Promise<void> {
+    const { disks } = this.#context
     await this.audit()
-    await this.compactAll(deadBy(0), {})
+    // Compaction does not copy deleted blocks, so no other pack can receive them after this search.
+    const packs = erased && await this.#exclusive(async () => await packsWithCopies(this.#context, erased))
+    await this.compactAll(packs === undefined ? deadBy(0) : (pack) => packs.has(pack), 'erase')
     disks.requireAll()
     if (this.#audit.strayCopies.length > 0) throw new Error(this.problems().join('; '))
     // A killed process may have unlinked a pack without syncing its folder.
-    for (const { folder } of disks.all) await fs.syncFolder(folder)
+    for (const { fs, folder, isEmpty, writeFailure } of disks.present) {
+      if (!isEmpty || writeFailure === undefined) await fs.syncFolder(folder)
+    }
   }
 
   #emptiestFirst (isSelected: Selection): readonly Pack[] {
@@ -138,10 +177,11 @@ export class Maintenance {
       .sort((one, other) => liveFraction(one) - liveFraction(other))
   }
 
-  /** Returns the error if the pack was kept. */
-  async #compact (pack: Pack, destination: Destination): Promise<Error | undefined> {
+  /** Returns the error if the compaction failed. */
+  async #compact (pack: Pack, purpose: Purpose, destination = toOpenPack(this.#context)): Promise<Error | undefined> {
     try {
-      await compact(this.#context, pack, destination)
+      await compact(this.#context, pack, destination, purpose)
+      pack.update({ failure: undefined })
       return undefined
     } catch (error) {
       if (this.#context.index.damage !== undefined) throw error

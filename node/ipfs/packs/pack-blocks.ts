@@ -4,17 +4,20 @@ import { raceSignal } from '../../../src/async/signals.ts'
 import { TaskGroup } from '../../../src/async/task-group.ts'
 import type { AbortOptions, Clock, Logger } from '../../../src/component.ts'
 import { monotonicTime, systemClock } from '../../../src/component.ts'
-import type { BlockInfo, BlockStorage, DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
+import type { BlockInfo, BlockStorage, DamageHandler, ErasedBlock } from '../../../src/ipfs/embedded/block-storage.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import type { Store } from '../../../src/store/store.ts'
 import { isDiskFull } from '../disk-full.ts'
+import { type DiskAge, endUpgrade, predatesCounters } from '../disks/counter.ts'
+import { DamagedBlocks } from '../disks/damaged-blocks.ts'
+import { type FileSystem, nodeFileSystem } from '../disks/file-system.ts'
 import { Admission } from './admission.ts'
 import type { ScanProgress } from './audit.ts'
-import type { CompactionContext } from './compaction.ts'
 import type { DiskSettings } from './disk.ts'
 import { Disks, type ReserveOptions } from './disks.ts'
-import { type FileSystem, nodeFileSystem } from './file-system.ts'
-import { deadBy, Maintenance } from './maintenance.ts'
+import { type CompactOptions, deadBy, Maintenance } from './maintenance.ts'
+import type { CompactionContext, Destination } from './mover.ts'
+import { NewerPacks } from './newer-packs.ts'
 import { PackIndex } from './pack-index.ts'
 import type { Pack } from './pack.ts'
 import { PackReader } from './reader.ts'
@@ -24,13 +27,13 @@ import { PackWriter } from './writer.ts'
 export interface PackComponents {
   /** The database of the index. The caller closes it. */
   readonly index: Store
-  /** The pin database, in which one key tells the current index from a restored copy. @default none */
+  /** The pin database. It shows whether the index and the disks are as old as the pins. @default none */
   readonly records?: Store | undefined
   readonly disks: readonly DiskSettings[]
   readonly log: Logger
   readonly fs?: FileSystem | undefined
   readonly clock?: Clock | undefined
-  /** Returns the 16 hexadecimal digits that name a new pack. @default random ones */
+  /** Returns the 16 hexadecimal digits that name a new pack or counter. @default random ones */
   readonly newPackId?: (() => string) | undefined
   /** Handles the damage that `open` finds, and later damage until `onDamage` is called. */
   readonly onDamage?: DamageHandler | undefined
@@ -59,6 +62,8 @@ const thresholds = { background: 0.5, requested: 0.05 } as const
 export class PackBlocks implements BlockStorage {
   /** May be changed at any time. A lower limit removes no blocks. */
   storageMax: bigint
+  /** Increases when blocks that counted as missing may be available again. */
+  finds = 0
   readonly #context: CompactionContext
   readonly #maintenance: Maintenance
   readonly #admission: Admission
@@ -72,7 +77,7 @@ export class PackBlocks implements BlockStorage {
   #reportedLoss: PackWriter['lastLoss']
 
   private constructor (components: PackComponents, { storageMax, sync = true, ...reserves }: PackOptions) {
-    const { log, fs = nodeFileSystem, clock = systemClock } = components
+    const { records, log, fs = nodeFileSystem, clock = systemClock, newPackId: newId } = components
     this.storageMax = storageMax
     this.#waitsForSync = sync
     this.#onDamage = components.onDamage ?? (async (remove) => await remove())
@@ -84,11 +89,20 @@ export class PackBlocks implements BlockStorage {
         // A running upload may have skipped blocks that were on this disk.
         writer.lastLoss = { error }
       })
-    const disks = new Disks({ fs, log, clock, onLoss, onChange: requestAudit }, reserves)
+    const newer = new NewerPacks(records)
+    const onMismatch = async (age: DiskAge, packs: readonly string[]): Promise<void> =>
+      await onDamage(async () => age === 'newer' ? await newer.flag(packs) : undefined)
+    const disks = new Disks({ fs, log, clock, records, newId, onLoss, onMismatch, onChange: requestAudit }, reserves)
     const index = new PackIndex(components.index, async () => await disks.releaseReserves())
     const now = (): number => monotonicTime(clock)
-    const shared = { fs, index, disks, log, now, signal: this.#tasks.signal, onDamage, requestAudit }
-    const writer: PackWriter = new PackWriter(shared, () => Number(this.storageMax) / 64, components.newPackId)
+    // A compaction that failed because of damaged blocks need not wait any longer once they are gone.
+    const onCount = (id: string, damaged: number): void =>
+      index.packs.get(id)?.update(damaged > 0 ? { damaged } : { damaged, failure: undefined })
+    const damaged = new DamagedBlocks({ records, now, onCount })
+    const onFound = (): void => void this.finds++
+    const { signal } = this.#tasks
+    const shared = { index, disks, damaged, newer, log, now, signal, onDamage, onFound, requestAudit }
+    const writer: PackWriter = new PackWriter(shared, () => Number(this.storageMax) / 64, newId)
     this.#context = { ...shared, writer, reader: new PackReader(shared) }
     this.#maintenance = new Maintenance(this.#context)
     this.#admission = new Admission(this.#context, this.#maintenance, () => this.storageMax)
@@ -98,12 +112,16 @@ export class PackBlocks implements BlockStorage {
   /** Opens the store, and indexes what the index lacks. Rejects if all disks are missing, or with IndexDamagedError. */
   static async open (components: PackComponents, options: PackOptions): Promise<PackBlocks> {
     const blocks = new PackBlocks(components, options)
-    const { index, disks, onDamage } = blocks.#context
+    const [{ index, disks, damaged, newer, onDamage }, { records }] = [blocks.#context, components]
     try {
-      await disks.set(components.disks)
+      const isUpgrade = records !== undefined && await predatesCounters(records)
+      await newer.load()
+      await disks.set(components.disks, isUpgrade)
       disks.requireAny()
+      if (isUpgrade && disks.present.every(({ counter }) => counter?.isSaved)) await endUpgrade(records)
       await index.load()
-      if (components.records !== undefined) await index.dropOutdatedMarks(components.records)
+      await damaged.load()
+      if (records !== undefined) await index.dropOutdatedMarks(records)
       const isNewIndex = index.packs.size === 0
       await raceSignal(blocks.#run(async () => await blocks.#maintenance.recover(options.onProgress)), options.signal)
       disks.requireAny()
@@ -124,7 +142,15 @@ export class PackBlocks implements BlockStorage {
   }
 
   async peek (cid: CID): Promise<BlockInfo | undefined> {
-    return await this.#blocks.peek(cid)
+    return await this.#blocks.peek(cid, false)
+  }
+
+  async peekDamaged (cid: CID): Promise<BlockInfo | undefined> {
+    return await this.#blocks.peek(cid, true)
+  }
+
+  async reuse (cid: CID): Promise<void> {
+    await this.#blocks.reuse(cid)
   }
 
   async get (cid: CID): Promise<Uint8Array | undefined> {
@@ -145,9 +171,9 @@ export class PackBlocks implements BlockStorage {
   }
 
   async #syncSince (loss: PackWriter['lastLoss']): Promise<void> {
-    const { writer } = this.#context
+    const { disks, writer } = this.#context
     await this.#run(async () => {
-      await Promise.all([this.#waitsForSync ? writer.commit() : undefined, this.check()])
+      await Promise.all([this.#waitsForSync ? writer.commit() : undefined, this.check(), disks.count('advanceIfDue')])
       if (writer.lastLoss !== loss) this.#reportedLoss = writer.lastLoss
       writer.requireNoLossSince(loss)
     })
@@ -170,7 +196,8 @@ export class PackBlocks implements BlockStorage {
   async diskFree (): Promise<bigint | undefined> {
     const { disks } = this.#context
     await this.check()
-    await disks.measure()
+    if (!disks.hasWritable) await disks.probe()
+    await disks.measure(disks.inUse)
     const free = disks.capacity()
     return free === Infinity ? undefined : BigInt(Math.floor(free))
   }
@@ -179,7 +206,7 @@ export class PackBlocks implements BlockStorage {
   async check (): Promise<void> {
     const { index, disks } = this.#context
     if (index.damage !== undefined) throw index.damage
-    await this.#tasks.singleFlight('check', async () => await disks.check())
+    await this.#tasks.singleFlight('check', async () => await disks.check(disks.inUse))
     disks.requireAny()
   }
 
@@ -197,11 +224,16 @@ export class PackBlocks implements BlockStorage {
   }
 
   async compact (options: AbortOptions = {}): Promise<void> {
-    await this.#run(async () => await this.#maintenance.compactAll(deadBy(thresholds.requested), options))
+    const isSelected = (pack: Pack): boolean => !pack.isHeld && deadBy(thresholds.requested)(pack)
+    await this.#run(async () => await this.#maintenance.compactAll(isSelected, 'space', options))
   }
 
   async purge (): Promise<void> {
     await this.#run(async () => await this.#maintenance.purge())
+  }
+
+  async purgeOnly (blocks: readonly ErasedBlock[]): Promise<void> {
+    await this.#run(async () => await this.#maintenance.purge(blocks))
   }
 
   /**
@@ -213,11 +245,12 @@ export class PackBlocks implements BlockStorage {
     const wasDeleting = this.#isDeleting
     this.#isDeleting = false
     await this.#run(async () => {
+      await this.#tasks.singleFlight('counters', async () => await disks.count('flush'))
       await this.#tasks.singleFlight('poll', async () => {
         await disks.check()
         await disks.reattach()
-        // Open files would keep a disk from being unmounted.
-        await Promise.all([disks.measure(), reader.close(), writer.seal(({ isPresent }) => !isPresent)])
+        // An open file stays unusable if its disk is mounted again.
+        await Promise.all([reader.close(), writer.seal(({ isPresent }) => !isPresent)])
       })
       if (!this.#tasks.isRunning('work')) {
         await this.#tasks.singleFlight('work', async () => await this.#work(wasDeleting))
@@ -231,6 +264,8 @@ export class PackBlocks implements BlockStorage {
       pack.disk.settings.isDraining === true || (!wasDeleting && !this.#isDeleting && isHalfDead(pack))
     do {
       if (this.#needsAudit) await this.#audit()
+      await this.#blocks.reread()
+      await this.#maintenance.rescan()
     } while (await this.#maintenance.compactNext(isDue))
     await this.#maintenance.restoreReserves()
   }
@@ -268,22 +303,27 @@ export class PackBlocks implements BlockStorage {
     await this.#context.disks.releaseReserves()
   }
 
-  /** Passes all blocks to `store`, which must store them durably, and deletes each pack once it is empty. */
-  async moveAll (store: (blocks: readonly Block[]) => Promise<void>, options: AbortOptions = {}): Promise<void> {
+  /** Passes all intact blocks to `store`, which must store them durably, and deletes each pack once it is empty. */
+  async moveAll (
+    store: (blocks: readonly Block[]) => Promise<void>,
+    options: Omit<CompactOptions, 'destination'> = {}
+  ): Promise<void> {
     await this.audit(options)
-    await this.#run(async () => {
-      await this.#maintenance.compactAll(() => true, options, async (records) => {
-        await store(records)
-        await this.#context.index.drop(records)
-        return []
-      })
-    })
+    const destination: Destination = async (records) => {
+      await store(records)
+      await this.#context.index.drop(records)
+      return []
+    }
+    await this.#run(async () => await this.#maintenance.compactAll(() => true, 'move', { ...options, destination }))
   }
 
   async close (): Promise<void> {
     await this.#tasks.stop(new Error('the block store is closed'))
-    await this.#context.writer.seal()
-    await this.#context.reader.close()
+    const { disks, reader, writer } = this.#context
+    await writer.seal()
+    await disks.count('flush')
+    await reader.close()
+    disks.close()
   }
 
   /** Runs an operation for which `close` waits. */

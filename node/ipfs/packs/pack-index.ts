@@ -29,6 +29,8 @@ export interface Keyed {
 export interface Appended extends Keyed {
   /** The location from which compaction copied the record. */
   readonly source?: Location | undefined
+  /** The damaged record that this one replaces. */
+  readonly replaces?: Location | undefined
 }
 
 /** The number of values that a recount reads while changes wait. */
@@ -156,8 +158,9 @@ export class PackIndex {
   async commit (pack: Pack, indexed: number, records: readonly Appended[] = [], onApplied?: () => void): Promise<void> {
     await this.#change(records, async (batch) => {
       batch.packs.set(pack, { indexed })
-      for (const { key, entry, source } of records) {
+      for (const { key, entry, source, replaces } of records) {
         const current = batch.entries.get(key)
+        if (replaces !== undefined && isSameLocation(current, replaces)) batch.mark(replaces)
         if (source === undefined || isSameLocation(current, source)) batch.set(key, entry)
         else if ((await this.#decodeMany([markKey(source)], decodeMark))[0] !== undefined) batch.mark(entry)
         else if (current === undefined) batch.set(key, entry)
@@ -181,6 +184,16 @@ export class PackIndex {
       batch.set(key, undefined)
       batch.mark(entry)
       return true
+    })
+  }
+
+  /** Marks the records that no entry names any longer, because their blocks have other copies. */
+  async retire (records: readonly Keyed[]): Promise<void> {
+    await this.#change(records, async (batch) => {
+      const marks = await this.#decodeMany(records.map(({ entry }) => markKey(entry)), decodeMark)
+      for (const [index, { key, entry }] of records.entries()) {
+        if (marks[index] === undefined && !isSameLocation(batch.entries.get(key), entry)) batch.mark(entry)
+      }
     })
   }
 

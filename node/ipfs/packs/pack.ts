@@ -15,6 +15,20 @@ export interface Usage {
 
 export const noUsage: Usage = { live: 0, used: 0, marked: 0 }
 
+/** A scan found bytes that are no intact record. They may be a torn write, or a block that was read wrongly. */
+export interface Doubt {
+  /** The checksum of these bytes, and the time of the first scan that read them so. */
+  readonly checksum: number
+  readonly since: number
+  /** The time in ms over which scans have read the same bytes. Undefined until a second one has. */
+  readonly confirmedFor: number | undefined
+  readonly scans: number
+  readonly scanAt: number
+}
+
+/** The time in ms over which scans must read the same damaged bytes, before these are discarded unattended. */
+const doubtTime = 86_400_000
+
 export interface PackState extends Usage {
   /** The length up to which the pack is synced and indexed. Undefined if the index does not know the pack. */
   readonly indexed: number | undefined
@@ -24,13 +38,23 @@ export interface PackState extends Usage {
   readonly isOpen: boolean
   /** Why the last scan or compaction failed, and when compaction may try again. */
   readonly failure: { readonly error: Error, readonly attempts: number, readonly retryAt: number } | undefined
+  /** The number of its blocks whose last read failed. */
+  readonly damaged: number
+  readonly doubt: Doubt | undefined
 }
 
 export class Pack {
   readonly id: string
-  /** The offsets of records that had a read error. They keep their entries, because it may be temporary. */
-  readonly unreadable = new Set<number>()
-  #state: PackState = { ...noUsage, indexed: undefined, disk: undefined, size: 0, isOpen: false, failure: undefined }
+  #state: PackState = {
+    ...noUsage,
+    indexed: undefined,
+    disk: undefined,
+    size: 0,
+    isOpen: false,
+    failure: undefined,
+    damaged: 0,
+    doubt: undefined
+  }
 
   constructor (id: string, state: Partial<PackState> = {}) {
     this.id = id
@@ -72,6 +96,16 @@ export class Pack {
     return this.recordBytes - this.#state.used - this.#state.marked
   }
 
+  get isInDoubt (): boolean {
+    const { doubt } = this.#state
+    return doubt !== undefined && (doubt.confirmedFor ?? 0) < doubtTime
+  }
+
+  /** True if unattended compaction skips the pack, because a later read may still find its damaged bytes intact. */
+  get isHeld (): boolean {
+    return this.#state.damaged > 0 || this.isInDoubt
+  }
+
   update (changes: Partial<PackState>): void {
     this.#addToDisk(-1)
     this.#state = { ...this.#state, ...changes }
@@ -81,8 +115,9 @@ export class Pack {
   #addToDisk (sign: 1 | -1): void {
     const { disk, live, failure } = this.#state
     if (disk === undefined) return
+    disk.isEmpty = false
     disk.totals.packs += sign
     disk.totals.live += sign * live
-    if (failure === undefined) disk.totals.dead += sign * this.dead
+    if (failure === undefined && !this.isHeld) disk.totals.dead += sign * this.dead
   }
 }

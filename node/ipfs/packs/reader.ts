@@ -1,8 +1,8 @@
 /** Reads blocks from packs through a limited number of open files, and checks that the packs still exist. */
 import { Semaphore } from '../../../src/async/semaphore.ts'
 import { TaskGroup } from '../../../src/async/task-group.ts'
+import { closeFile } from '../disks/file-system.ts'
 import type { PackContext } from './context.ts'
-import { closeFile } from './file-system.ts'
 import { GroupedReads } from './grouped-reads.ts'
 import type { Entry, Location } from './index-values.ts'
 import type { Pack } from './pack.ts'
@@ -41,9 +41,9 @@ export class PackReader {
   }
 
   async #measure (pack: Pack, previous: Promise<number> | undefined): Promise<number> {
-    const { fs, onDamage, requestAudit } = this.#context
+    const { onDamage, requestAudit } = this.#context
     const expected = pack.state.size
-    const length = await fs.size(pack.path).catch(() => 0)
+    const length = await pack.disk.fs.size(pack.path).catch(() => 0)
     if (length >= expected) return Infinity
     if (pack.state.used > 0 && length !== await previous) {
       requestAudit()
@@ -60,13 +60,11 @@ export class PackReader {
       const pack = this.#context.index.packs.get(id)
       if (pack === undefined) throw new Error(`pack ${id} is missing`)
       const handle = this.#handles.get(pack) ?? this.#open(pack)
-      const bytes = await handle.reads.track(handle.opened.then((file) => file.read(offset + length - size, size)))
+      return await handle.reads.track(handle.opened.then((file) => file.read(offset + length - size, size)))
         .catch((error: unknown) => {
           void this.close([pack])
           throw error
         })
-      pack.unreadable.delete(offset)
-      return bytes
     } finally {
       this.#reads.release()
       // The store does not wait for reads when it closes.
@@ -77,7 +75,7 @@ export class PackReader {
   #open (pack: Pack): Handle {
     const [oldest] = this.#handles.keys()
     if (oldest !== undefined && this.#handles.size >= maxOpenFiles) void this.close([oldest])
-    const opened = this.#context.fs.open(pack.path, 'read').then((file) => new GroupedReads(file))
+    const opened = pack.disk.fs.open(pack.path, 'read').then((file) => new GroupedReads(file))
     const handle = { opened, reads: new TaskGroup() }
     this.#handles.set(pack, handle)
     return handle

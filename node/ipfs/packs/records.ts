@@ -5,7 +5,7 @@ import { matchesCid, maxBlockSize } from '../../../src/ipfs/block.ts'
 import { carHeader } from '../../../src/ipfs/dag/car-writer.ts'
 import { hashOf, hasLength } from '../../../src/ipfs/hashes.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
-import { type OpenFile, readRange } from './file-system.ts'
+import { type OpenFile, readRange } from '../disks/file-system.ts'
 
 export const packHeader = carHeader([CID.parse('bafkqaaa')])
 
@@ -102,6 +102,8 @@ export interface ScanOptions {
 export class RecordScanner {
   /** True once the scan has met bytes that belong to no intact or skipped record. */
   isDamaged = false
+  /** A checksum of those bytes, which shows whether two scans have read the same. */
+  checksum = 0
   /** The error of the first range that could not be read. The scan continues after such a range. */
   readError: unknown
   readonly #file: OpenFile
@@ -130,6 +132,7 @@ export class RecordScanner {
         const record = layout && await this.#verified(offset, layout)
         if (record === undefined) {
           this.isDamaged = true
+          this.checksum = (Math.imul(this.checksum, 31) + (this.#window[offset - this.#windowStart] ?? 0) + 1) | 0
           offset = (doubtful ?? offset) + 1
           doubtful = undefined
           continue

@@ -3,13 +3,14 @@ import { backoffTime } from '../../../src/async/backoff.ts'
 import { asError, errorText } from '../../../src/component.ts'
 import { blockKey, isPbLeaf, matchesCid } from '../../../src/ipfs/block.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { rereadDelay } from '../disks/damaged-blocks.ts'
+import { type OpenFile, withFile, writeAll } from '../disks/file-system.ts'
 import type { PackContext } from './context.ts'
-import { type OpenFile, readRange, withFile, writeAll } from './file-system.ts'
 import { type Entry, isSameLocation, type Location } from './index-values.ts'
 import type { Keyed } from './pack-index.ts'
-import type { Pack } from './pack.ts'
+import type { Doubt, Pack } from './pack.ts'
 import type { PackReader } from './reader.ts'
-import { pageSize, readSize, RecordScanner } from './records.ts'
+import { encodeRecords, packHeader, RecordScanner } from './records.ts'
 import { commitSize } from './writer.ts'
 
 export interface ScanContext extends PackContext {
@@ -22,77 +23,95 @@ export type Found = Keyed & Block
 export interface ScanHooks {
   /** Receives the records that hold the only known copies of their blocks. */
   readonly onLive?: (records: readonly Found[]) => Promise<void>
-  /** Receives the location of the verified copy that makes a record a duplicate. */
-  readonly onDuplicate?: (copy: Location) => void
+  /** Receives a record, and the location of the verified copy that makes it a duplicate. */
+  readonly onDuplicate?: (record: Keyed, copy: Location) => void
 }
 
 export type ScanResult = Pick<RecordScanner, 'isDamaged' | 'readError'>
 
 /** Scans from the record at the offset `from`. Marked records are not read. */
 export async function scan (context: ScanContext, pack: Pack, from = 0, hooks: ScanHooks = {}): Promise<ScanResult> {
-  const { fs, index, signal, onDamage } = context
+  const { index, newer, signal, onDamage } = context
+  const { fs, folder } = pack.disk
   const size = await fs.size(pack.path)
-  const isTruncated = size < (pack.state.indexed ?? 0)
+  const { indexed, doubt } = pack.state
+  const isTruncated = size < (indexed ?? 0)
+  const isLonger = size > (indexed ?? 0)
   // The records may have moved, as in a salvaged copy, so a mark could hide a live block.
   if (isTruncated) await index.dropMarks(pack.id)
   if (size > pack.state.size) pack.update({ size })
-  if (size > (pack.state.indexed ?? 0)) await makeDurable(context, pack, size)
-  return await withFile(fs.open(pack.path, 'read'), async (file) => {
+  return await withFile(fs.open(pack.path, isLonger ? 'update' : 'read'), async (file) => {
+    // Packs that the index does not know are only synced, because a rebuild would otherwise rewrite the whole store.
+    // The key makes the next attempt rewrite this one.
+    if (isLonger && indexed === undefined) await index.commit(pack, 0)
     const scanner = new RecordScanner(file, size)
     const batch: Found[] = []
+    const adoptBatch = async (): Promise<void> => {
+      const records = batch.splice(0)
+      if (isLonger) {
+        if (indexed !== undefined) await rewrite(file, records.filter(({ entry }) => entry.offset >= indexed))
+        await file.sync()
+        // The pack may just have been copied from a backup.
+        await fs.syncFolder(folder)
+      }
+      await adopt(context, records, hooks)
+    }
+    if (isLonger && indexed === 0) await writeAll(file, [packHeader.subarray(0, size)], 0)
     for await (const { cid, bytes, ...range } of scanner.records({ from, marks: await index.marks(pack), signal })) {
       const entry = { pack: pack.id, ...range, size: bytes.length, isLeaf: isPbLeaf(bytes) }
       batch.push({ key: blockKey(cid), entry, cid, bytes })
       const span = entry.offset + entry.length - (batch[0]?.entry.offset ?? 0)
-      if (span >= commitSize.bytes || batch.length >= commitSize.records) await adopt(context, batch.splice(0), hooks)
+      if (span >= commitSize.bytes || batch.length >= commitSize.records) await adoptBatch()
     }
-    await adopt(context, batch, hooks)
+    await adoptBatch()
     const isDamaged = scanner.isDamaged || isTruncated
     const finish = async (): Promise<void> => {
-      pack.update({ size })
+      pack.update({ size, doubt: scanner.isDamaged ? nextDoubt(doubt, scanner.checksum, context.now()) : undefined })
       if (pack.state.indexed !== size) await index.commit(pack, size)
     }
-    await (isDamaged ? onDamage(finish) : finish())
+    const isNewDamage = isTruncated || (scanner.isDamaged && scanner.checksum !== doubt?.checksum)
+    await (isNewDamage ? onDamage(finish) : finish())
+    if (!isDamaged && from === 0) await newer.unflag(pack)
     return { isDamaged, readError: scanner.readError }
   })
 }
 
-/** Syncs the bytes that no commit has covered. After a failed sync, they may exist only in the page cache. */
-async function makeDurable ({ fs, index }: ScanContext, pack: Pack, size: number): Promise<void> {
-  const { indexed } = pack.state
-  await withFile(fs.open(pack.path, 'update'), async (file) => {
-    // Packs that the index does not know are only synced, because a rebuild would otherwise rewrite the whole store.
-    // The key makes the next attempt rewrite this one.
-    if (indexed === undefined) await index.commit(pack, 0)
-    else await rewrite(file, indexed, size, readSize)
-    await file.sync()
-  })
-  // The pack may just have been copied from a backup.
-  await fs.syncFolder(pack.disk.folder)
+function nextDoubt (last: Doubt | undefined, checksum: number, now: number): Doubt {
+  const scans = (last?.scans ?? 0) + 1
+  const since = last?.checksum === checksum ? last.since : undefined
+  const confirmedFor = since === undefined ? undefined : now - since
+  return { checksum, since: since ?? now, confirmedFor, scans, scanAt: now + rereadDelay(scans) }
 }
 
-/** Writes a range again, unchanged. It skips unreadable pages, which cannot be in the page cache. */
-async function rewrite (file: OpenFile, start: number, end: number, step: number): Promise<void> {
-  for (let at = start; at < end;) {
-    const length = Math.min(step - at % step, end - at)
-    const bytes = await readRange(file, at, length).catch(() => undefined)
-    if (bytes !== undefined) await writeAll(file, [bytes], at)
-    else if (step > pageSize) await rewrite(file, at, at + length, pageSize)
-    at += length
+/**
+ * Writes records again, because after a failed sync they may exist only in the page cache. It writes only verified
+ * ones, or it would make a wrong read permanent.
+ */
+async function rewrite (file: OpenFile, records: readonly Found[]): Promise<void> {
+  let first = 0
+  for (const [at, { entry }] of records.entries()) {
+    if (records[at + 1]?.entry.offset === entry.offset + entry.length) continue
+    const run = records.slice(first, first = at + 1)
+    await writeAll(file, [Buffer.concat(encodeRecords(run))], (run[0] ?? { entry }).entry.offset)
   }
 }
 
 async function adopt (context: ScanContext, records: readonly Found[], hooks: ScanHooks): Promise<void> {
-  const entries = await context.index.getMany(records.map(({ key }) => key))
+  const { index, damaged, newer, onFound } = context
+  await newer.record(records)
+  const entries = await index.getMany(records.map(({ key }) => key))
   const live: Found[] = []
   for (const record of records) {
     const known = entries.get(record.key)
     const isElsewhere = known !== undefined && !isSameLocation(known, record.entry)
-    if (isElsewhere && await isIntact(context, known, record)) hooks.onDuplicate?.(known)
+    if (isElsewhere && await isIntact(context, known, record)) hooks.onDuplicate?.(record, known)
     else live.push(record)
   }
   const unknown = live.filter(({ key, entry }) => !isSameLocation(entries.get(key), entry))
-  if (unknown.length > 0) await context.index.adopt(unknown)
+  if (unknown.length > 0) await index.adopt(unknown)
+  const repaired = records.filter(({ key }) => damaged.has(key))
+  for (const { key } of repaired) await damaged.delete(key)
+  if (unknown.length + repaired.length > 0) onFound()
   if (live.length > 0) await hooks.onLive?.(live)
 }
 

@@ -2,17 +2,15 @@
 import type { CID } from 'multiformats/cid'
 import { KeyedLock } from '../../../src/async/keyed-lock.ts'
 import { errorText } from '../../../src/component.ts'
+import { cidOfKey } from '../../../src/ipfs/block-key.ts'
 import { blockKey, inlineBlock, matchesCid } from '../../../src/ipfs/block.ts'
 import type { BlockInfo } from '../../../src/ipfs/embedded/block-storage.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { lacksDescriptors } from '../../system/files.ts'
-import { cidOfKey } from '../block-key.ts'
 import type { Admission } from './admission.ts'
-import type { CompactionContext } from './compaction.ts'
 import { type Entry, isSameLocation } from './index-values.ts'
+import type { CompactionContext } from './mover.ts'
 import { fitsInRecord } from './records.ts'
-
-type ReadFault = 'corrupt' | { readonly error: unknown }
 
 export class StoredBlocks {
   readonly #context: CompactionContext
@@ -26,10 +24,20 @@ export class StoredBlocks {
     this.#admission = admission
   }
 
-  async peek (cid: CID): Promise<BlockInfo | undefined> {
+  /** Returns the entry of a block, if it is as damaged or intact as requested. */
+  async peek (cid: CID, isDamaged: boolean): Promise<BlockInfo | undefined> {
     const key = blockKey(cid)
     const entry = this.#halfDeleted.has(key) ? undefined : await this.#locate(key)
-    return entry === undefined || this.#isUnreadable(entry) ? undefined : entry
+    return this.#context.damaged.has(key) === isDamaged ? entry : undefined
+  }
+
+  /** Records that a pin relies on a stored block. */
+  async reuse (cid: CID): Promise<void> {
+    this.#use(await this.#context.index.get(blockKey(cid)))
+  }
+
+  #use (entry: Entry | undefined): void {
+    if (entry !== undefined) this.#context.index.packs.get(entry.pack)?.state.disk?.counter?.use()
   }
 
   /** Returns the valid entry of a block. */
@@ -48,78 +56,106 @@ export class StoredBlocks {
       const entry = this.#halfDeleted.has(key) ? undefined : await this.#locate(key)
       if (entry === undefined) return undefined
       const result = await this.#read(cid, entry)
-      if (result instanceof Uint8Array) return result
+      if (result instanceof Uint8Array) {
+        if (this.#context.damaged.has(key)) await this.#clearDamage(key)
+        return result
+      }
       // One failure proves nothing: compaction may have moved the block, or its disk may have been mounted again.
-      if (isSameLocation(failed, entry)) return await this.#reportDamage(cid, entry, result)
+      if (isSameLocation(failed, entry)) {
+        await this.#reportDamage(cid, entry, result)
+        return undefined
+      }
       failed = entry
     }
   }
 
-  async #read (cid: CID, entry: Entry): Promise<Uint8Array | ReadFault> {
-    try {
-      const bytes = await this.#context.reader.read(entry)
-      return await matchesCid(cid, bytes) ? bytes : 'corrupt'
-    } catch (error) {
-      if (lacksDescriptors(error) || this.#context.signal.aborted) throw error
-      return { error }
+  /** Reads the damaged blocks again that are due. */
+  async reread (): Promise<void> {
+    const { damaged, index, writer, signal } = this.#context
+    for (const key of damaged.due()) {
+      signal.throwIfAborted()
+      if (writer.pending.has(key) || await index.get(key) !== undefined) await this.get(cidOfKey(key))
+      else await damaged.delete(key)
     }
   }
 
-  async #reportDamage (cid: CID, entry: Entry, fault: ReadFault): Promise<undefined> {
-    const { index, reader, writer, log, onDamage } = this.#context
-    const key = blockKey(cid)
-    // The reader reports a missing pack, whose blocks are available again as soon as it returns.
-    if (this.#isUnreadable(entry) || !await reader.isValid(entry, 0)) return
-    await onDamage(async () => {
-      const pack = index.packs.get(entry.pack)
-      pack?.unreadable.add(entry.offset)
-      if (fault !== 'corrupt') return log.warn('failed to read block %s: %s', cid, errorText(fault.error))
-      if (writer.pending.has(key)) await writer.commit()
-      await index.drop([{ key, entry }])
-      pack?.unreadable.delete(entry.offset)
-      log.warn('removed corrupt block %s from disk', cid)
-    })
+  /** Returns the bytes, or the reason why they could not be read. */
+  async #read (cid: CID, entry: Entry): Promise<Uint8Array | string> {
+    try {
+      const bytes = await this.#context.reader.read(entry)
+      return await matchesCid(cid, bytes) ? bytes : 'the bytes do not match the CID'
+    } catch (error) {
+      if (lacksDescriptors(error) || this.#context.signal.aborted) throw error
+      return errorText(error)
+    }
   }
 
-  #isUnreadable ({ pack, offset }: Entry): boolean {
-    return this.#context.index.packs.get(pack)?.unreadable.has(offset) === true
+  async #reportDamage (cid: CID, entry: Entry, reason: string): Promise<void> {
+    const { damaged, reader, log, onDamage } = this.#context
+    const key = blockKey(cid)
+    // The reader reports a missing pack, whose blocks are available again as soon as it returns.
+    if (!await reader.isValid(entry, 0)) return
+    const add = async (): Promise<void> =>
+      await this.#locks.run(key, async () => {
+        // An intact copy may have been stored since the read.
+        if (isSameLocation(await this.#locate(key), entry)) await damaged.add(key, entry.pack)
+      })
+    if (damaged.has(key)) return await add()
+    log.warn('failed to read block %s, which is kept and read again later: %s', cid, reason)
+    await onDamage(add)
+  }
+
+  async #clearDamage (key: string): Promise<void> {
+    const { damaged, log, onFound } = this.#context
+    if (!await damaged.delete(key)) return
+    log.warn('block %s is readable again', cidOfKey(key))
+    onFound()
   }
 
   async put (block: Block): Promise<void> {
     if (inlineBlock(block.cid) !== undefined) return
     if (!fitsInRecord(block)) throw new RangeError(`block ${block.cid} is too large, or has an unknown hash function`)
     const key = blockKey(block.cid)
-    for (;;) {
-      const growth = await this.#locks.run(key, () => this.#store(key, block))
+    for (const failures = { count: 0 };;) {
+      const growth = await this.#locks.run(key, () => this.#store(key, block, failures))
       if (growth === undefined) return
       await this.#admission.waitForRoom(block.bytes.length, growth)
     }
   }
 
   /** If the block has to wait for space, returns the bytes by which it would grow the store. */
-  async #store (key: string, { cid, bytes }: Block): Promise<number | undefined> {
-    const { reader, writer } = this.#context
+  async #store (key: string, { cid, bytes }: Block, failures: { count: number }): Promise<number | undefined> {
+    const { damaged, disks, reader, writer } = this.#context
     const entry = await this.#locate(key)
     const stored = entry && !this.#halfDeleted.has(key) ? await reader.read(entry).catch(() => undefined) : undefined
     if (stored === undefined || Buffer.compare(stored, bytes) !== 0) {
       const growth = bytes.length - (entry?.size ?? 0)
       const disk = this.#admission.diskFor(bytes.length, growth)
       if (disk === undefined) return growth
-      await writer.append({ key, cid, bytes, disk, growth })
-    }
+      try {
+        await writer.append({ key, cid, bytes, disk, growth, replaces: damaged.has(key) ? entry : undefined })
+      } catch (error) {
+        // Another disk can take the block. If earlier blocks were lost as well, their `sync` fails.
+        if (disk.isWritable || !disks.hasWritable || ++failures.count >= disks.all.length) throw error
+        return growth
+      }
+    } else this.#use(entry)
     this.#halfDeleted.delete(key)
+    await damaged.delete(key)
     return undefined
   }
 
   async delete (cid: CID): Promise<boolean> {
-    const { index, disks, writer } = this.#context
+    const { index, damaged, disks, newer, writer } = this.#context
     const key = blockKey(cid)
     return await this.#locks.run(key, async () => {
       disks.requireAll()
+      if (newer.isPending) throw new Error('nothing is deleted until the blocks of a newer disk are recorded')
       if (writer.pending.has(key)) await writer.commit()
       this.#halfDeleted.add(key)
       const existed = await index.delete(key)
       this.#halfDeleted.delete(key)
+      await damaged.delete(key)
       return existed
     })
   }

@@ -5,9 +5,9 @@ import { errorText } from '../../../src/component.ts'
 import { isPbLeaf } from '../../../src/ipfs/block.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { isDiskFull } from '../disk-full.ts'
+import { closeFile, type OpenFile, writeAll } from '../disks/file-system.ts'
 import type { PackContext } from './context.ts'
 import type { Disk } from './disk.ts'
-import { closeFile, type OpenFile, writeAll } from './file-system.ts'
 import type { Entry, Location } from './index-values.ts'
 import type { Appended } from './pack-index.ts'
 import { Pack } from './pack.ts'
@@ -23,6 +23,10 @@ export interface Append extends Block {
   readonly growth: number
   /** The location from which compaction copies the block. Readers use that location until the commit. */
   readonly source?: Location | undefined
+  /** The damaged record that this one replaces. */
+  readonly replaces?: Location | undefined
+  /** Set for damaged bytes, from which it cannot be derived. */
+  readonly isLeaf?: boolean | undefined
 }
 
 interface Queued {
@@ -138,14 +142,15 @@ export class PackWriter {
     let offset = pack.state.size
     await writeAll(file, encodeRecords(group.map(({ append }) => append)), offset)
     if (open.failure !== undefined) throw open.failure.error
-    for (const { append: { key, bytes, growth, source }, length, done } of group) {
-      const entry = { pack: pack.id, offset, length, size: bytes.length, isLeaf: isPbLeaf(bytes) }
-      records.push({ key, entry, growth, source })
+    for (const { append: { key, bytes, growth, source, replaces, isLeaf }, length, done } of group) {
+      const entry = { pack: pack.id, offset, length, size: bytes.length, isLeaf: isLeaf ?? isPbLeaf(bytes) }
+      records.push({ key, entry, growth, source, replaces })
       if (source === undefined) this.pending.set(key, entry)
       offset += length
       disk.wrote(length)
       done.resolve(entry)
     }
+    disk.counter?.use()
     const since = this.#sinceCommit
     since.bytes += offset - pack.state.size
     since.records += group.length
@@ -165,8 +170,9 @@ export class PackWriter {
   }
 
   async #create (disk: Disk): Promise<OpenPack> {
-    const { fs, index } = this.#context
-    await disk.settings.check()
+    const [{ index, disks }, { fs }] = [this.#context, disk]
+    await disks.check([disk])
+    if (disk.failure !== undefined) throw disk.failure
     const pack = new Pack(this.#newId(), { disk, isOpen: true })
     index.packs.set(pack.id, pack)
     try {
@@ -184,8 +190,8 @@ export class PackWriter {
   }
 
   async #commit (open: OpenPack): Promise<void> {
-    const { fs, index } = this.#context
-    const { pack, file } = open
+    const { index } = this.#context
+    const { pack, file, disk: { fs } } = open
     const [records, { size }] = [[...open.records], pack.state]
     if (records.length === 0) return
     if (open.failure !== undefined) return await this.#discard(open, open.failure)

@@ -3,11 +3,24 @@ import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve, sep } from 'node:path'
 import { forEachConcurrently } from '../../../src/async/concurrently.ts'
 import { errorText } from '../../../src/component.ts'
-import { lockFile } from '../../folder/lock.ts'
+import { isFolderLocked, lockFile } from '../../folder/lock.ts'
 import { namesIn } from '../../store/level-folder.ts'
 import { diskSpace } from '../../system/disk-free.ts'
+import { markAdopted } from '../disks/counter.ts'
+import { nodeFileSystem } from '../disks/file-system.ts'
+import { isDiskLocked } from '../disks/lock.ts'
 import { packIdOf } from '../packs/records.ts'
-import { diskListFile, firstDisk, type ListedDisk, maxDisks, pathOfDisk, readDisks, writeDisks } from './disk-list.ts'
+import {
+  diskListFile,
+  firstDisk,
+  type ListedDisk,
+  maxDisks,
+  pathOfDisk,
+  readDisks,
+  readReport,
+  writeDisks
+} from './disk-list.ts'
+import { lockedDisk } from './disk-locks.ts'
 import { formatOf, packsFolder, recordsFolder, refuseHalfConverted, statIfExists, type StoreFolders } from './layout.ts'
 import { Reserves } from './reserves.ts'
 import { identify, readId, requireDisk, writeId } from './store-id.ts'
@@ -27,7 +40,7 @@ export const packsIn = async (folder: string): Promise<readonly string[]> =>
   (await readdir(folder)).filter((name) => packIdOf(name) !== undefined).map((name) => join(folder, name))
 
 const belongsOnDisk = (name: string): boolean =>
-  packIdOf(name) !== undefined || /^(\.|store-id|reserve$|lost\+found$)/.test(name)
+  packIdOf(name) !== undefined || /^(\.|store-id|counter-|reserve$|lost\+found$)/.test(name)
 
 /** Resolves the links in the part of a path that exists. */
 const realPathOf = async (path: string): Promise<string> =>
@@ -74,6 +87,7 @@ export class DiskEditor {
     const folder = pathOfDisk(this.#store, disk)
     try {
       const packs = await this.#packsOf(disk)
+      await this.#requireOwn(folder)
       let size = 0
       await forEachConcurrently(packs, 8, async (path) => {
         const found = await statIfExists(path)
@@ -85,6 +99,15 @@ export class DiskEditor {
     } catch (error) {
       return { folder, state: 'missing', packs: 0, size: 0, error: errorText(error) }
     }
+  }
+
+  /** Throws if another process has a listed disk. The lock itself does not say whether this peer has it. */
+  async #requireOwn (folder: string): Promise<void> {
+    const { peer } = this.#folders
+    const isTaken = await isFolderLocked(peer)
+      ? (await readReport(this.#store))?.taken?.includes(folder) === true
+      : await isDiskLocked(folder)
+    if (isTaken) throw lockedDisk(peer, folder)
   }
 
   /** Checks the ID before and after the listing, because an unmounted disk looks empty. */
@@ -108,21 +131,26 @@ export class DiskEditor {
    * the disk was already active.
    */
   async add (path: string, force: boolean): Promise<boolean> {
-    const before = await this.#find(await readDisks(this.#store), path)
+    let isChanged = true
     await this.#edit(async (disks) => {
       const listed = await this.#find(disks, path)
-      if (listed !== undefined) await this.#packsOf(listed)
-      else if (disks.length >= maxDisks) throw new Error(`a store can have at most ${maxDisks} disks`)
-      else return [...disks, await this.#claim(resolve(path), force)]
+      if (listed === undefined) {
+        if (disks.length >= maxDisks) throw new Error(`a store can have at most ${maxDisks} disks`)
+        return [...disks, await this.#claim(resolve(path), force)]
+      }
+      const folder = pathOfDisk(this.#store, listed)
+      // An unmounted disk has no packs, so this never creates a store below a mount point.
+      const hasWrongId = force && await readId(folder) !== this.#id && (await namesIn(folder)).some(packIdOf)
+      await (hasWrongId ? this.#claim(folder, force) : this.#packsOf(listed))
+      isChanged = hasWrongId || listed.emptying === true
       return disks.map((disk) => disk === listed ? { ...disk, emptying: false } : disk)
     })
-    return before === undefined || before.emptying === true
+    return isChanged
   }
 
   async #claim (folder: string, force: boolean): Promise<ListedDisk> {
-    const addedBy = await realpath(this.#store)
     const isFirst = await isSameFolder(folder, packsFolder(this.#store))
-    if (!isFirst && `${await realPathOf(folder)}${sep}`.startsWith(addedBy + sep)) {
+    if (!isFirst && `${await realPathOf(folder)}${sep}`.startsWith(await realpath(this.#store) + sep)) {
       throw new Error(`${folder} is inside the store. Name a folder on another disk`)
     }
     if (await statIfExists(dirname(folder)) === undefined) {
@@ -133,19 +161,21 @@ export class DiskEditor {
       throw new Error(`${folder} contains other files. Name a new folder inside it`)
     }
     const found = await readId(folder)
-    if (!force && found !== this.#id && (found !== undefined || names.some(packIdOf))) {
-      throw new Error(
-        `${folder} belongs to another store. --force takes it over, and later deletes what this peer has not pinned`
-      )
+    const isForeign = found !== this.#id && (found !== undefined || names.some(packIdOf))
+    if (isForeign && !force) {
+      throw new Error(`${folder} belongs to another store. --force takes it over, and that store then loses it`)
     }
+    if (isForeign && await isDiskLocked(folder)) throw new Error(`another process uses ${folder}. Stop it first`)
+    if (isForeign) await markAdopted(nodeFileSystem, folder)
     await writeId(folder, this.#id)
-    return isFirst ? { folder: firstDisk } : { folder, addedBy }
+    return { folder: isFirst ? firstDisk : folder }
   }
 
   async startEmptying (path: string): Promise<void> {
     await this.#edit(async (disks) => {
       const listed = await this.#require(disks, path)
       await this.#packsOf(listed)
+      await this.#requireOwn(pathOfDisk(this.#store, listed))
       return disks.map((disk) => disk === listed ? { ...disk, emptying: true } : disk)
     })
   }

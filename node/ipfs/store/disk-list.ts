@@ -14,8 +14,6 @@ export const firstDisk = 'blocks/packs'
 
 const listedDisk = struct({
   folder: checked(text, (folder) => folder !== '', 'must not be empty'),
-  /** The real path of the store that added the disk. It keeps a copy of that store from using the disk too. */
-  addedBy: optional(text),
   emptying: mark
 })
 const diskList = checked(
@@ -26,7 +24,9 @@ const diskList = checked(
 const diskReport = struct({
   /** The `fileVersion` of the list that is in effect. */
   version: text,
-  problems: listOf(text)
+  problems: listOf(text),
+  /** The folders that another process has locked. */
+  taken: optional(listOf(text))
 })
 
 export type ListedDisk = Infer<typeof listedDisk>

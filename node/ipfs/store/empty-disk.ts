@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { asError } from '../../../src/component.ts'
 import { isFolderLocked, lockFolder } from '../../folder/lock.ts'
 import { fileVersion } from '../../system/files.ts'
+import { isDiskLocked, removeLock } from '../disks/lock.ts'
 import { reserveName } from '../packs/disk.ts'
 import { DiskEditor, packsIn } from './disk-editor.ts'
 import { diskListFile, readReport } from './disk-list.ts'
@@ -71,5 +72,13 @@ export async function moveAllPacks (
     }
   }
   await editor.forget(path, true)
+  // The lock of a running peer keeps the disk from being unmounted, until the peer has read the list again.
+  for (let polls = 0; await isDiskLocked(path); polls++) {
+    if (polls >= pollsWithProblem) {
+      throw new Error(`${path} has no packs, but the peer still has it open. Restart the peer`)
+    }
+    await sleep(pollInterval)
+  }
+  await removeLock(path)
   await rm(join(path, reserveName), { force: true })
 }

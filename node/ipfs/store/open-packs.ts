@@ -7,6 +7,7 @@ import type { Store } from '../../../src/store/store.ts'
 import { namesIn } from '../../store/level-folder.ts'
 import { openLevelStore } from '../../store/level-store.ts'
 import { isStoreFile } from '../../store/replace-store.ts'
+import { type WatchedDatabase, watchedDatabase } from '../disks/watched.ts'
 import { PackBlocks, type PackComponents, type PackOptions } from '../packs/pack-blocks.ts'
 import { IndexDamagedError } from '../packs/pack-index.ts'
 import { indexFolder } from './layout.ts'
@@ -19,6 +20,7 @@ export interface OpenPacksComponents extends Omit<PackComponents, 'index'> {
 
 export interface OpenPacks {
   readonly blocks: PackBlocks
+  readonly index: WatchedDatabase
   readonly close: () => Promise<void>
 }
 
@@ -57,7 +59,9 @@ async function openOnce (
   { reserves, ...components }: OpenPacksComponents,
   options: PackOptions
 ): Promise<OpenPacks> {
-  const index = await reserves.withRoom(async () => await openLevelStore(indexFolder(store), indexOptions))
+  const folder = indexFolder(store)
+  const watched = watchedDatabase(await reserves.withRoom(() => openLevelStore(folder, indexOptions)), folder)
+  const index = watched.store
   try {
     const { databaseFolders } = reserves
     const blocks = reserves.blocks = await PackBlocks.open({ ...components, index }, { ...options, databaseFolders })
@@ -69,7 +73,7 @@ async function openOnce (
         await index.close()
       }
     }
-    return { blocks, close }
+    return { blocks, index: watched, close }
   } catch (error) {
     await index.close()
     throw error

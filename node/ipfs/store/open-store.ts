@@ -8,13 +8,18 @@ import type { Store } from '../../../src/store/store.ts'
 import { openLevelStore } from '../../store/level-store.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { fileVersion, lacksDescriptors } from '../../system/files.ts'
+import { endUpgrade, predatesCounters, startCounting } from '../disks/counter.ts'
+import { nodeFileSystem } from '../disks/file-system.ts'
+import { type WatchedDatabase, watchedDatabase } from '../disks/watched.ts'
 import { FileBlocks } from '../files/file-blocks.ts'
+import { compareFolder } from '../files/folder-counter.ts'
 import { passesSpotCheck } from '../files/spot-check.ts'
 import { forgetSize } from '../files/used-space.ts'
 import type { DiskSettings } from '../packs/disk.ts'
 import type { PackBlocks, PackOptions } from '../packs/pack-blocks.ts'
 import { IndexDamagedError } from '../packs/pack-index.ts'
 import { diskListFile, hasAddedDisks, type ListedDisk, pathOfDisk, readDisks, writeReport } from './disk-list.ts'
+import { DiskLocks } from './disk-locks.ts'
 import type { StoreFolders, StoreFormat } from './layout.ts'
 import {
   blocksFolder,
@@ -26,7 +31,7 @@ import {
 } from './layout.ts'
 import { deleteIndex, openPacks } from './open-packs.ts'
 import type { Reserves } from './reserves.ts'
-import { assignId, essentialParts, identify, requireDisk, requireId, writeId } from './store-id.ts'
+import { assignId, essentialParts, identify, requireDisk, requireId, writeId, WrongDiskError } from './store-id.ts'
 
 export interface OpenStoreComponents {
   readonly folders: StoreFolders
@@ -34,7 +39,7 @@ export interface OpenStoreComponents {
   readonly log: Logger
   /** Called when the store can no longer be used. Returns the error for its callers. */
   readonly lose: (cause: unknown) => Error
-  /** Called when a disk with packs has returned or was added. */
+  /** Called when blocks that counted as missing may be available, or when a disk with packs was added. */
   readonly onMoreBlocks?: (() => void) | undefined
 }
 
@@ -50,15 +55,21 @@ export interface OpenStore {
   /** Checks the disks, and starts the background work that is due. Call it every few seconds. */
   readonly poll: () => Promise<void>
   readonly problems: () => readonly string[]
+  /** Returns the reason why a database of the store takes no writes, if there is one. */
+  readonly databaseFailure: () => Error | undefined
   readonly close: () => Promise<void>
 }
 
 interface Context extends OpenStoreComponents {
   readonly records: Store
   readonly id: string | undefined
+  readonly locks: DiskLocks
+  readonly tasks: TaskGroup
 }
 
-type OpenBlocks = Omit<OpenStore, 'records'>
+interface OpenBlocks extends Omit<OpenStore, 'records' | 'databaseFailure'> {
+  readonly index?: WatchedDatabase
+}
 
 /** Creates the store if the peer never had one. Throws WrongDiskError if its disk is missing or different. */
 export async function openStore (components: OpenStoreComponents, options: OpenStoreOptions): Promise<OpenStore> {
@@ -72,9 +83,18 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
     await stopEarlierReleases(store)
     if (found === undefined) await makeFolder(packsFolder(store))
   }
-  const records = await openLevelStore(recordsFolder(store, format), { onFull: reserves.release })
+  const folder = recordsFolder(store, format)
+  const database = watchedDatabase(await openLevelStore(folder, { onFull: reserves.release }), folder)
+  const [records, locks, tasks] = [database.store, new DiskLocks(peer), new TaskGroup({ log }, 'debug')]
+  const closeOwn = async (): Promise<void> => {
+    await tasks.idle()
+    await locks.close()
+    await records.close()
+  }
   try {
     const blocks = blocksFolder(store)
+    // The accepted folders may have been written without this database, even by a release that had no counters.
+    if (state === 'accepted') await startCounting(records)
     if (
       state === 'accepted' || (state === 'unknown' && format === 'files' && !await passesSpotCheck(records, blocks))
     ) {
@@ -82,19 +102,34 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
       await schedulePinCheck(records)
       await forgetSize(blocks)
     }
-    const context = { ...components, records, id: state === 'known' ? found : await saveId(components, parts, found) }
+    const id = state === 'known' ? found : await saveId(components, parts, found)
+    const context = { ...components, records, id, locks, tasks }
     const opened =
       await (format === 'packs' ? openPackBlocks(context, options) : openFileBlocks(context, parts, options))
-    const close = async (): Promise<void> => {
-      try {
-        await opened.close()
-      } finally {
-        await records.close()
+    const databases = [database, ...opened.index === undefined ? [] : [opened.index]]
+    const failures = (): readonly Error[] => databases.flatMap(({ failure }) => failure() ?? [])
+    let { finds } = opened.blocks
+    return {
+      records,
+      blocks: opened.blocks,
+      databaseFailure: () => failures()[0],
+      problems: () => [...opened.problems(), ...failures().map(({ message }) => message)],
+      poll: async () => {
+        await opened.poll()
+        for (const { probe } of databases) tasks.spawn('testing a database', probe)
+        if (finds !== (finds = opened.blocks.finds)) components.onMoreBlocks?.()
+      },
+      close: async () => {
+        tasks.abort()
+        try {
+          await opened.close()
+        } finally {
+          await closeOwn()
+        }
       }
     }
-    return { ...opened, records, close }
   } catch (error) {
-    await records.close()
+    await closeOwn()
     throw error
   }
 }
@@ -140,33 +175,52 @@ async function openFileBlocks (
   parts: readonly string[],
   { storageMax, sync }: OpenStoreOptions
 ): Promise<OpenBlocks> {
-  const { folders, records, log } = context
-  const check = checker(context, () => parts)
-  const blocks = await FileBlocks.open(blocksFolder(folders.store), storageMax, log, { sync, store: records, check })
-  return { blocks, poll: check, problems: () => [], close: async () => await blocks.close() }
+  const { folders, records, locks, tasks, log, lose } = context
+  const folder = blocksFolder(folders.store)
+  const checkIds = checker(context, () => parts)
+  const check = async (): Promise<void> => await locks.check(folder, checkIds)
+  await makeFolder(folder)
+  await check()
+  const isUpgrade = await predatesCounters(records)
+  const now = (): number => performance.now()
+  const { counter, age } = await compareFolder({ folder, fs: nodeFileSystem, records, now }, isUpgrade)
+  if (age !== 'current') await forgetSize(folder)
+  if (isUpgrade && counter.isSaved) await endUpgrade(records)
+  const blocks = await FileBlocks.open(folder, storageMax, log, { sync, store: records, records, check, counter })
+  return {
+    blocks,
+    problems: () => blocks.problems(),
+    poll: async () => {
+      await blocks.check().catch((error: unknown) => {
+        throw error instanceof WrongDiskError ? lose(error) : error
+      })
+      tasks.spawn('maintaining the block files', async () => await tasks.singleFlight('files', () => blocks.maintain()))
+    },
+    close: async () => await blocks.close()
+  }
 }
 
 async function openPackBlocks (context: Context, options: OpenStoreOptions): Promise<OpenBlocks> {
-  const { folders, folders: { store }, records, reserves, id, log, lose } = context
+  const { folders, folders: { store }, records, reserves, id, locks, tasks, log, lose } = context
   let version = await fileVersion(diskListFile(store))
   let disks = await readDisks(store)
   const check = checker(context, () => essentialParts(store, 'packs', disks))
   const settingsOf = (disk: ListedDisk): DiskSettings => ({
     folder: pathOfDisk(store, disk),
     isDraining: disk.emptying,
-    check: async () => {
-      await check()
-      if (id !== undefined && hasAddedDisks([disk, ...disks])) await requireDisk(folders, disk, id)
-    }
+    check: async () =>
+      await locks.check(pathOfDisk(store, disk), async () => {
+        await check()
+        if (id !== undefined && hasAddedDisks([disk, ...disks])) await requireDisk(folders, disk, id)
+      })
   })
   const onDamage = async (remove: () => Promise<void>): Promise<void> => {
     await schedulePinCheck(records)
     await remove()
   }
   const components = { disks: disks.map(settingsOf), records, reserves, log, onDamage }
-  const { blocks, close } = await openPacks(store, components, options)
+  const { blocks, index, close } = await openPacks(store, components, options)
 
-  const tasks = new TaskGroup({ log }, 'debug')
   let listProblems: readonly string[] = []
   let isIndexDamaged = false
   const problems = (): readonly string[] => [...listProblems, ...blocks.problems()]
@@ -187,6 +241,7 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
       if (current !== version) {
         disks = await readDisks(store)
         await blocks.setDisks(disks.map(settingsOf))
+        await locks.keep(disks.map((disk) => pathOfDisk(store, disk)))
         version = current
       }
       listProblems = []
@@ -195,10 +250,12 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
     }
     if (version === 'ENOENT') return
     await check()
-    await reserves.withRoom(async () => await writeReport(store, { version, problems: problems() }))
+    const taken = locks.taken.size === 0 ? {} : { taken: [...locks.taken] }
+    await reserves.withRoom(async () => await writeReport(store, { version, problems: problems(), ...taken }))
   }
   return {
     blocks,
+    index,
     problems,
     poll: async () => {
       await blocks.check().catch((error: unknown) => {
@@ -210,12 +267,7 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
       tasks.spawn('maintaining the packs', async () => await blocks.maintain())
     },
     close: async () => {
-      tasks.abort()
-      try {
-        await close()
-      } finally {
-        await tasks.idle()
-      }
+      await close()
       if (isIndexDamaged) await deleteIndex(store)
     }
   }

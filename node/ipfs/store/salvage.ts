@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { batches } from '../../../src/async/batches.ts'
 import { carBlockHeader } from '../../../src/ipfs/dag/car-writer.ts'
 import { rename } from '../../system/rename.ts'
-import { nodeFileSystem as fs, type OpenFile, withFile, writeAll } from '../packs/file-system.ts'
+import { nodeFileSystem as fs, type OpenFile, withFile, writeAll } from '../disks/file-system.ts'
 import { packHeader, readSize, RecordScanner } from '../packs/records.ts'
 
 export interface Salvaged {

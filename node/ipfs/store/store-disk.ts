@@ -40,7 +40,7 @@ class RebuildingError extends Error {
 type Load = (options?: AbortOptions) => Promise<void>
 
 export class StoreDisk {
-  /** Called when a disk with packs has returned or was added. */
+  /** Called when blocks that counted as missing may be available, or when a disk with packs was added. */
   onMoreBlocks: (() => void) | undefined
   readonly #folders: StoreFolders
   readonly #log: Logger
@@ -71,10 +71,15 @@ export class StoreDisk {
       get: async (cid) => await this.#readable.blocks.get(cid),
       has: async (cid) => await this.#readable.blocks.has(cid),
       peek: async (cid) => await this.#readable.blocks.peek(cid),
+      peekDamaged: async (cid) => await this.#readable.blocks.peekDamaged(cid),
+      purgeOnly: async (erased) => {
+        const { blocks } = this.#writable
+        await (blocks.purgeOnly?.(erased) ?? blocks.purge())
+      },
       purge: async () => await this.#writable.blocks.purge(),
       all: () => this.#writable.blocks.all(),
       put: async (block) => await this.#writable.blocks.put(block),
-      reuse: async (cid) => await this.#writable.blocks.reuse?.(cid),
+      reuse: async (cid) => await this.#writable.blocks.reuse(cid),
       audit: async (options) => await this.#writable.blocks.audit?.(options),
       compact: async (options) => await this.#writable.blocks.compact?.(options),
       delete: async (cid) => await this.#writable.blocks.delete(cid),
@@ -82,7 +87,12 @@ export class StoreDisk {
       beginWrites: () => this.#writable.blocks.beginWrites(),
       check: async () => await this.#writable.blocks.check(),
       size: async () => await this.#writable.blocks.size(),
-      diskFree: async () => await this.#writable.blocks.diskFree(),
+      diskFree: async () => {
+        const { blocks, databaseFailure } = this.#writable
+        const failure = databaseFailure()
+        if (failure !== undefined) throw failure
+        return await blocks.diskFree()
+      },
       onDamage: (handler) => void (this.#onDamage = handler),
       close: async () => await this.close()
     } satisfies BlockStorage,

@@ -3,13 +3,14 @@
  * `store-id`, so that an unmounted or replaced disk is noticed before anything is created on it.
  */
 import { randomBytes } from 'node:crypto'
-import { realpath } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { defaultStoreFormat } from '../../../src/config/sections/helia.ts'
+import { namesIn } from '../../store/level-folder.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { codeOf, lacksDescriptors } from '../../system/files.ts'
 import { syncFolder } from '../../system/fsync-directory.ts'
-import { readFile } from '../files/file-io.ts'
+import { packIdOf } from '../packs/records.ts'
 import { hasAddedDisks, type ListedDisk, pathOfDisk, readDisks } from './disk-list.ts'
 import type { StoreFolders, StoreFormat } from './layout.ts'
 import {
@@ -91,12 +92,12 @@ export async function requireDisk ({ peer, store }: StoreFolders, disk: ListedDi
     if (lacksDescriptors(cause)) throw cause
     throw new WrongDiskError(`cannot read ${folder} (${codeOf(cause)}). Check the disk, or run ${remedy}`, { cause })
   })
-  if (found !== id) throw wrongId(folder, found, remedy)
-  const { addedBy = store } = disk
-  if (addedBy === store || await readId(recordsFolder(addedBy, 'packs')).catch(() => undefined) !== id) return
-  if (await realpath(addedBy) === await realpath(store)) return
-  throw new WrongDiskError(
-    `${folder} belongs to ${addedBy}, of which this store is a copy. Rename that folder, or run ${remedy}`
+  if (found === id) return
+  const hasPacks = (await namesIn(folder).catch(() => [])).some(packIdOf)
+  throw wrongId(
+    folder,
+    found,
+    hasPacks ? `\`${storeCommand(peer)} disk add --force "${folder}"\` to use its packs` : remedy
   )
 }
 
@@ -128,6 +129,18 @@ export async function assignId (peer: string, parts: readonly string[]): Promise
   return await writeIds(parts)
 }
 
+/** Returns the ID of the pin database or else of the peer's folder, preferring the one that a disk also has. */
+async function idOfDisks (
+  { peer, store }: StoreFolders,
+  format: StoreFormat,
+  disks: readonly ListedDisk[]
+): Promise<string | undefined> {
+  const ids = [await readId(recordsFolder(store, format)), (await readId(peer))?.split(' ')[0]]
+    .filter((id) => id !== undefined)
+  const onDisks = await Promise.all(disks.map((disk) => readId(pathOfDisk(store, disk)).catch(() => undefined)))
+  return ids.find((id) => onDisks.includes(id)) ?? ids[0]
+}
+
 /**
  * Makes the present folders the peer's store, and creates missing ones. Returns false if they already were. `newFormat`
  * applies if nothing is left of the store.
@@ -148,9 +161,7 @@ export async function acceptStore (
   }
   if (format === 'packs' && !isConverting) await stopEarlierReleases(store)
   // A new ID reveals a former disk if it returns. A store with added disks keeps its ID, because they have it too.
-  const kept = hasAddedDisks(disks)
-    ? await readId(recordsFolder(store, format)) ?? (await readId(peer))?.split(' ')[0]
-    : undefined
+  const kept = hasAddedDisks(disks) ? await idOfDisks(folders, format, disks) : undefined
   // The peer's file changes last, so that the former disk stays valid if the new folders cannot be written.
   await writeId(peer, `${await writeIds(parts, kept)} ${accepted}`)
   return true

@@ -13,8 +13,8 @@ import { StorageFullError } from '../errors.ts'
 import type { Block } from '../ipfs.ts'
 
 /**
- * Called when a stored block is corrupt or unreadable. The handler must call `remove`, which removes that block from
- * the storage.
+ * Called when a stored block is corrupt or unreadable. The handler must call `remove`, after which that block counts as
+ * missing.
  */
 export type DamageHandler = (remove: () => Promise<void>) => Promise<void>
 
@@ -22,6 +22,12 @@ export interface BlockInfo {
   readonly size: number
   /** True only if the bytes are a DAG-PB node without links. Under another codec, they may still have links. */
   readonly isLeaf: boolean
+}
+
+/** A deleted block. Its size is undefined if the storage no longer had it. @internal */
+export interface ErasedBlock {
+  readonly cid: CID
+  readonly size: number | undefined
 }
 
 export interface BlockStorage {
@@ -53,12 +59,16 @@ export interface BlockStorage {
   readonly check?: (() => Promise<void>) | undefined
   /** Returns undefined if the block is missing or unreadable. Without this method, whole blocks are read instead. */
   readonly peek?: ((cid: CID) => Promise<BlockInfo | undefined>) | undefined
+  /** Like `peek`, for a block that counts as missing because its last read failed. `all` lists it too. @internal */
+  readonly peekDamaged?: ((cid: CID) => Promise<BlockInfo | undefined>) | undefined
   /** Finds the blocks that the storage has lost track of. Rejects if nothing may be deleted. This method is optional. */
   readonly audit?: ((options: AbortOptions) => Promise<void>) | undefined
   /** Returns most of the space of deleted blocks to the disk. It is not needed if `delete` does that. */
   readonly compact?: ((options: AbortOptions) => Promise<void>) | undefined
   /** Removes the bytes of deleted blocks from the storage's files. It is not needed if `delete` does that. */
   readonly purge?: (() => Promise<void>) | undefined
+  /** Like `purge`, but may leave the bytes of other deleted blocks. @internal */
+  readonly purgeOnly?: ((blocks: readonly ErasedBlock[]) => Promise<void>) | undefined
   /** Deletes a block. Returns true if it existed. */
   delete: (cid: CID) => Promise<boolean>
   /** Yields every block as a raw CIDv1 of its multihash. */
@@ -143,6 +153,8 @@ export const linksOnly = (storage: BlockStorage): BlockStorage =>
         : await storage.get(cid)
   })
 
-/** Returns the size of a stored block, or 0 if it is missing. */
+/** Returns the size of a stored block, even a damaged one, or 0 if it is missing. */
 export const storedSize = async (storage: BlockStorage, cid: CID): Promise<number> =>
-  (storage.peek === undefined ? (await storage.get(cid))?.length : (await storage.peek(cid))?.size) ?? 0
+  (storage.peek === undefined
+    ? (await storage.get(cid))?.length
+    : (await storage.peek(cid) ?? await storage.peekDamaged?.(cid))?.size) ?? 0

@@ -66,7 +66,10 @@ export class DamagedPeer {
     this.#folder ||= await mkdtemp(join(tmpdir(), 'pinswarm-damage-'))
     const fetchNow = async (cid: CID) => this.#remoteBlocks.get(blockKey(cid))
     const connector = new HeliaConnector({
-      storage: await FileBlocks.open(this.#folder, this.#storageMax, silentLogger.forComponent(''), { sync: false }),
+      storage: await FileBlocks.open(this.#folder, this.#storageMax, silentLogger.forComponent(''), {
+        sync: false,
+        records: this.store
+      }),
       store: this.store,
       members: { fetchNow, fetch: unavailable },
       network: { ...silentNetwork, fetch: unavailable },

@@ -220,7 +220,7 @@ it('replaces a corrupt block when it is put again, even if the corrupt file has 
   expect(await again.size()).toBe(BigInt(block.bytes.length))
 })
 
-it('excludes a corrupt block from the total size if it is removed while the size is being recomputed', async () => {
+it('keeps a corrupt block, and excludes it from the total size if it is deleted during the recount', async () => {
   const folder = await temporaryFolder()
   const log = silentLogger.forComponent('test')
   const blocks = await Promise.all(Array.from({ length: 500 }, async (_, number) => await writerBlock(number)))
@@ -234,7 +234,8 @@ it('excludes a corrupt block from the total size if it is removed while the size
   await writeFile(join(last, name), new Uint8Array(broken.bytes.length))
   const again = await FileBlocks.open(folder, 100_000_000n, log, { sync: false })
   onTestFinished(() => again.close())
-  expect(await again.get(broken.cid)).toBeUndefined()
+  expect([await again.get(broken.cid), await again.has(broken.cid)]).toEqual([undefined, false])
+  expect(await again.delete(broken.cid)).toBe(true)
   expect(await again.size()).toBe(
     BigInt(blocks.reduce((sum, { bytes }) => sum + bytes.length, 0) - broken.bytes.length)
   )

@@ -2,9 +2,8 @@
 import { rmdir } from 'node:fs/promises'
 import type { Store } from '../../../../src/store/store.ts'
 import { makeFolder } from '../../../system/chown.ts'
-import { codeOf } from '../../../system/files.ts'
 import { rename } from '../../../system/rename.ts'
-import { type FileSystem, nodeFileSystem } from '../../packs/file-system.ts'
+import { type FileSystem, nodeFileSystem } from '../../disks/file-system.ts'
 import type { PackBlocks } from '../../packs/pack-blocks.ts'
 import { statIfExists } from '../layout.ts'
 import type { OpenPacks } from '../open-packs.ts'
@@ -30,7 +29,7 @@ export interface ConversionContext {
   readonly store: string
   readonly fs: FolderSystem
   readonly openRecords: (folder: string) => Promise<Store>
-  readonly openPacks: (records: Store) => Promise<OpenPacks>
+  readonly openPacks: (records: Store) => Promise<Omit<OpenPacks, 'index'>>
   /** Receives the number of blocks that are left to move. */
   readonly onTotal: (blocks: number) => void
   /** Receives the number of blocks and of bytes in each batch that was moved. */
@@ -46,9 +45,3 @@ export interface MoveContext extends ConversionContext {
 
 /** The number of block files that are read, written or deleted at a time. */
 export const fileConcurrency = 8
-
-export async function unlinkIfExists (fs: FileSystem, path: string): Promise<void> {
-  await fs.unlink(path).catch((error: unknown) => {
-    if (codeOf(error) !== 'ENOENT') throw error
-  })
-}

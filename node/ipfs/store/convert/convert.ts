@@ -4,10 +4,14 @@ import { join } from 'node:path'
 import { errorText, type Logger } from '../../../../src/component.ts'
 import { namesIn } from '../../../store/level-folder.ts'
 import { openLevelStore } from '../../../store/level-store.ts'
+import { isCounterName } from '../../disks/counter.ts'
+import { removeLock } from '../../disks/lock.ts'
 import type { ScanProgress } from '../../packs/audit.ts'
 import { reserveName } from '../../packs/disk.ts'
 import { IndexDamagedError } from '../../packs/pack-index.ts'
+import { packIdOf } from '../../packs/records.ts'
 import { diskListFile, diskReportFile, firstDisk, hasAddedDisks, type ListedDisk, readDisks } from '../disk-list.ts'
+import { DiskLocks } from '../disk-locks.ts'
 import type { StoreFolders, StoreFormat } from '../layout.ts'
 import {
   blocksFolder,
@@ -45,22 +49,31 @@ export async function convertStore (
   const folder = packsFolder(store)
   // The copies need the space of the reserves. A peer restores them.
   for (const holder of [folder, ...reserves.databaseFolders]) await rm(join(holder, reserveName), { force: true })
-  const disks = [{ folder, check: async () => await requireId(peer, conversionParts(store, 'packs'), id) }]
-  await runConversion({
-    ...components,
-    store,
-    fs: nodeFolderSystem,
-    openRecords: async (path) => await openLevelStore(path, { writeBufferSize: 4 << 20 }),
-    openPacks: async (records) =>
-      await openPacks(
-        store,
-        { disks, records, reserves, log },
-        { storageMax: unlimited, createsReserves: false, onProgress }
-      )
-  }, target).catch(async (cause: unknown) => {
+  const locks = new DiskLocks(peer)
+  const check = async (): Promise<void> => {
+    await locks.check(folder, async () => await requireId(peer, conversionParts(store, 'packs'), id))
+    await locks.check(blocksFolder(store), async () => {})
+  }
+  const disks = [{ folder, check }]
+  try {
+    await runConversion({
+      ...components,
+      store,
+      fs: nodeFolderSystem,
+      openRecords: async (path) => await openLevelStore(path, { writeBufferSize: 4 << 20 }),
+      openPacks: async (records) =>
+        await openPacks(
+          store,
+          { disks, records, reserves, log },
+          { storageMax: unlimited, createsReserves: false, onProgress }
+        )
+    }, target)
+  } catch (cause) {
     if (cause instanceof IndexDamagedError) await deleteIndex(store)
     throw new Error(`${errorText(cause)}. To continue or to go back, run \`store convert\` again`, { cause })
-  })
+  } finally {
+    await locks.close()
+  }
   if (target === 'files') await removePackFolders(store)
   return true
 }
@@ -104,7 +117,11 @@ async function requireMovable (store: string, database: string): Promise<void> {
 /** Block files ignore whatever this leaves behind, such as a mount point. */
 async function removePackFolders (store: string): Promise<void> {
   await deleteIndex(store)
-  for (const file of [join(packsFolder(store), idFileName), diskListFile(store), diskReportFile(store)]) {
+  await removeLock(packsFolder(store))
+  const names = await namesIn(packsFolder(store))
+  // A damaged pack that was kept needs its counter when the store is converted back.
+  const counters = names.some(packIdOf) ? [] : names.filter(isCounterName).map((name) => join(packsFolder(store), name))
+  for (const file of [...counters, join(packsFolder(store), idFileName), diskListFile(store), diskReportFile(store)]) {
     await rm(file, { force: true })
   }
   for (const folder of [packsFolder(store), indexFolder(store)]) await rmdir(folder).catch(() => {})

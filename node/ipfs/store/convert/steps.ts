@@ -5,10 +5,12 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { schedulePinCheck } from '../../../../src/ipfs/embedded/pin-check.ts'
+import { predatesCounters } from '../../disks/counter.ts'
+import { unlinkIfExists, withFile, writeAll } from '../../disks/file-system.ts'
+import { compareFolder } from '../../files/folder-counter.ts'
 import { estimateFile, sizeFile } from '../../files/used-space.ts'
-import { withFile, writeAll } from '../../packs/file-system.ts'
 import { blocksFolder, conversionMarker, pinsFileText, pinsFolder, recordsFolder, type StoreFormat } from '../layout.ts'
-import { type ConversionContext, unlinkIfExists } from './context.ts'
+import type { ConversionContext } from './context.ts'
 import { moveToFiles } from './to-files.ts'
 import { moveToPacks } from './to-packs.ts'
 
@@ -63,6 +65,9 @@ async function letPeersIn ({ fs, store }: ConversionContext): Promise<void> {
 async function moveBlocks (context: ConversionContext, target: StoreFormat): Promise<void> {
   const records = await context.openRecords(recordsFolder(context.store, 'packs'))
   try {
+    // The blocks of a folder that is newer than the database must be recorded before they move. The packs do the same.
+    const folder = { folder: blocksFolder(context.store), fs: context.fs, records, now: () => performance.now() }
+    await compareFolder(folder, await predatesCounters(records))
     // No peer runs before the end, so this check also covers the damage that the conversion finds.
     await schedulePinCheck(records)
     const { blocks: packs, close } = await context.openPacks(records)

@@ -3,11 +3,11 @@ import { forEachConcurrently } from '../../../../src/async/concurrently.ts'
 import { plural } from '../../../../src/encoding/counts.ts'
 import { blockKey } from '../../../../src/ipfs/block.ts'
 import type { Block } from '../../../../src/ipfs/ipfs.ts'
-import { blockFile } from '../../files/file-blocks.ts'
+import { unlinkIfExists, withFile, writeAll } from '../../disks/file-system.ts'
+import { blockFile } from '../../files/block-names.ts'
 import { smallBlock, smallBlockPrefix } from '../../files/small-blocks.ts'
-import { withFile, writeAll } from '../../packs/file-system.ts'
 import { blocksFolder, packsFolder } from '../layout.ts'
-import { fileConcurrency, type MoveContext, unlinkIfExists } from './context.ts'
+import { fileConcurrency, type MoveContext } from './context.ts'
 
 /** The most bytes that are left free, so that the databases still open for a conversion back to packs. */
 const maxMargin = 32 << 20
@@ -19,17 +19,22 @@ export async function moveToFiles (context: MoveContext): Promise<void> {
   onTotal(total)
   // After a failed write, `moveAll` would otherwise read all remaining packs in vain.
   const failure = new AbortController()
+  let hasKept = false
+  const onDamaged = (path: string, reason: string): void => {
+    hasKept = true
+    onSkipped(path, reason)
+  }
   await packs.moveAll(async (blocks) => {
     await store(context, blocks).catch((error: unknown) => {
       failure.abort(error)
       throw error
     })
     moved += blocks.length
-  }, { signal: failure.signal })
+  }, { signal: failure.signal, onDamaged })
   // A killed process may have unlinked the last pack without syncing its folder.
   await context.fs.syncFolder(packsFolder(context.store))
-  if (moved < total) {
-    onSkipped(packsFolder(context.store), `${plural(total - moved, 'block was', 'blocks were')} corrupt`)
+  if (moved < total && !hasKept) {
+    onSkipped(packsFolder(context.store), `${plural(total - moved, 'block was', 'blocks were')} missing from the packs`)
   }
 }
 

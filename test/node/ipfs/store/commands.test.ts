@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { runService } from '../../../../node/commands/service/program.ts'
 import { lockFolder } from '../../../../node/folder/lock.ts'
-import { blockFile } from '../../../../node/ipfs/files/file-blocks.ts'
+import { blockFile } from '../../../../node/ipfs/files/block-names.ts'
 import { packsIn } from '../../../../node/ipfs/store/disk-editor.ts'
 import { formatOf, type StoreFormat } from '../../../../node/ipfs/store/layout.ts'
 import { StoreDisk } from '../../../../node/ipfs/store/store-disk.ts'
@@ -57,9 +57,10 @@ async function stored (format: StoreFormat, blocks: readonly Block[] = three, fo
   return peer
 }
 
+/** A second call undoes the damage. */
 async function damageFirstBlock (packs: string): Promise<void> {
   const [path = ''] = await packsIn(packs)
-  await writeFile(path, (await readFile(path)).fill('damage', 500, 510))
+  await writeFile(path, (await readFile(path)).map((byte, at) => at >= 500 && at < 510 ? ~byte : byte))
 }
 
 it.each([['files', 'packs'], ['packs', 'files']] as const)(
@@ -82,11 +83,15 @@ it('keeps and lists a corrupt block file, and converts it once it is restored', 
   expect((await run('convert', 'packs')).stdout).toContain('Nothing to convert')
 })
 
-it('reports a corrupt block of a pack, and converts the others', async () => {
+it('keeps the pack of a corrupt block, and converts the other blocks', async () => {
   const { store, packs, run, missing } = await stored('packs')
   await damageFirstBlock(packs)
-  expect(await run('convert', 'files')).toMatchObject(failure('1 block was corrupt', 4))
+  expect(await run('convert', 'files')).toMatchObject(failure('.car: 1 block is damaged or unreadable', 4))
   expect([await missing(), await readdir(store)]).toEqual([[three[0]], ['blocks', 'pins']])
+  // The damage was in the cable.
+  await damageFirstBlock(packs)
+  expect(await run('convert', 'packs')).toMatchObject(success)
+  expect(await missing()).toEqual([])
 })
 
 it('converts nothing while the peer runs, or while its disk is missing', async () => {
@@ -229,14 +234,16 @@ it('accepts a repeated disk command, but no folder that was never a disk', async
   }
 })
 
-it('keeps its added disks when it moves or loses its databases, but does not share them with a copy', async () => {
+it('keeps its added disks when it moves or loses its databases, but does not share them with a running copy', async () => {
   const [original, second] = [await stored('packs'), await temporaryFolder()]
   await original.run('disk', 'add', second)
   expect(await original.run('disk', 'empty', original.packs)).toMatchObject(success)
   const { peer, store, run, missing } = peerAt(await temporaryFolder())
   await cp(original.peer, peer, { recursive: true })
-  await expect(missing()).rejects.toThrow('is a copy')
-  await rm(original.store, { recursive: true })
+  const running = await original.open()
+  await expect(missing()).rejects.toThrow(`another process uses ${second}`)
+  expect(await run('disk', 'ls')).toMatchObject({ stdout: expect.stringContaining('missing') as string })
+  await running.close()
   expect(await missing()).toEqual([])
   for (const name of ['records', 'index']) await rm(join(store, name), { recursive: true })
   expect(await run('accept')).toMatchObject(success)

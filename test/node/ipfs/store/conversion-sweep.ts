@@ -11,7 +11,7 @@ import { fileOf, SimStore } from './sim-store.ts'
 
 const blocks = [...await testBlocks('large', 3, 4100), ...await testBlocks('small', 2)]
 
-async function create (format: StoreFormat): Promise<SimStore> {
+async function createStore (format: StoreFormat): Promise<SimStore> {
   const store = await SimStore.create(format, blocks)
   // A foreign file keeps one folder from being removed.
   if (format === 'files') store.device.files.set(join(dirname(blocks.map(fileOf)[0] ?? ''), 'notes'), new SimFile())
@@ -22,8 +22,10 @@ async function create (format: StoreFormat): Promise<SimStore> {
 /** After each fault on the way to `target`, converts to `end`. `only` selects one kind of fault. */
 export async function sweepConversion (target: StoreFormat, end: StoreFormat, only?: Injection): Promise<void> {
   const start = target === 'packs' ? 'files' : 'packs'
+  const create = async (): Promise<SimStore> =>
+    Object.assign(await createStore(start), { hasPackCounter: only === undefined })
   const calls: Call[] = []
-  const whole = await create(start)
+  const whole = await create()
   assert.equal(await whole.convert(target, (call) => void calls.push(call)), 'done')
   whole.cutPower()
   assert(await whole.isPinCheckDue() && whole.skipped.length === 0)
@@ -31,7 +33,7 @@ export async function sweepConversion (target: StoreFormat, end: StoreFormat, on
 
   for (const [position, call] of calls.entries()) {
     for (const fault of faultsOf(call).filter((one) => one === (only ?? one))) {
-      const store = await create(start)
+      const store = await create()
       let count = 0
       await store.convert(target, () => count++ === position ? fault : undefined)
       if (count <= position) throw new Error('the conversion does not repeat exactly')

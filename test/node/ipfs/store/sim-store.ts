@@ -1,7 +1,7 @@
 /** The folder of a store on a simulated disk, on which conversions run with injected faults. */
 import assert from 'node:assert/strict'
 import { dirname, join, normalize } from 'node:path'
-import { blockFile } from '../../../../node/ipfs/files/file-blocks.ts'
+import { blockFile } from '../../../../node/ipfs/files/block-names.ts'
 import { smallBlock, smallBlockPrefix } from '../../../../node/ipfs/files/small-blocks.ts'
 import { PackBlocks } from '../../../../node/ipfs/packs/pack-blocks.ts'
 import type { FolderSystem } from '../../../../node/ipfs/store/convert/context.ts'
@@ -11,6 +11,7 @@ import { silentLogger } from '../../../../src/component.ts'
 import { blockKey } from '../../../../src/ipfs/block.ts'
 import { PinRecords } from '../../../../src/ipfs/embedded/pin-records.ts'
 import { RandomSource } from '../../../chaos/simulation/scenario.ts'
+import { SimClock } from '../../../chaos/simulation/sim-clock.ts'
 import { collect } from '../../../contract/values.ts'
 import type { TestBlock } from '../packs/simulator/blocks.ts'
 import { type Injection, seededPackIds } from '../packs/simulator/machine.ts'
@@ -29,6 +30,8 @@ class SimFolder extends SimFile {}
 export class SimStore {
   readonly device: SimDevice
   readonly skipped: string[] = []
+  /** The counter of the packs syncs the pin database, which can hide a missing sync of the conversion. */
+  hasPackCounter = true
   readonly #fs = new SimFileSystem()
   readonly #dice = new RandomSource(1)
   readonly #index = new SimIndex(this.#dice.number)
@@ -165,7 +168,8 @@ export class SimStore {
       {
         fs: this.#fs.open(dispatch),
         index: this.#index.open(dispatch),
-        records: this.#records.open(dispatch),
+        records: this.hasPackCounter ? this.#records.open(dispatch) : undefined,
+        clock: new SimClock(),
         disks: [{ folder: at('blocks/packs'), check: async () => {} }],
         log: silentLogger.forComponent('packs'),
         newPackId: seededPackIds(this.#dice.number)

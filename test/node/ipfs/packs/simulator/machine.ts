@@ -26,6 +26,8 @@ export interface MachineOptions {
   readonly storageMax?: number
   /** Whether system calls take random times, so that concurrent operations interleave. @default false */
   readonly hasDelays?: boolean
+  /** Without a pin database, the disks have no counters, whose syncs can hide a missing one. @default true */
+  readonly hasRecords?: boolean
 }
 
 export interface MachineObserver {
@@ -56,13 +58,15 @@ export class Machine {
   /** Returns the time in ms that passes before, and again after, the effect of a call. */
   delay: (call: Call) => number = () => 0
   life = new ProcessState()
-  readonly #records = new SimIndex(() => this.dice.number())
+  readonly records = new SimIndex(() => this.dice.number())
   readonly #observer: MachineObserver
+  readonly #hasRecords: boolean
   #store: Promise<PackBlocks> | undefined
   #calls = 0
 
   constructor (observer: MachineObserver, options: MachineOptions) {
-    const { seed = 1, disks = [Infinity], storageMax = 25_600, hasDelays = false } = options
+    const { seed = 1, disks = [Infinity], storageMax = 25_600, hasDelays = false, hasRecords = true } = options
+    this.#hasRecords = hasRecords
     const dice = this.dice = new RandomSource(seed)
     this.#observer = observer
     this.storageMax = storageMax
@@ -123,6 +127,7 @@ export class Machine {
     if (crash !== 'kill') {
       this.fs.cutPower(crash === 'power loss' ? 0 : 0.6, this.dice.number)
       this.index.cutPower(crash === 'torn power loss')
+      this.records.cutPower(crash === 'torn power loss')
     }
     this.#observer.onInjection(crash)
   }
@@ -146,7 +151,7 @@ export class Machine {
     return await PackBlocks.open(
       {
         index: this.index.open(dispatch),
-        records: this.#records.open(dispatch),
+        records: this.#hasRecords ? this.records.open(dispatch) : undefined,
         fs: this.fs.open(dispatch),
         disks: this.disks,
         clock: this.clock,

@@ -16,14 +16,15 @@ const copied = 'syncs a pack that was just copied into the store'
 const unlinks = 'closes a pack before it unlinks it, and unlinks it durably'
 const onlyIndexed = 'moves a block that only the index can find'
 const badSector = 'keeps a pack with a bad sector, moves its other blocks, and raises an alert'
+const newerDisk = 'records the blocks of a disk that is newer than the records, and of no other'
 const openDuplicate = 'keeps a duplicate whose other copy was deleted while it was open'
 
 export const removedSyncs: readonly PlantedBug[] = [
   ['writer', 'await file.sync()', '', 'writes'],
   ['writer', 'await fs.syncFolder(disk.folder)', '', 'writes'],
   ['scan', 'await file.sync()', '', copied],
-  ['scan', 'await fs.syncFolder(pack.disk.folder)', '', copied],
-  ['disk', 'await this.#fs.syncFolder(this.folder)', '', unlinks],
+  ['scan', 'await fs.syncFolder(folder)', '', copied],
+  ['disk', 'await this.fs.syncFolder(this.folder)', '', unlinks],
   ['maintenance', 'await fs.syncFolder(folder)', '{}', 'completes an erasure that was killed after its unlink']
 ]
 
@@ -32,7 +33,7 @@ export const removedChecks: readonly PlantedBug[] = [
   ['pack-blocks', 'writer.requireNoLossSince(loss)', '', 'writes'],
   ['writer', 'await this.commit()', '', 'writes'],
   ['writer', 'await fs.size(pack.path) < size', 'false', 'acknowledges nothing in a pack that was deleted'],
-  ['scan', 'else await rewrite(file, indexed, size, readSize)', '', 'the recovery from a failed sync'],
+  ['scan', 'if (indexed !== undefined) await rewrite', 'if (false) await rewrite', 'the recovery from a failed sync'],
   ['scan', 'await matchesCid(cid, bytes)', 'true', 'keeps a duplicate whose other copy is corrupt'],
   ['scan', 'if (isTruncated)', 'if (false)', 'indexes a pack again that was overwritten with its salvaged copy'],
   ['scan', 'await reader.isValid(entry)', 'true', openDuplicate],
@@ -54,17 +55,33 @@ export const removedChecks: readonly PlantedBug[] = [
   ['compaction', 'await writer.commit()', '', 'a compaction'],
   ['compaction', 'writer.requireNoLossSince(loss)', '', 'keeps a pack whose copies cannot be synced'],
   ['compaction', 'await writer.seal((open) => open === pack)', '', 'compacts a half-dead open pack in the background'],
-  ['compaction', 'isDamaged || pack.state.used', 'pack.state.used', `${onlyIndexed}, also if its sums are lost`],
-  ['compaction', ' || pack.state.used !== 0', '', 'moves a block that a scan once found inside another block'],
-  ['compaction', 'cause !== undefined', 'false', badSector],
-  ['compaction', 'readError ?? rest.readError', 'rest.readError', 'keeps an unreadable pack that has no entries'],
-  ['compaction', 'readError ?? rest.readError', 'readError', 'keeps a pack that becomes unreadable after its scan'],
-  ['compaction', 'await disks.check()', '', 'keeps a pack whose copies are on a disk that fails its check'],
-  ['compaction', '!await reader.isValid(copy, 0)', 'false', 'keeps a pack whose copies disappear'],
-  ['compaction', 'isValid(copy, 0)', 'isValid(copy)', openDuplicate],
-  ['compaction', ', onDuplicate: relyOn', '', openDuplicate],
+  ['mover', 'isDamaged || pack.state.used', 'pack.state.used', `${onlyIndexed}, also if its sums are lost`],
+  ['mover', ' || pack.state.used !== 0', '', 'moves a block that a scan once found inside another block'],
+  ['compaction', 'damaged.length > 0 || ', '', badSector],
+  ['compaction', 'damaged.length > 0 || ', '', 'keeps a pack that becomes unreadable after its scan'],
+  ['compaction', ' || readError !== undefined) {', ') {', 'keeps an unreadable pack that has no entries'],
+  ['compaction', ' || isInDoubt ', ' ', 'keeps a block without an entry that compaction reads wrongly'],
+  [
+    'pack',
+    '(doubt.confirmedFor ?? 0) < doubtTime',
+    'false',
+    'finds the blocks that the rebuild of the index has read wrongly'
+  ],
+  ['mover', ' || Buffer.compare(bytes, again) !== 0', '', 'fails to erase next to a block of which no two reads agree'],
+  ['mover', 'await disks.check(disks.inUse)', '', 'keeps a pack whose copies are on a disk that fails its check'],
+  ['mover', '!await reader.isValid(copy, 0)', 'false', 'keeps a pack whose copies disappear'],
+  ['mover', 'isValid(copy, 0)', 'isValid(copy)', openDuplicate],
+  ['mover', 'this.#note([record], [copy])', 'this.#note([record], [])', openDuplicate],
+  ['mover', 'onDamage(add)', 'add()', 'reports a corrupt block that compaction finds'],
   ['compaction', 'await reader.close([pack])', '', unlinks],
-  ['compaction', 'onDamage(remove)', 'remove()', 'reports a corrupt block before and after compaction removes it']
+  [
+    'scan',
+    'await newer.record(records)',
+    '',
+    'records the blocks of a newer disk that the first scan has read wrongly'
+  ],
+  ['audit', 'await newer.recordIndexed(index, signal)', '', newerDisk],
+  ['pack-blocks', ", disks.count('advanceIfDue')", '', newerDisk]
 ]
 
 const entry = `

@@ -80,6 +80,7 @@ function interludesOf (world: World): Partial<Record<Feature, Step>> {
       await machine.stop()
       const [device, backup] = [machine.device(0), oldPacks]
       oldPacks = device.backUp()
+      world.mayHaveUnclaimed = true
       if (backup !== undefined) world.damage('restore other packs', () => device.restore(backup))
     }
   }

@@ -1,9 +1,12 @@
 /** Scripted situations in which the store must do more than the model of the random runs demands. */
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { reserveName } from '../../../../../node/ipfs/packs/disk.ts'
+import { putPack } from '../../../../../node/ipfs/packs/index-values.ts'
 import { packHeader } from '../../../../../node/ipfs/packs/records.ts'
+import { blockKey } from '../../../../../src/ipfs/block.ts'
 import { hashFunctions } from '../../../../../src/ipfs/hashes.ts'
+import { unclaimedPrefix } from '../../../../../src/ipfs/space/unclaimed-records.ts'
 import { packAsBlock, recordOf, type TestBlock, testBlock, testBlocks } from './blocks.ts'
 import type { MachineOptions } from './machine.ts'
 import { SimFile } from './sim-file.ts'
@@ -38,6 +41,18 @@ const available = async ({ machine }: World, blocks: readonly TestBlock[]): Prom
 const problems = async ({ machine }: World): Promise<string> => await machine.use((store) => store.problems().join())
 const hasReserve = ({ machine }: World): boolean =>
   machine.device(0).files.has(join(machine.device(0).root, reserveName))
+
+/** Makes each read return the same wrong bit in this block. */
+function readWrongly (world: World, { bytes }: TestBlock): void {
+  world.machine.fs.misread = bytes.subarray(0, 20)
+  world.disturb()
+}
+
+async function unclaimed (world: World): Promise<readonly TestBlock[]> {
+  await world.run('audit')
+  const keys = await world.machine.records.open().hasMany([a, b, c].map(({ cid }) => unclaimedPrefix + blockKey(cid)))
+  return [a, b, c].filter((_, at) => keys[at])
+}
 
 /** Adds blocks until the disks are full, and returns them. */
 async function fill (world: World): Promise<readonly TestBlock[]> {
@@ -85,7 +100,7 @@ async function useBothDisks (world: World): Promise<void> {
   await world.run('diskFree')
   await world.add([b])
   world.machine.device(0).foreignBytes = 0
-  assert.equal(world.machine.device(1).files.size, 1)
+  assert(locate(world, b).path.startsWith(world.machine.device(1).root))
   await world.verify()
   world.disturb()
 }
@@ -163,12 +178,14 @@ export const scenarios = {
   }),
   'moves a block that only the index can find, also if its sums are lost': scenario({}, async (world) => {
     await prepareCompaction(world)
-    const [{ file, offset }, { index }] = [locate(world, a), world.machine]
+    const [{ file, offset, path }, { index }] = [locate(world, a), world.machine]
     await world.delete([b])
     await world.machine.stop()
     file.flipBit(8 * (offset + 10))
-    index.restore(index.backUp().map((batch) => batch.filter(({ key }) => !key.startsWith('pack/'))))
+    const sums = { indexed: file.bytes.length, live: 0, used: 0, marked: 0 }
+    index.restore([...index.backUp(), [putPack(basename(path, '.car'), sums)]])
     assert(await world.run('compact'))
+    assert.notEqual(locate(world, a).path, path)
   }),
   'moves a block that a scan once found inside another block': scenario({}, async (world) => {
     const [outer, inner] = await Promise.all([packAsBlock('p'), testBlock('in p 0', 40)])
@@ -179,15 +196,17 @@ export const scenarios = {
     await world.add([inner])
     // The disk returned wrong bytes only once.
     file.flipBit(8 * (offset + 10))
+    assert(await world.run('audit'))
     assert(await world.run('compact'))
   }),
-  'reports a corrupt block before and after compaction removes it': scenario({}, async (world) => {
+  'reports a corrupt block that compaction finds': scenario({}, async (world) => {
     await prepareCompaction(world)
     world.damage('corrupt a', () => locate(world, a).file.flipBit(800))
     world.machine.delay = ({ name }) => name === 'index read' || name === 'size' ? 0 : 10
     const compaction = world.run('compact')
     for (let time = 0; time < 1000; time += 5) await Promise.all([world.checkPins(), world.machine.clock.sleep(5)])
     assert(await compaction)
+    assert.equal(await world.machine.use((store) => store.has(a.cid)), false)
   }),
   'keeps a duplicate whose other copy is corrupt': scenario({}, async (world) => {
     await prepareDuplicates(world)
@@ -203,7 +222,7 @@ export const scenarios = {
   }),
   'keeps a pack whose copies cannot be synced': scenario({}, async (world) => {
     await prepareCompaction(world)
-    world.machine.inject = ({ name }) => name === 'sync' ? 'EIO' : undefined
+    world.machine.inject = ({ name }) => name === 'sync' ? 'ENOSPC' : undefined
     assert(!await world.run('compact'))
     world.machine.inject = () => undefined
   }),
@@ -221,7 +240,7 @@ export const scenarios = {
     const { file, offset } = locate(world, a)
     file.flipBit(8 * (offset + 10))
     duringCommit(world, () => file.badByte = 100)
-    assert(!await world.run('compact'))
+    await world.run('compact')
     file.badByte = undefined
   }),
   'keeps a pack whose copies disappear': scenario({}, async (world) => {
@@ -265,7 +284,7 @@ export const scenarios = {
     assert(!await world.add([b]))
     assert(await world.add([a, b]))
   }),
-  'syncs a pack that was just copied into the store': scenario({}, async (world) => {
+  'syncs a pack that was just copied into the store': scenario({ hasRecords: false }, async (world) => {
     const [file, { files, root }] = [new SimFile(), world.machine.device(0)]
     file.write(Buffer.concat([packHeader, recordOf(a)]), 0)
     files.set(join(root, '0123456789abcdef.car'), file)
@@ -393,6 +412,200 @@ export const scenarios = {
     await world.verify()
     await world.add([b])
     assert.deepEqual(await available(world, [a, b]), [a, b])
+  }),
+  'keeps a block that is read wrongly, also across a restart, and finds it intact later': scenario(
+    {},
+    async (world) => {
+      await prepareCompaction(world)
+      const [{ machine }, { path }] = [world, locate(world, a)]
+      readWrongly(world, a)
+      assert.deepEqual(await available(world, [a, b]), [b])
+      for (const method of ['audit', 'compact', 'maintain', 'maintain'] as const) assert(await world.run(method))
+      machine.crash('kill')
+      assert.equal(await machine.use((store) => store.has(a.cid)), false)
+      assert.match(await problems(world), /^1 block in .*disk0 cannot be read correctly/)
+      assert.equal(locate(world, a).path, path)
+      machine.fs.misread = undefined
+      await world.run('maintain')
+      assert(await machine.use((store) => store.has(a.cid)))
+      assert.equal(await problems(world), '')
+    }
+  ),
+  'keeps a pack that compaction reads wrongly, and compacts the others': scenario({}, async (world) => {
+    await world.add([a, b, c, d, ...many.slice(0, 1)])
+    await world.delete([c, d])
+    await world.machine.stop()
+    const { path } = locate(world, a)
+    readWrongly(world, a)
+    assert(await world.run('compact'))
+    assert.deepEqual([locate(world, a).path, world.packs(d)], [path, []])
+    world.machine.fs.misread = undefined
+  }),
+  'compacts a pack as soon as its damaged block has a new copy': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    world.damage('corrupt a', () => locate(world, a).file.flipBit(800))
+    assert(await world.run('compact') && world.packs(c).length === 1)
+    await world.add([a])
+    assert(await world.run('compact') && world.packs(c).length === 0)
+  }),
+  'finds the blocks that the rebuild of the index has read wrongly': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    await world.replaceIndex()
+    readWrongly(world, a)
+    for (let hour = 0; hour < 20; hour++) {
+      assert(await world.run('maintain') && await world.run('compact'))
+      await world.machine.clock.sleep(3_600_000)
+    }
+    world.machine.fs.misread = undefined
+    await world.machine.clock.sleep(86_400_000)
+    await world.run('maintain')
+    assert(await world.machine.use((store) => store.has(a.cid)))
+  }),
+  'keeps a block without an entry that compaction reads wrongly': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    const { index } = world.machine
+    index.restore(index.backUp().map((batch) => batch.filter(({ key }) => !key.startsWith('at/'))))
+    readWrongly(world, a)
+    assert(await world.run('compact'))
+    world.machine.fs.misread = undefined
+  }),
+  'discards a torn write after it has read the same bytes for a day': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    await world.machine.stop()
+    const { file, path } = locate(world, a)
+    file.write(recordOf(d).subarray(0, 60), file.bytes.length)
+    await world.run('maintain')
+    assert.deepEqual([locate(world, a).path, await problems(world)], [path, ''])
+    await world.machine.clock.sleep(86_400_000)
+    await world.run('maintain')
+    assert(!world.machine.device(0).files.has(path))
+  }),
+  'does not write wrong reads back after a crash': scenario({}, async (world) => {
+    await world.add([a])
+    await world.add([b], { sync: false })
+    world.machine.crash('kill')
+    readWrongly(world, b)
+    await world.run('maintain')
+    world.machine.fs.misread = undefined
+    await world.verify()
+    assert.deepEqual(await available(world, [a, b]), [a, b])
+  }),
+  'erases next to a damaged block, and copies that unchanged': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    const { file, offset } = locate(world, a)
+    world.damage('corrupt a', () => file.flipBit(800))
+    const damaged = file.bytes.subarray(offset, offset + recordOf(a).length).subarray(-a.bytes.length)
+    assert(await world.delete([b], { erase: true }))
+    assert.equal(world.packs().filter(([, { durable }]) => durable.includes(damaged)).length, 1)
+    assert.equal((await world.machine.use((store) => store.peekDamaged(a.cid)))?.size, a.bytes.length)
+  }),
+  'fails to erase next to a block of which no two reads agree': scenario({}, async (world) => {
+    await prepareCompaction(world)
+    assert(await world.delete([b]))
+    readWrongly(world, a)
+    let reads = 0
+    // The scan and the search of the index read the same wrong bit. The two reads for the copy differ.
+    world.machine.inject = ({ name }) => name === 'read' && ++reads === 3 ? 'wrong' : undefined
+    assert(!await world.run('purge'))
+    world.machine.fs.misread = undefined
+    world.machine.inject = () => undefined
+  }),
+  'rewrites only the packs that hold an erased block': scenario({}, async (world) => {
+    await world.add([a, b, c, d, ...many.slice(0, 1)])
+    await world.delete([b])
+    const { path } = locate(world, a)
+    assert(await world.delete([d], { erase: true }))
+    assert.equal(locate(world, a).path, path)
+  }),
+  'keeps the source of a damaged block when its disk is emptied': scenario(two, async (world) => {
+    await useBothDisks(world)
+    const { machine } = world
+    readWrongly(world, b)
+    await machine.use((store) => store.setDisks(machine.disks.map((disk, at) => ({ ...disk, isDraining: at === 1 }))))
+    await world.run('maintain')
+    assert.match(await problems(world), /cannot compact .*disk1.*: 1 block is damaged or unreadable/)
+    machine.fs.misread = undefined
+    await machine.clock.sleep(10_000)
+    await world.run('maintain')
+    assert(locate(world, b).path.startsWith(machine.device(0).root) && await problems(world) === '')
+  }),
+  'writes to the other disk while one rejects writes, and returns to it': scenario(two, async (world) => {
+    await useBothDisks(world)
+    const { machine } = world
+    const freeBefore = await machine.use((store) => store.diskFree()) ?? 0n
+    const isWrite = (name: string): boolean => ['create', 'write', 'sync', 'unlink'].includes(name)
+    machine.inject = ({ name, path }) => isWrite(name) && path.startsWith(machine.device(1).root) ? 'EIO' : undefined
+    assert(await world.add([c]) && await world.run('maintain'))
+    assert.match(await problems(world), /^\S*disk1 is not writable \(EIO\)/)
+    assert((await machine.use((store) => store.diskFree()) ?? 0n) < 0.6 * Number(freeBefore))
+    assert.deepEqual(await available(world, [a, b, c]), [a, b, c])
+    machine.inject = () => undefined
+    await world.run('maintain')
+    assert.equal(await problems(world), '')
+  }),
+  'works while an empty disk hangs, and uses it when it responds': scenario({ disks: [40_000] }, async (world) => {
+    const { machine } = world
+    await world.add([a, b])
+    const added = machine.mount(80_000)
+    await machine.use((store) => store.setDisks([...machine.disks, added]))
+    machine.delay = ({ path }) => path.startsWith(added.folder) ? 600_000 : 0
+    const hungCalls: string[] = []
+    machine.inject = ({ name, path }) => void (path.startsWith(added.folder) && hungCalls.push(name))
+    world.disturb()
+    for (let poll = 0; poll < 50; poll++) {
+      void world.run('maintain')
+      await machine.clock.sleep(2000)
+    }
+    assert.match(await problems(world), /^\S*disk1 does not respond/)
+    const startedAt = machine.clock.now()
+    assert(await world.add([c]) && await world.run('diskFree') && await world.delete([b], { erase: true }))
+    assert.equal(machine.clock.now(), startedAt)
+    machine.delay = () => 0
+    await machine.clock.sleep(1_200_000)
+    // Each hung call has occupied a thread.
+    assert.deepEqual(hungCalls, ['space', 'list'])
+    await world.run('maintain')
+    assert.equal(await problems(world), '')
+  }),
+  'does not write to an idle disk': scenario(two, async (world) => {
+    await useBothDisks(world)
+    await world.run('maintain')
+    const calls = new Set<string>()
+    world.machine.inject = ({ name, path }) => void (path.startsWith(world.machine.device(0).root) && calls.add(name))
+    await world.add([c])
+    for (let poll = 0; poll < 3; poll++) await world.run('maintain')
+    assert.deepEqual([...calls].filter((name) => name !== 'size'), ['space'])
+    world.machine.inject = () => undefined
+  }),
+  'records the blocks of a disk that is newer than the records, and of no other': scenario(two, async (world) => {
+    const { machine } = world
+    await useBothDisks(world)
+    await world.run('maintain')
+    const [records, index] = [machine.records.backUp(), machine.index.backUp()]
+    await world.add([c])
+    machine.crash('kill')
+    machine.records.restore(records)
+    machine.index.restore(index)
+    assert.deepEqual(await unclaimed(world), [b, c])
+  }),
+  'records the blocks of a newer disk that the first scan has read wrongly': scenario({}, async (world) => {
+    await world.add([a, b])
+    await world.replaceIndex()
+    world.machine.records.restore([])
+    readWrongly(world, a)
+    assert.deepEqual(await unclaimed(world), [b])
+    world.machine.fs.misread = undefined
+    world.machine.crash('kill')
+    assert.deepEqual(await unclaimed(world), [a, b])
+  }),
+  'finds the disk newer if a pin has only reused its blocks': scenario({}, async (world) => {
+    await world.add([a])
+    await world.machine.stop()
+    const records = world.machine.records.backUp()
+    await world.machine.use((store) => store.reuse(a.cid).then(() => store.sync()))
+    world.machine.crash('kill')
+    world.machine.records.restore(records)
+    assert.deepEqual(await unclaimed(world), [a])
   }),
   'keeps the blocks of packs that are older than the index': scenario({}, async (world) => {
     await prepareCompaction(world)

@@ -1,8 +1,8 @@
 /** A file system in memory that loses everything that POSIX and Linux allow it to lose. It outlives its processes. */
 import { basename, dirname, normalize, sep } from 'node:path'
-import type { FileSystem, OpenFile } from '../../../../../node/ipfs/packs/file-system.ts'
+import type { FileSystem, OpenFile } from '../../../../../node/ipfs/disks/file-system.ts'
 import { SimFile } from './sim-file.ts'
-import { type Dispatch, systemError, throwIfFailed, withoutFaults } from './system-calls.ts'
+import { type Dispatch, type Fault, systemError, throwIfFailed, withoutFaults } from './system-calls.ts'
 
 /** One mounted file system. Every folder on it exists. */
 export class SimDevice {
@@ -77,6 +77,10 @@ export class SimFileSystem {
   readonly devices: SimDevice[] = []
   /** Called for a use of a descriptor after its `close`, which would reach another file on a real system. */
   onMisuse: (text: string) => void = () => {}
+
+  /** While this is set, reads return a flipped bit wherever they contain these bytes. */
+  misread: Uint8Array | undefined
+  #wrongReads = 0
 
   get openFiles (): number {
     return this.devices.reduce((sum, { descriptors }) => sum + descriptors.size, 0)
@@ -153,7 +157,7 @@ export class SimFileSystem {
   #descriptor (dispatch: Dispatch, path: string, isWritable: boolean): OpenFile {
     const [device, file] = [this.deviceOf(path), this.fileAt(path)]
     const { detachments } = device
-    const call = <T>(name: string, effect: (limit: (length: number) => number) => T): Promise<T> =>
+    const call = <T>(name: string, effect: (limit: (length: number) => number, fault?: Fault) => T): Promise<T> =>
       dispatch({ name, path }, (injected) => {
         if (!device.descriptors.has(descriptor) || (name === 'write' && !isWritable)) {
           this.onMisuse(`${name} on a closed or read-only descriptor of ${path}`)
@@ -165,15 +169,20 @@ export class SimFileSystem {
         // A read fails only if it has to go to the disk.
         if (name === 'read' && fault === 'EIO') file.evict()
         throwIfFailed(fault, path)
-        return effect((length) => fault === 'short' ? Math.ceil(length / 2) : length)
+        return effect((length) => fault === 'short' ? Math.ceil(length / 2) : length, fault)
       })
     const descriptor: OpenFile = {
       read: (buffer, position) =>
-        call('read', (limit) => {
+        call('read', (limit, fault) => {
           const { bytes, badByte = -1 } = file
           const part = bytes.subarray(position, position + limit(buffer.length))
           if (badByte >= position && badByte < position + part.length) throw systemError('EIO', path)
           buffer.set(part)
+          // Consecutive wrong reads differ, as they do with a bad cable.
+          const at = fault === 'wrong' ? 7919 * ++this.#wrongReads % part.length : NaN
+          if (at >= 0) buffer[at] = (part[at] ?? 0) ^ (1 << this.#wrongReads % 7)
+          const found = this.misread === undefined ? -1 : part.indexOf(this.misread)
+          if (found >= 0) buffer[found] = (part[found] ?? 0) ^ 1
           return part.length
         }),
       write: (parts, position) =>

@@ -1,5 +1,7 @@
 /** Repeats a script with every fault at each of its system calls. */
 import assert from 'node:assert/strict'
+import { basename } from 'node:path'
+import { isCounterName } from '../../../../../node/ipfs/disks/counter.ts'
 import { errorText } from '../../../../../src/component.ts'
 import { testBlocks } from './blocks.ts'
 import { crashes, type Injection, type MachineOptions } from './machine.ts'
@@ -9,15 +11,19 @@ import { simulate, type World } from './world.ts'
 /** A crash before a call that changes nothing leaves the same state as one before the next change. */
 export function faultsOf ({ name }: Call): readonly Injection[] {
   if (name === 'write') return [...crashes, 'EIO', 'ENOSPC', 'short']
-  if (name === 'read') return ['EIO', 'short']
+  if (name === 'read') return ['EIO', 'short', 'wrong']
   if (name === 'open' || name === 'list') return ['EIO', 'EMFILE']
   return ['size', 'space', 'close', 'index read'].includes(name) ? ['EIO'] : [...crashes, 'EIO', 'ENOSPC']
 }
 
-/** Injects one fault at the next call with this name. */
+const isCounter = (path: string): boolean => isCounterName(basename(path))
+
+/** Injects one fault at the next call with this name, apart from those that advance a counter. */
 export function failNext ({ machine }: World, name: string, injection: Injection): void {
+  let isCounting = false
   machine.inject = (call) => {
-    if (call.name !== name) return undefined
+    if (call.name === 'create' || call.name === 'unlink') isCounting = call.name === 'create' && isCounter(call.path)
+    if (call.name !== name || isCounter(call.path) || (isCounting && name === 'syncFolder')) return undefined
     machine.inject = () => undefined
     return injection
   }

@@ -6,8 +6,11 @@ export interface Call {
   readonly path: string
 }
 
-/** `short` transfers only a part of the bytes, and has no effect on other calls than `read` and `write`. */
-export type Fault = 'EIO' | 'ENOSPC' | 'EMFILE' | 'short'
+/**
+ * `short` transfers only a part of the bytes of a `read` or `write`. `wrong` makes a `read` return a flipped bit. Other
+ * calls ignore both.
+ */
+export type Fault = 'EIO' | 'ENOSPC' | 'EMFILE' | 'short' | 'wrong'
 
 /** Runs `effect`, which is atomic, at some time before it resolves. For a killed process, it never runs it. */
 export type Dispatch = <T>(call: Call, effect: (fault?: Fault) => T | Promise<T>) => Promise<T>
@@ -17,5 +20,5 @@ export const withoutFaults: Dispatch = async (_call, effect) => await effect()
 export const systemError = (code: string, path: string): Error => Object.assign(new Error(`${code}: ${path}`), { code })
 
 export function throwIfFailed (fault: Fault | undefined, path: string): void {
-  if (fault !== undefined && fault !== 'short') throw systemError(fault, path)
+  if (fault !== undefined && fault !== 'short' && fault !== 'wrong') throw systemError(fault, path)
 }

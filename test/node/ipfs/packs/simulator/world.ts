@@ -3,6 +3,8 @@ import assert, { AssertionError } from 'node:assert/strict'
 import type { PackBlocks } from '../../../../../node/ipfs/packs/pack-blocks.ts'
 import { asError, errorText } from '../../../../../src/component.ts'
 import { blockKey } from '../../../../../src/ipfs/block.ts'
+import { unclaimedPrefix } from '../../../../../src/ipfs/space/unclaimed-records.ts'
+import { prefixRange } from '../../../../../src/store/store.ts'
 import { aliasesOf, recordOf, type TestBlock } from './blocks.ts'
 import { type Injection, Machine, type MachineOptions } from './machine.ts'
 import type { SimFile } from './sim-file.ts'
@@ -53,6 +55,8 @@ export class World {
   readonly machine: Machine
   /** True from a fault until the next `verify`. Operations may then fail, and blocks may be unavailable. */
   isDisturbed = false
+  /** True once a disk has been replaced with a copy, which can lack its counter. */
+  mayHaveUnclaimed = false
   readonly #blocks = new Map<string, Promised>()
   /** After any fault, a scan may revive a deleted block. */
   #hadFault = false
@@ -150,7 +154,7 @@ export class World {
     const work = async (store: PackBlocks): Promise<void> => {
       for (const { cid } of blocks) await store.delete(cid)
       for (let isPurged = !erase; !isPurged;) {
-        await store.purge()
+        await store.purgeOnly(blocks.map(({ cid, bytes }) => ({ cid, size: bytes.length })))
         isPurged = true
         for (const { cid } of blocks) if (await store.delete(cid)) isPurged = false
       }
@@ -237,14 +241,23 @@ export class World {
     this.machine.inject = () => undefined
     await this.verify()
     // A write may rely on the bytes that a failed one has left behind.
-    const open = [...this.#blocks.values()].filter(({ isDeleted, isAcknowledged }) => !isDeleted && !isAcknowledged)
+    const open = [...this.#blocks.values()].filter((of) => !of.isDeleted && (!of.isAcknowledged || of.isDamaged))
     await this.add(open.map(({ block }) => block))
     const deleted = [...this.#blocks.values()].filter(({ isDeleted }) => isDeleted)
     await this.delete(deleted.map(({ block }) => block), { erase: true })
+    // A scan may have found a block inside another one, which a collection would delete.
+    await this.machine.use(async (store) => {
+      for await (const cid of store.all()) if (!this.#blocks.has(blockKey(cid))) await store.delete(cid)
+    })
+    // This also retries the compactions that have failed.
+    await this.run('purge')
     assert.deepEqual(await this.machine.use((store) => store.problems()), [])
     await this.replaceIndex()
     this.machine.crash('power loss')
     await this.verify()
+    for await (const keys of this.machine.records.open().keys(prefixRange(unclaimedPrefix))) {
+      assert(this.mayHaveUnclaimed || keys.length === 0, 'blocks are unclaimed, although no disk was newer')
+    }
   }
 
   #noteInjection (injection: Injection): void {

@@ -1,4 +1,4 @@
-/** The system calls of the pack store. Tests replace them with a simulated file system. */
+/** The system calls on the disks of the store. Tests replace them with a simulated file system. */
 import * as fs from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { promisify } from 'node:util'
@@ -82,6 +82,12 @@ export async function withFile<T> (opening: Promise<OpenFile>, work: (file: Open
   } finally {
     await closeFile(file)
   }
+}
+
+export async function unlinkIfExists (fs: FileSystem, path: string): Promise<void> {
+  await fs.unlink(path).catch((error: unknown) => {
+    if (codeOf(error) !== 'ENOENT') throw error
+  })
 }
 
 /** Reads a range into a buffer of its own. Rejects if the file ends before the range does. */

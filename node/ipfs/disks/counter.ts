@@ -1,0 +1,178 @@
+/**
+ * Detects a disk that is newer than the pin database. Both have a counter, which advances when a pin or an upload uses
+ * the disk: first in the database, and then on the disk. A crash can therefore only leave the disk behind.
+ *
+ * counter-<id>-<number>   an empty file in the disk's folder. It needs no free block, and cannot be torn
+ * counter/<id>            the number, in the database
+ * counter/started         exists once the disks that an earlier release wrote have counters
+ */
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import { Mutex } from '../../../src/async/mutex.ts'
+import { prefixRange, type Store } from '../../../src/store/store.ts'
+import { isDiskFull } from '../disk-full.ts'
+import { closeFile, type FileSystem, unlinkIfExists } from './file-system.ts'
+
+const prefix = 'counter/'
+const startedKey = `${prefix}started`
+/** An advance waits for this multiple of the duration of the last one, which limits its share of the disk's time. */
+const pauseFactor = 20
+
+interface Count {
+  readonly id: string
+  readonly number: number
+}
+
+export const isCounterName = (name: string): boolean => name.startsWith('counter-')
+const nameOf = ({ id, number }: Count): string => `counter-${id}-${number}`
+const randomId = (): string => randomBytes(8).toString('hex')
+
+export function decodeCounterName (name: string): Count | undefined {
+  const [, id, number] = /^counter-([0-9a-f]{16})-(0|[1-9]\d{0,14})$/.exec(name) ?? []
+  return id === undefined ? undefined : { id, number: Number(number) }
+}
+
+/** Records that a disk without a counter is no longer trusted. */
+export async function startCounting (records: Store): Promise<void> {
+  await records.batch([{ type: 'put', key: startedKey, value: new Uint8Array() }], { sync: true })
+}
+
+/** Like `startCounting`, but the store must also open on a full disk. The next start then tries again. */
+export async function endUpgrade (records: Store): Promise<void> {
+  await startCounting(records).catch((error: unknown) => {
+    if (!isDiskFull(error)) throw error
+  })
+}
+
+/** Returns true for the database of an earlier release. Call it before anything is written to a new database. */
+export async function predatesCounters (records: Store): Promise<boolean> {
+  if (await records.has(startedKey)) return false
+  for await (const keys of records.keys({ limit: 1 })) if (keys.length > 0) return true
+  await startCounting(records)
+  return false
+}
+
+/** Makes every disk count as newer, because the database may have lost records. */
+export async function forgetCounters (records: Store): Promise<void> {
+  for await (const keys of records.keys(prefixRange(prefix))) {
+    await records.batch(keys.filter((key) => key !== startedKey).map((key) => ({ type: 'del', key })))
+  }
+  await startCounting(records)
+}
+
+/** Gives the disk of another store a counter that no database knows. */
+export async function markAdopted (fs: FileSystem, folder: string): Promise<void> {
+  await closeFile(await fs.open(join(folder, nameOf({ id: randomId(), number: 0 })), 'create'))
+  await fs.syncFolder(folder)
+}
+
+export interface CounterComponents {
+  readonly folder: string
+  readonly fs: FileSystem
+  readonly records: Store
+  /** Returns a monotonic time in ms. */
+  readonly now: () => number
+  /** Returns 16 hexadecimal digits. @default random ones */
+  readonly newId?: (() => string) | undefined
+}
+
+/** A disk is `newer` whenever the database cannot show that it knows the disk's content. */
+export type DiskAge = 'current' | 'older' | 'newer'
+
+export class DiskCounter {
+  readonly #components: CounterComponents
+  readonly #mutex = new Mutex()
+  #count: Count = { id: '', number: 0 }
+  /** The counter files that may exist. */
+  #names: readonly string[] = []
+  #isSaved = false
+  #isUsed = false
+  #nextAt = -Infinity
+
+  constructor (components: CounterComponents) {
+    this.#components = components
+  }
+
+  /** False until the disk has a counter that the database knows. */
+  get isSaved (): boolean {
+    return this.#isSaved
+  }
+
+  /**
+   * Compares the counters. `names` lists the disk's folder. `onMismatch` must durably record the consequences, because
+   * the counters are equal afterwards.
+   */
+  async compare (
+    names: readonly string[],
+    isUpgrade: boolean,
+    onMismatch: (age: Exclude<DiskAge, 'current'>) => Promise<void>
+  ): Promise<void> {
+    await this.#mutex.run(async () => {
+      const found = names.filter(isCounterName)
+      const { age, count } = found.length === 0 && isUpgrade ? { age: 'current' as const } : await this.#ageOf(found)
+      if (age !== 'current') await onMismatch(age)
+      // With a new ID, every other copy of the database also finds the disk newer.
+      this.#count = count ?? { id: (this.#components.newId ?? randomId)(), number: 0 }
+      this.#names = found
+      this.#isSaved = count !== undefined
+      this.#isUsed = age !== 'current' || count === undefined
+    })
+    await this.flush()
+  }
+
+  async #ageOf (names: readonly string[]): Promise<{ readonly age: DiskAge, readonly count?: Count }> {
+    let result: { readonly age: DiskAge, readonly count?: Count } = { age: 'newer' }
+    for (const count of names.map(decodeCounterName)) {
+      const value = count && await this.#components.records.get(prefix + count.id)
+      const number = Number(/^\d{1,15}$/.exec(new TextDecoder().decode(value))?.[0])
+      if (count === undefined || !(count.number <= number)) return { age: 'newer' }
+      if (result.age === 'current') continue
+      result = { age: count.number === number ? 'current' : 'older', count: { id: count.id, number } }
+    }
+    return result
+  }
+
+  /** Records that a pin or an upload may rely on a block of this disk. */
+  use (): void {
+    this.#isUsed = true
+  }
+
+  /** Advances the counter of a disk that was used, unless that has just happened. Never rejects. */
+  async advanceIfDue (): Promise<void> {
+    if (!this.#isUsed || this.#components.now() < this.#nextAt) return
+    this.#nextAt = Infinity
+    // The disk stays in use, so that `flush` also covers the pin records that follow.
+    await this.#advance()
+  }
+
+  /** Advances the counter of a disk that was used since the last call. Never rejects. */
+  async flush (): Promise<void> {
+    if (!this.#isUsed) return
+    this.#isUsed = false
+    await this.#advance()
+  }
+
+  async #advance (): Promise<void> {
+    const { folder, fs, records, now } = this.#components
+    await this.#mutex.run(async () => {
+      const startedAt = now()
+      const { id, number } = this.#count = { id: this.#count.id, number: this.#count.number + 1 }
+      const [name, outdated] = [nameOf(this.#count), this.#names]
+      try {
+        await records.batch([{ type: 'put', key: prefix + id, value: Buffer.from(String(number)) }], { sync: true })
+        await closeFile(await fs.open(join(folder, name), 'create'))
+        this.#names = [...outdated, name]
+        await fs.syncFolder(folder)
+        this.#isSaved = true
+        for (const old of outdated) await unlinkIfExists(fs, join(folder, old))
+        // After a power loss, the counter of another database must not return.
+        if (outdated.some((old) => decodeCounterName(old)?.id !== id)) await fs.syncFolder(folder)
+        this.#names = [name]
+      } catch {
+        // A disk that is full or read-only must stay readable. The next call tries again.
+        this.#isUsed = true
+      }
+      this.#nextAt = now() + pauseFactor * (now() - startedAt)
+    })
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * The blocks whose last read failed, or returned wrong bytes. They count as missing, but keep their bytes, because the
+ * fault may be in a cable or in memory. The list is stored, so that a restart does not make them count again.
+ *
+ * damaged/<block key>   the pack or the folder that holds the block
+ */
+import { backoffTime } from '../../../src/async/backoff.ts'
+import { plural } from '../../../src/encoding/counts.ts'
+import { isBlockKey } from '../../../src/ipfs/block-key.ts'
+import { prefixRange, type Store } from '../../../src/store/store.ts'
+
+const prefix = 'damaged/'
+
+/** Returns the time in ms until damage is read again. */
+export const rereadDelay = (attempts: number): number => backoffTime(attempts, 5000, 86_400_000)
+
+export const damageProblem = (count: number, folder: string): string =>
+  `${plural(count, 'block')} in ${folder} cannot be read correctly. The peer keeps reading, and asks other peers for `
+  + 'copies. Check the disk, and run "pinswarm ipfs verify" to list the affected files'
+
+export interface DamagedBlocksComponents {
+  /** @default the list is lost at a restart */
+  readonly records: Store | undefined
+  /** Returns a monotonic time in ms. */
+  readonly now: () => number
+  /** Receives the new number of damaged blocks in a place. */
+  readonly onCount?: ((place: string, count: number) => void) | undefined
+}
+
+interface Damage {
+  readonly place: string
+  attempts: number
+  readAt: number
+}
+
+export class DamagedBlocks {
+  readonly #components: DamagedBlocksComponents
+  readonly #blocks = new Map<string, Damage>()
+  readonly #counts = new Map<string, number>()
+
+  constructor (components: DamagedBlocksComponents) {
+    this.#components = components
+  }
+
+  get size (): number {
+    return this.#blocks.size
+  }
+
+  has (key: string): boolean {
+    return this.#blocks.has(key)
+  }
+
+  async load (): Promise<void> {
+    for await (const chunk of this.#components.records?.entries(prefixRange(prefix)) ?? []) {
+      for (const [name, value] of chunk) {
+        const key = name.slice(prefix.length)
+        if (isBlockKey(key)) this.#set(key, { place: new TextDecoder().decode(value), attempts: 0, readAt: -Infinity })
+      }
+    }
+  }
+
+  /** Never rejects. A block that cannot be recorded is found again by the next read. */
+  async add (key: string, place: string): Promise<void> {
+    const { records, now } = this.#components
+    if (this.#blocks.get(key)?.place === place) return
+    this.#set(key, { place, attempts: 1, readAt: now() + rereadDelay(1) })
+    await records?.batch([{ type: 'put', key: prefix + key, value: Buffer.from(place) }]).catch(() => {})
+  }
+
+  /** Returns true if the block was listed. Never rejects. */
+  async delete (key: string): Promise<boolean> {
+    if (!this.#blocks.has(key)) return false
+    this.#set(key, undefined)
+    await this.#components.records?.batch([{ type: 'del', key: prefix + key }]).catch(() => {})
+    return true
+  }
+
+  /** Yields the blocks that should be read again now. */
+  *due (): Generator<string> {
+    const { now } = this.#components
+    for (const [key, damage] of this.#blocks) {
+      if (damage.readAt > now()) continue
+      damage.readAt = now() + rereadDelay(++damage.attempts)
+      yield key
+    }
+  }
+
+  #set (key: string, damage: Damage | undefined): void {
+    const before = this.#blocks.get(key)
+    if (damage === undefined) this.#blocks.delete(key)
+    else this.#blocks.set(key, damage)
+    if (before !== undefined) this.#count(before.place, -1)
+    if (damage !== undefined) this.#count(damage.place, 1)
+  }
+
+  #count (place: string, change: number): void {
+    const count = (this.#counts.get(place) ?? 0) + change
+    if (count === 0) this.#counts.delete(place)
+    else this.#counts.set(place, count)
+    this.#components.onCount?.(place, count)
+  }
+}

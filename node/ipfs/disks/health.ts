@@ -1,0 +1,113 @@
+/** Notices that the writes to one folder fail, or that its disk hangs. */
+import { startTimer } from '../../../src/async/signals.ts'
+import { type Clock, errorText } from '../../../src/component.ts'
+import { codeOf, lacksDescriptors } from '../../system/files.ts'
+import { isDiskFull } from '../disk-full.ts'
+
+export interface CallOptions {
+  /** Whether a failure of the call shows that the disk is not writable. @default false */
+  readonly isWrite?: boolean | undefined
+  /** Whether the caller keeps waiting for a call that hangs, because it cannot be abandoned safely. @default false */
+  readonly isAwaited?: boolean | undefined
+}
+
+interface Call {
+  readonly name: string
+  readonly abandon: () => void
+  seconds: number
+}
+
+/** A sleeping disk takes up to 25 s to start, and a slow one can take longer than that to sync. */
+const hangSeconds = (name: string): number => name.startsWith('sync') ? 60 : 30
+const remedy = 'Check the disk. It is used again as soon as it works'
+
+export const notWritable = (folder: string, cause: unknown): Error =>
+  new Error(`${folder} is not writable (${codeOf(cause) ?? errorText(cause)}). ${remedy}`, { cause })
+
+const concernsDisk = (error: unknown): boolean =>
+  !isDiskFull(error) && !lacksDescriptors(error) && !['ENOENT', 'EEXIST'].includes(codeOf(error) ?? '')
+
+export class DiskHealth {
+  readonly #folder: string
+  readonly #clock: Clock
+  readonly #running = new Set<Call>()
+  readonly #hung = new Set<Call>()
+  #writeFailure: Error | undefined
+  #probe: Promise<void> | undefined
+  #stopTimer: (() => void) | undefined
+
+  constructor (folder: string, clock: Clock) {
+    this.#folder = folder
+    this.#clock = clock
+  }
+
+  /** Set from a failed write until a probe succeeds, and while a call hangs. */
+  get failure (): Error | undefined {
+    return this.#hung.size > 0 ? this.#hangError() : this.#writeFailure
+  }
+
+  /** True if a call has been running for more than a second. */
+  get isSlow (): boolean {
+    return [...this.#running].some(({ seconds }) => seconds > 1)
+  }
+
+  /**
+   * Runs a call, and rejects if it hangs. A hung call occupies a thread until it returns, so further writes, and calls
+   * with the same name, are rejected meanwhile.
+   */
+  async run<T> (
+    name: string,
+    work: () => Promise<T>,
+    { isWrite = false, isAwaited = false }: CallOptions = {}
+  ): Promise<T> {
+    for (const hung of this.#hung) if (!isAwaited && (isWrite || hung.name === name)) throw this.#hangError()
+    const { promise, resolve, reject } = Promise.withResolvers<T>()
+    const call = { name, seconds: 0, abandon: () => isAwaited ? undefined : reject(this.#hangError()) }
+    const working = work()
+    this.#running.add(call)
+    this.#stopTimer ??= startTimer(this.#clock, 1000, this.#tick)
+    const end = (): void => {
+      this.#running.delete(call)
+      this.#hung.delete(call)
+    }
+    working.then((result) => {
+      end()
+      resolve(result)
+    }, (error: unknown) => {
+      end()
+      if (isWrite && concernsDisk(error)) this.#writeFailure = notWritable(this.#folder, error)
+      reject(error)
+    })
+    return await promise
+  }
+
+  /** After a failed write, runs a test write, and ends the failure unless that fails too. Never rejects. */
+  async probe (write: () => Promise<void>): Promise<void> {
+    const failure = this.#writeFailure
+    if (failure === undefined || this.#hung.size > 0) return
+    await (this.#probe ??= write().then(() => true, isDiskFull).then((works) => {
+      if (works && this.#writeFailure === failure) this.#writeFailure = undefined
+      this.#probe = undefined
+    }))
+  }
+
+  close (): void {
+    this.#stopTimer?.()
+    this.#stopTimer = undefined
+  }
+
+  /** Counts ticks instead of reading the clock, so that a suspended process does not blame its disks. */
+  readonly #tick = (): void => {
+    for (const call of this.#running) {
+      if (++call.seconds <= hangSeconds(call.name)) continue
+      this.#running.delete(call)
+      this.#hung.add(call)
+      call.abandon()
+    }
+    this.#stopTimer = this.#running.size === 0 ? undefined : startTimer(this.#clock, 1000, this.#tick)
+  }
+
+  #hangError (): Error {
+    return new Error(`${this.#folder} does not respond. ${remedy}`)
+  }
+}

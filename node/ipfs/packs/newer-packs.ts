@@ -1,0 +1,68 @@
+/**
+ * The packs of a disk that was newer than the pin database, until all of their blocks are recorded as unclaimed.
+ * Flagging packs is immediate, whereas finding their blocks can take a scan of hours.
+ *
+ * newer/<pack>   a flag in the pin database
+ */
+import { addUnclaimed } from '../../../src/ipfs/space/unclaimed-records.ts'
+import { prefixRange, type Store } from '../../../src/store/store.ts'
+import type { Keyed, PackIndex } from './pack-index.ts'
+import type { Pack } from './pack.ts'
+
+const prefix = 'newer/'
+
+export class NewerPacks {
+  readonly #records: Store | undefined
+  readonly #flagged = new Set<string>()
+  /** The flagged packs whose entries have not been recorded yet. */
+  readonly #pending = new Set<string>()
+
+  constructor (records: Store | undefined) {
+    this.#records = records
+  }
+
+  /** True while a block may be unclaimed without having a record. */
+  get isPending (): boolean {
+    return this.#pending.size > 0
+  }
+
+  async load (): Promise<void> {
+    for await (const keys of this.#records?.keys(prefixRange(prefix)) ?? []) {
+      this.#add(keys.map((key) => key.slice(prefix.length)))
+    }
+  }
+
+  async flag (ids: readonly string[]): Promise<void> {
+    const value = new Uint8Array()
+    await this.#records?.batch(ids.map((id) => ({ type: 'put', key: prefix + id, value })), { sync: true })
+    this.#add(ids)
+  }
+
+  /** Records the blocks that lie in flagged packs. A scan calls it before it gives them entries. */
+  async record (blocks: readonly Keyed[], packs = this.#flagged): Promise<void> {
+    const keys = blocks.flatMap(({ key, entry }) => packs.has(entry.pack) ? key : [])
+    if (this.#records !== undefined && keys.length > 0) await addUnclaimed(this.#records, keys)
+  }
+
+  /** Records the blocks that the index already knows. */
+  async recordIndexed (index: PackIndex, signal: AbortSignal): Promise<void> {
+    if (!this.isPending) return
+    const packs = new Set(this.#pending)
+    for await (const chunk of index.entries(signal)) await this.record(chunk, packs)
+    for (const id of packs) this.#pending.delete(id)
+  }
+
+  /** Removes the flag of a pack in which no scan can find further blocks. */
+  async unflag ({ id }: Pack): Promise<void> {
+    if (!this.#flagged.has(id) || this.#pending.has(id)) return
+    await this.#records?.batch([{ type: 'del', key: prefix + id }])
+    this.#flagged.delete(id)
+  }
+
+  #add (ids: readonly string[]): void {
+    for (const id of ids) {
+      this.#flagged.add(id)
+      this.#pending.add(id)
+    }
+  }
+}

@@ -1,0 +1,57 @@
+/** The locks of the disks that one open store uses. */
+import { within } from '../../../src/async/signals.ts'
+import { systemClock } from '../../../src/component.ts'
+import { DiskLock } from '../disks/lock.ts'
+import { storeCommand } from './layout.ts'
+import { WrongDiskError } from './store-id.ts'
+
+/** The time in ms for which the release of a lock waits for a disk that hangs. */
+const releaseTimeout = 5000
+
+export const lockedDisk = (peer: string, folder: string): WrongDiskError =>
+  new WrongDiskError(
+    `another process uses ${folder}, such as a copy of this peer. Stop one of them. If this peer is the copy and has `
+      + `other disks, you can run \`${storeCommand(peer)} disk forget "${folder}"\``
+  )
+
+export class DiskLocks {
+  /** The folders whose locks another process has. */
+  readonly taken = new Set<string>()
+  readonly #peer: string
+  readonly #locks = new Map<string, DiskLock>()
+  #isClosed = false
+
+  constructor (peer: string) {
+    this.#peer = peer
+  }
+
+  /** Runs the check of a disk, and locks the disk while it passes. Throws WrongDiskError if another process has it. */
+  async check (folder: string, check: () => Promise<void>): Promise<void> {
+    const lock = this.#locks.get(folder) ?? new DiskLock(folder)
+    this.#locks.set(folder, lock)
+    await check().catch(async (error: unknown) => {
+      if (error instanceof WrongDiskError) await lock.release()
+      throw error
+    })
+    // A check that hung can return after the store has closed.
+    if (this.#isClosed || this.#locks.get(folder) !== lock) throw new Error(`${folder} is no longer used`)
+    if (await lock.hold()) return void this.taken.delete(folder)
+    this.taken.add(folder)
+    throw lockedDisk(this.#peer, folder)
+  }
+
+  /** Releases the locks of all other folders. Never rejects. */
+  async keep (folders: readonly string[]): Promise<void> {
+    await Promise.all([...this.#locks].map(async ([folder, lock]) => {
+      if (folders.includes(folder)) return
+      this.#locks.delete(folder)
+      this.taken.delete(folder)
+      await within(systemClock, releaseTimeout, {}, async () => await lock.release()).catch(() => {})
+    }))
+  }
+
+  async close (): Promise<void> {
+    this.#isClosed = true
+    await this.keep([])
+  }
+}
