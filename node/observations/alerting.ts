@@ -3,9 +3,11 @@ import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { Config } from '../../src/config/config.ts'
 import { Alerting } from '../../src/history/alerting.ts'
 import type { History } from '../../src/history/history.ts'
+import { machineName } from '../../src/history/machines.ts'
 import type { ProblemSources } from '../../src/history/problems.ts'
 import { maxResponseLength } from '../../src/history/webhook-reason.ts'
 import type { WebhookComponents } from '../../src/history/webhook.ts'
+import { unclaimedProblem } from '../../src/ipfs/space/errors.ts'
 import { proxiedFetch } from '../http/proxied-fetch.ts'
 
 async function startOf (body: AsyncIterable<Uint8Array>): Promise<string> {
@@ -32,13 +34,17 @@ export const serverAlerting = (
   history: History,
   gateway: Required<Pick<ProblemSources, 'unservedSites'>>,
   config: () => Config,
-  sources: Pick<ProblemSources, 'divergence' | 'diskProblems' | 'unclaimed'>
+  sources: Pick<ProblemSources, 'divergence' | 'diskProblems'>
 ): Alerting =>
   new Alerting({
     ...peer.context,
     history,
     events: peer,
     ...sources,
+    unclaimed: () => {
+      const { self, options, connector } = peer.context
+      return unclaimedProblem(machineName(self, options.peername), connector.unclaimedBytes())
+    },
     members: () => peer.members(),
     ignoredChanges: () => peer.ignoredChanges,
     unservedSites: async (options) => await gateway.unservedSites(options),

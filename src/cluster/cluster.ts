@@ -90,6 +90,8 @@ export interface Cluster {
   pinErase?: PinEditing['pinErase']
   /** Lists or drops the pins of the embedded store that are not in the pinset. */
   orphanedPins?: PinEditing['orphanedPins']
+  /** Handles unclaimed and lost content. @internal */
+  recovery?: PinEditing['recovery']
   /** Reads content for a backup, and restores it from one. */
   backup?: PinEditing['backup']
   /** Reads and publishes names. A peer without a pin editor lacks it. */

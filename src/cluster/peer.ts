@@ -194,6 +194,10 @@ export class ClusterPeer implements Peer {
   get pinErase (): Cluster['pinErase'] {
     return this.#parts.editor?.pinErase
   }
+  /** @internal */
+  get recovery (): Cluster['recovery'] {
+    return this.#parts.editor?.recovery
+  }
   get orphanedPins (): Cluster['orphanedPins'] {
     return this.#parts.editor?.orphanedPins
   }

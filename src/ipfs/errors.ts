@@ -40,12 +40,14 @@ export class UnsupportedCodecError extends Error {
 export class UnreadablePinError extends Error {
   override name = 'UnreadablePinError'
   readonly errorCode?: ErrorCode = 'gc_refused'
-  constructor (pin: CID, cause: unknown) {
-    super(
-      `garbage collection deleted nothing because pin ${pin} is unreadable: ${errorText(cause)}; `
-        + 'add its content again, start a peer that has it, or remove the pin',
-      { cause }
-    )
+  constructor (
+    pin: CID,
+    cause: unknown,
+    remedy = 'add its content again, start a peer that has it, or remove the pin'
+  ) {
+    super(`garbage collection deleted nothing because pin ${pin} is unreadable: ${errorText(cause)}; ${remedy}`, {
+      cause
+    })
   }
 }
 

@@ -3,6 +3,8 @@
  * missing methods, so no other code tests whether a method exists.
  */
 import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../component.ts'
+import type { UnclaimedRoot } from '../pin/editing.ts'
 import { cidKey } from '../pin/keys.ts'
 import { cautiousProperties, type StatedProperties, statedProperties } from './connector-properties.ts'
 import { checkDag, hashingReader } from './dag/check-dag.ts'
@@ -29,6 +31,14 @@ export interface ConnectorProperties extends StatedProperties {
  */
 interface BuiltInMethods {
   readonly onIncomplete: IncompletePinSource['onIncomplete']
+  /** Looks for blocks that have returned unnoticed. */
+  readonly findBlocks: (options: AbortOptions) => Promise<void>
+  readonly unclaimedBytes: () => number
+  readonly unclaimed: (options: AbortOptions) => AsyncIterable<UnclaimedRoot>
+  /** Turns the unclaimed blocks into garbage. */
+  readonly releaseUnclaimed: (options: AbortOptions) => Promise<void>
+  /** Gives up the blocks of a pin that no peer has, and returns their paths. */
+  readonly acceptLoss: (root: CID, options: AbortOptions) => Promise<readonly string[]>
 }
 
 type Method<Name extends keyof IpfsConnector> = NonNullable<IpfsConnector[Name]>
@@ -130,6 +140,13 @@ export function peerConnector (ipfs: Candidate): PeerConnector {
     clearDamage: (root) => ipfs.markDamaged?.(root, undefined),
 
     onIncomplete: (listener) => builtIn.onIncomplete?.(listener),
+    findBlocks: async (options) => await builtIn.findBlocks?.(options),
+    unclaimedBytes: () => builtIn.unclaimedBytes?.() ?? 0,
+    async *unclaimed (options) {
+      yield* builtIn.unclaimed?.(options) ?? []
+    },
+    releaseUnclaimed: async (options) => await builtIn.releaseUnclaimed?.(options),
+    acceptLoss: async (...args) => await (builtIn.acceptLoss?.(...args) ?? unsupported('keep a part of a pin')),
 
     // Programs receive this object as an `IpfsConnector`, in `PeerContext`.
     markLost: ipfs.markLost?.bind(ipfs),

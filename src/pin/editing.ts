@@ -130,7 +130,41 @@ export interface BackupAccess {
   readonly pinImport: (request: PinImport, options?: AbortOptions) => Promise<ImportResult>
 }
 
+/** Content of the embedded store that no record explains. @internal */
+export interface UnclaimedRoot {
+  readonly cid: CID
+  /** The bytes of its stored blocks. */
+  readonly size: number
+  /** True if no block is missing. */
+  readonly isComplete: boolean
+}
+
+/** The result of accepting a loss on one server. @internal */
+export interface AcceptedLoss {
+  readonly peer: string
+  readonly name: string
+  readonly paths: readonly string[]
+  readonly error?: string | undefined
+}
+
+/** @internal */
+export interface ForceOptions extends AbortOptions {
+  /** Proceeds although a peer that is offline, or changes that are missing, may show that this is wrong. @default false */
+  readonly force?: boolean | undefined
+}
+
+/** @internal */
+export interface Recovery {
+  readonly unclaimed: (options: AbortOptions) => AsyncIterable<UnclaimedRoot>
+  /** Turns this peer's unclaimed blocks into garbage. */
+  readonly releaseUnclaimed: (options: ForceOptions) => Promise<void>
+  /** Gives up the lost blocks of a pin on all online servers. Yields those that had any, or that failed. */
+  readonly acceptLoss: (cid: CID, options: ForceOptions) => AsyncIterable<AcceptedLoss>
+}
+
 export interface PinEditing {
+  /** @internal */
+  readonly recovery?: Recovery | undefined
   /** Reads content for a backup, and restores it from one. */
   readonly backup?: BackupAccess | undefined
   /**

@@ -70,6 +70,8 @@ const publishPart = struct<PublishPart>('PublishPart', { json: ['j', str], data:
 const publishReply = struct<PublishReply>('PublishReply', { outcome: ['o', str], versions: ['v', list(str)] })
 
 export const maxErased = 1024
+/** The most paths in the response to `IPFSConnector.AcceptLoss`. */
+export const maxLostPaths = 1000
 export const maxGaps = 1024
 export const maxHeads = 1024
 export const maxDrainRecords = 1024
@@ -137,6 +139,7 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'IPFSConnector.Erase': method('unary', list(list(dagRoot), maxErased), list(str, maxErased), {
     maxArgument: 8 * mib
   }),
+  'IPFSConnector.AcceptLoss': method('unary', cid, list(str, maxLostPaths), { maxReply: 8 * mib }),
   'IPFSConnector.RepoStat': method('unary', empty, repoStat),
   'IPFSConnector.SwarmPeers': method('unary', empty, list(peerId)),
   'Names.Ready': method('unary', empty, empty),

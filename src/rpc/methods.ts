@@ -129,6 +129,8 @@ export interface RpcMethods {
   'IPFSConnector.HasContent': Unary<readonly DagRoot[], readonly string[]>
   /** pinswarm servers only: erases removed content, each given as its root and parts, and returns the state of each. */
   'IPFSConnector.Erase': Unary<ReadonlyArray<readonly DagRoot[]>, readonly string[]>
+  /** pinswarm servers only: gives up the blocks of a pin that no peer has, and returns their paths. */
+  'IPFSConnector.AcceptLoss': Unary<CID, readonly string[]>
   'IPFSConnector.RepoStat': Unary<Empty, RepoStat>
   'IPFSConnector.SwarmPeers': Unary<Empty, readonly PeerId[]>
   /** pinswarm servers only, like all `Names` methods: fails unless the callee can change names now. */
@@ -237,6 +239,7 @@ export const rpcPolicy = {
   'IPFSConnector.BlockStream': 'trusted',
   'IPFSConnector.HasContent': 'trusted',
   'IPFSConnector.Erase': 'trusted',
+  'IPFSConnector.AcceptLoss': 'trusted',
   'IPFSConnector.RepoStat': 'trusted',
   'IPFSConnector.SwarmPeers': 'trusted',
   'Names.Ready': 'trusted',

@@ -95,6 +95,10 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           'Delete the content of removed pins now',
           async () => (await import('./commands/pin/erase.ts')).pinErase
         ),
+        'accept-loss': lazy(
+          'Give up the lost blocks of a pin, and keep the rest',
+          async () => (await import('./commands/pin/accept-loss.ts')).pinAcceptLoss
+        ),
         import: lazy(
           'Import the pins of a pinning service',
           async () => (await import('./commands/pin/import.ts')).pinImport
@@ -182,6 +186,10 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
         verify: lazy(
           'Find and repair lost or damaged pins',
           async () => (await import('./commands/ipfs-verify.ts')).ipfsVerify
+        ),
+        unclaimed: lazy(
+          'List stored content that no record explains',
+          async () => (await import('./commands/ipfs-unclaimed.ts')).ipfsUnclaimed
         )
       }
     },

@@ -7,7 +7,16 @@ import type { CtlContext } from './command.ts'
 import { UsageError } from './command.ts'
 import { countBar, isInteractive, statusLine } from './progress.ts'
 
-/** Explains the 404 response of a peer that lacks the routes. */
+/** Rethrows an error, and explains the 404 response of a peer that lacks the routes. */
+export function explainUnsupported (cause: unknown, action: string): never {
+  if (!(cause instanceof Error && 'code' in cause && cause.code === 404)) throw cause
+  throw new UsageError(
+    `this peer cannot ${action}, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another peer`,
+    { cause }
+  )
+}
+
+/** Yields the results, with `explainUnsupported` for errors. */
 export async function* supported (
   results: AsyncIterable<JsonObject>,
   action = 'edit or restore pins'
@@ -15,11 +24,7 @@ export async function* supported (
   try {
     yield* results
   } catch (cause) {
-    if (!(cause instanceof Error && 'code' in cause && cause.code === 404)) throw cause
-    throw new UsageError(
-      `this peer cannot ${action}, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another peer`,
-      { cause }
-    )
+    explainUnsupported(cause, action)
   }
 }
 

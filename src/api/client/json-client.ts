@@ -12,7 +12,7 @@ import { basicAuthHeader } from '../../encoding/basic-auth.ts'
 import { percentEncode } from '../../encoding/file-names.ts'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asList, asObject, asText } from '../../encoding/go/json.ts'
-import type { OrphanOptions, PinEdit } from '../../pin/editing.ts'
+import type { ForceOptions, OrphanOptions, PinEdit } from '../../pin/editing.ts'
 import type { Identifier, PinRequest } from '../../pin/pin.ts'
 import { editingApi } from '../definitions/editing.ts'
 import { healthApi } from '../definitions/health.ts'
@@ -275,6 +275,18 @@ export class JsonClient {
   }
   orphanedPins ({ drop = false, signal }: OrphanOptions = {}): AsyncGenerator<JsonObject> {
     return this.#stream(...requestOf(editingApi.orphans, { drop }), { signal })
+  }
+  /** @internal */
+  unclaimed ({ signal }: AbortOptions = {}): AsyncGenerator<JsonObject> {
+    return this.#stream(...requestOf(editingApi.unclaimed, {}), { signal })
+  }
+  /** @internal */
+  async releaseUnclaimed ({ force = false, signal }: ForceOptions = {}): Promise<void> {
+    await this.request(...requestOf(editingApi.releaseUnclaimed, { force }), { signal })
+  }
+  /** @internal */
+  acceptLoss (cid: Identifier, { force = false, signal }: ForceOptions = {}): AsyncGenerator<JsonObject> {
+    return this.#stream(...requestOf(editingApi.acceptLoss, { force }), { signal, json: { cid: cid.toString() } })
   }
   async allocation (cid: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
     return await this.#value('GET', `/allocations/${encodeURIComponent(cid.toString())}`, options)

@@ -149,5 +149,45 @@ export const editingApi = define({
     description: 'The response starts at once, and has empty lines while it waits.',
     returns: 'the pins',
     failures: { 400: 'invalid parameter', 404: unsupported }
+  }),
+  unclaimed: route('GET', '/ipfs/unclaimed', ['admin'], {
+    lines: struct({
+      cid,
+      size: integer.about('the bytes of its stored blocks'),
+      complete: boolean.about('no block is missing')
+    }).about({ title: 'UnclaimedRoot' })
+  }).about({
+    summary: "List the roots of the unclaimed content in this peer's embedded store",
+    description: 'The response starts at once, and has empty lines while it waits.',
+    returns: 'the roots',
+    failures: { 404: unsupported }
+  }),
+  releaseUnclaimed: route('DELETE', '/ipfs/unclaimed', ['admin'], {
+    query: { force: flag.about('`true`: also if the pinset is not synchronized') }
+  }).about({
+    summary: 'Turn the unclaimed content of this peer into garbage, which the next collection deletes',
+    returns: 'the content is no longer unclaimed',
+    failures: {
+      400: 'invalid parameter',
+      404: unsupported,
+      500: 'the pinset is not synchronized, or a disk is missing'
+    }
+  }),
+  acceptLoss: route('POST', '/pinset/accept-loss', ['admin'], {
+    query: { force: flag.about('`true`: also if a server that should store the pin is offline') },
+    body: struct({ cid }),
+    maxBody,
+    lines: struct({
+      peer: peerId,
+      name: text,
+      paths: listOf(text).about('up to 1000 files and folders that have lost blocks'),
+      error
+    }).about({ title: 'AcceptedLoss' })
+  }).about({
+    summary: 'Give up the blocks of a pin that no peer has, and keep the rest',
+    description: 'The response starts at once, and has empty lines while it waits.',
+    returns: 'the servers that had lost blocks, or that failed',
+    body: 'the CID of the pin',
+    failures: { 400: 'invalid body or parameter', 404: unsupported }
   })
 })

@@ -4,7 +4,7 @@ import { mapped } from '../../async/mapped.ts'
 import { parseDuration } from '../../encoding/go/duration.ts'
 import { parseGoTime } from '../../encoding/go/time.ts'
 import type { Codec } from '../../encoding/json-codec.ts'
-import type { EditResult, RemovedSelection, RestoreResult } from '../../pin/editing.ts'
+import type { EditResult, Recovery, RemovedSelection, RestoreResult } from '../../pin/editing.ts'
 import { pinToJson } from '../../pin/pin-json.ts'
 import { editingApi } from '../definitions/editing.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
@@ -55,6 +55,11 @@ const slowListing = <T>(
 ): ApiResponse =>
   streamed(request, withKeepAlive(mapped(results, (result) => `${JSON.stringify(line.encode(result))}\n`), clock))
 
+function recoveryOf ({ cluster: { recovery } }: RouteContext): Recovery {
+  if (recovery === undefined) throw unsupported()
+  return recovery
+}
+
 export const editingRoutes: readonly RestRoute[] = [
   handle(editingApi.pinSet, ({ cluster, request: { signal }, query, clock }, input) => {
     if (cluster.pinSet === undefined) throw unsupported()
@@ -92,5 +97,20 @@ export const editingRoutes: readonly RestRoute[] = [
     if (cluster.orphanedPins === undefined) throw unsupported()
     const results = mapped(cluster.orphanedPins({ drop, signal }), (cid) => ({ cid: cid.toString() }))
     return slowListing(context, editingApi.orphans.lines, results)
+  }),
+  handle(editingApi.unclaimed, (context) => {
+    const roots = mapped(
+      recoveryOf(context).unclaimed({ signal: context.request.signal }),
+      ({ cid, size, isComplete }) => ({ cid: cid.toString(), size, complete: isComplete })
+    )
+    return slowListing(context, editingApi.unclaimed.lines, roots)
+  }),
+  handle(editingApi.releaseUnclaimed, async (context, { force }) => {
+    await recoveryOf(context).releaseUnclaimed({ force, signal: context.request.signal })
+  }),
+  handle(editingApi.acceptLoss, (context, { force, body }) => {
+    const cid = orBadRequest(() => cidOf(body.cid, 'cid'), (reason) => reason)
+    const results = recoveryOf(context).acceptLoss(cid, { force, signal: context.request.signal })
+    return slowListing(context, editingApi.acceptLoss.lines, results)
   })
 ]

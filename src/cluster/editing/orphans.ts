@@ -14,7 +14,7 @@ import { hasAllChanges, inChunks } from './bulk.ts'
 import { unpinNow } from './local-unpin.ts'
 
 /** Returns the reason why the pinset may be incomplete, if there is one. */
-async function doubtOf (components: PinEditorComponents, abort: AbortOptions): Promise<string | undefined> {
+export async function doubtOf (components: PinEditorComponents, abort: AbortOptions): Promise<string | undefined> {
   const { self, consensus, members } = components
   const isCurrent = await hasAllChanges(components, abort)
   const progress = progressOfPeer(components)

@@ -2,6 +2,7 @@
 import { TaskGroup } from '../../async/task-group.ts'
 import { errorText } from '../../component.ts'
 import { timingFor } from '../../replication/timing.ts'
+import { maxLostPaths } from '../../rpc/method-schemas.ts'
 import type { PinEditorFactory } from '../components.ts'
 import { clockLead } from '../members/clock-skew.ts'
 import { eraseHere } from './erase-here.ts'
@@ -14,6 +15,7 @@ import { nameService } from './names/service.ts'
 import { orphanedPins } from './orphans.ts'
 import { importPin } from './pin-import.ts'
 import { setPins } from './pin-set.ts'
+import { recovery } from './recovery.ts'
 import { RemovalLog, type RemovalLogOptions } from './removal-log.ts'
 import { removedPins, restorePins } from './restore.ts'
 import { localContent } from './stored-content.ts'
@@ -64,13 +66,15 @@ export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): 
     hasContent: async (roots, abort) => await localContent(peer, roots, abort),
     handlers: {
       ...names && nameHandlers(peer, names),
-      'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call)
+      'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call),
+      'IPFSConnector.AcceptLoss': async (cid, call) => (await connector.acceptLoss(cid, call)).slice(0, maxLostPaths)
     },
     backup: upload && {
       block: async (root, cid, abort) => await connector.blockGet(cid, { ...abort, root }),
       pinImport: async (request, abort) => await importPin({ ...peer, upload, placement }, request, abort)
     },
     names,
+    recovery: recovery(components),
     pinErase: (cids, abort) => erasePins(components, cids, abort),
     orphanedPins: (orphanOptions) => orphanedPins(components, orphanOptions),
     pinSet: (pins, edit, editOptions) => setPins(components, pins, edit, editOptions),

@@ -148,6 +148,7 @@ class Verification {
     try {
       // Fail early if IPFS is unreachable, instead of reporting the same error for every pin.
       await connector.id({ signal: this.#signal })
+      if (this.#only === undefined) await connector.findBlocks({ signal: this.#signal })
       const pins = this.#only === undefined
         ? pinset.pins({ signal: this.#signal })
         : [await pinset.get(this.#only) ?? []].flat()

@@ -1,9 +1,12 @@
 /** Garbage collection of the embedded store: mark and sweep, while pins and uploads continue. */
+import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../async/concurrently.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
+import { replacing } from '../../collections/override-methods.ts'
 import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
+import { printable } from '../../encoding/printable.ts'
 import { errorCodeOf } from '../../error-codes.ts'
 import { blockKey, mayHaveLinks } from '../block.ts'
 import { checkDag } from '../dag/check-dag.ts'
@@ -13,6 +16,7 @@ import type { RepoGcKey } from '../ipfs.ts'
 import type { AppRecords } from './app-records.ts'
 import { type BlockStorage, existenceReader, linksOnly, localBlock } from './block-storage.ts'
 import type { GcGuard, Sweep } from './gc-guard.ts'
+import { findLosses, type LostBlock, pathsOf } from './lost-blocks.ts'
 import type { PinRecord, PinRecords } from './pin-records.ts'
 
 export interface GcComponents {
@@ -34,6 +38,19 @@ export interface GcComponents {
    */
   readonly fetch: (cid: CID, options: AbortOptions) => Promise<Uint8Array>
   readonly markIncomplete: (cid: CID, reason: string) => Promise<unknown>
+  /** Only a server has these. */
+  readonly recovery?: GcRecovery | undefined
+}
+
+/** What a collection must know about earlier damage. */
+export interface GcRecovery {
+  /** Returns true if the owner has accepted the loss of this block of a pin. */
+  readonly isAccepted: (root: CID, block: CID) => boolean
+  /** Returns true while a damaged block outside of pins stops collections, because its next read may succeed. */
+  readonly isAwaited: (block: CID) => boolean
+  readonly hasUnclaimed: () => Promise<boolean>
+  /** Keeps the unclaimed blocks, apart from those that pin records have `claimed`. */
+  readonly keepUnclaimed: (sweep: Sweep, claimed: FingerprintSet, options: AbortOptions) => Promise<void>
 }
 
 export type Root = Pick<PinRecord, 'cid' | 'maxDepth'>
@@ -41,7 +58,11 @@ export type Root = Pick<PinRecord, 'cid' | 'maxDepth'>
 /** The cluster or the application, which have separate pins. */
 interface PinOwner extends Partial<Pick<GcComponents, 'markIncomplete'>> {
   readonly has: (cid: CID) => Promise<boolean>
+  readonly keep: (key: string) => void
 }
+
+/** The number of paths that an error names. */
+const shownPaths = 5
 
 /** A block cannot be deleted because it is in use. Helia's error for this case has the same name. */
 export class BlockPinnedError extends Error {
@@ -57,14 +78,15 @@ export class BlockPinnedError extends Error {
  */
 export async function* collectGarbage (components: GcComponents, options: AbortOptions): AsyncGenerator<RepoGcKey> {
   const { storage, app, guard } = components
+  const reading = { ...components, storage: linksOnly(storage) }
   await storage.audit?.(options)
   const sweep = guard.beginSweep()
   try {
     for await (const key of app.protectedBlocks(options)) sweep.keep(key)
     for await (const pin of components.unrecorded?.(options) ?? []) {
-      await markIfWhole(linksOnly(storage), pin, sweep, options)
+      await markIfWhole(reading, pin, sweep, options)
     }
-    await mark({ ...components, storage: linksOnly(storage) }, sweep, options)
+    await mark(reading, sweep, options)
     for await (const cid of storage.all()) {
       options.signal?.throwIfAborted()
       try {
@@ -98,20 +120,36 @@ export async function deleteUnpinned (
 
 /** Marks the blocks of all uploads, of the cluster's pins, and of the application's pins and MFS. */
 export async function mark (components: GcComponents, sweep: Sweep, options: AbortOptions): Promise<void> {
-  const { storage, records, app, uploads, awaited, depthOf, markIncomplete } = components
+  const { records, app, uploads, awaited, depthOf, markIncomplete, recovery } = components
   const markStored = async (cid: CID): Promise<void> =>
-    await visitStored(storage, { cid, maxDepth: -1 }, (block) => sweep.keep(blockKey(block)), options)
+    await visitKept(components, { cid, maxDepth: -1 }, (block) => sweep.keep(blockKey(block)), options)
   for (const upload of uploads()) {
     if (upload instanceof FingerprintSet) sweep.keepAll(upload)
     else await markStored(upload)
   }
   await forEachConcurrently(awaited(), 8, async (cid) => {
-    await markIfWhole(storage, { cid, maxDepth: await depthOf(cid, options) }, sweep, options)
+    await markIfWhole(components, { cid, maxDepth: await depthOf(cid, options) }, sweep, options)
   })
-  const cluster: PinOwner = { has: async (cid) => (await records.get(cid)).maxDepth !== undefined, markIncomplete }
-  for await (const record of records.all(options)) await markPin(components, cluster, record, sweep, options)
-  const application: PinOwner = { has: async (cid) => await app.pinOf(cid) !== undefined }
-  for await (const pin of app.pins(options)) await markPin(components, application, pin, sweep, options)
+  const claimed = await recovery?.hasUnclaimed() === true ? new FingerprintSet() : undefined
+  const keep = (key: string): void => {
+    sweep.keep(key)
+    claimed?.add(key)
+  }
+  let refusal: UnreadablePinError | undefined
+  const markOne = async (owner: PinOwner, pin: Root): Promise<void> => {
+    const error = await markPin(components, owner, pin, { ...options, isRefused: refusal !== undefined })
+    refusal ??= error
+    // Otherwise the other pins must still claim their blocks, or these would be reported as unclaimed.
+    if (refusal !== undefined && claimed === undefined) throw refusal
+  }
+  const has = async (cid: CID): Promise<boolean> => (await records.get(cid)).maxDepth !== undefined
+  for await (const record of records.all(options)) {
+    await (record.isDamaged === true ? markStored(record.cid) : markOne({ has, keep, markIncomplete }, record))
+  }
+  const application: PinOwner = { has: async (cid) => await app.pinOf(cid) !== undefined, keep }
+  for await (const pin of app.pins(options)) await markOne(application, pin)
+  if (claimed !== undefined) await recovery?.keepUnclaimed(sweep, claimed, options)
+  if (refusal !== undefined) throw refusal
   // As in kubo, MFS may link to content that is not stored.
   for await (const cid of app.roots(options)) await markStored(cid)
   // A pin record that returned after a power loss, without its blocks, would stop all later collections.
@@ -134,35 +172,105 @@ export async function visitStored (
 }
 
 /**
- * Marks the blocks of a DAG to be kept, but only if all of them are stored. A partial DAG is left over from a failed
+ * Returns a view for a walk below `root` that must not take a failed read for a missing block. Damaged leaves count as
+ * stored. Another damaged block rejects, because its descendants would look like garbage.
+ */
+const withDamaged = ({ storage, recovery, fetch }: GcComponents, root: CID, isPin: boolean, options: AbortOptions) =>
+  replacing(storage, {
+    has: async (cid) => await storage.has(cid) || await storage.peekDamaged?.(cid) !== undefined,
+    get: async (cid) => {
+      const bytes = await storage.get(cid)
+      const damaged = bytes === undefined ? await storage.peekDamaged?.(cid) : undefined
+      if (damaged === undefined || recovery === undefined || recovery.isAccepted(root, cid)) return bytes
+      if (damaged.isLeaf && cid.code === dagPb.code) return new Uint8Array()
+      if (!isPin && !recovery.isAwaited(cid)) return undefined
+      return await fetch(cid, options).catch(() => {
+        options.signal?.throwIfAborted()
+        const remedy = isPin ? lossRemedy(root) : 'try again in ten minutes, if the block is not readable before'
+        throw new UnreadablePinError(root, `block ${cid} is damaged`, remedy)
+      })
+    }
+  })
+
+const lossRemedy = (root: CID): string =>
+  `add its content again, start a peer that has it, or keep the rest with "pinswarm pin accept-loss ${root}"`
+
+/** Like `visitStored`, for content that is kept without a pin record. `isPin` is true if the pinset lists it. */
+export async function visitKept (
+  components: GcComponents,
+  root: Root & { readonly isPin?: boolean },
+  visit: (cid: CID) => unknown,
+  options: AbortOptions
+): Promise<void> {
+  await visitStored(withDamaged(components, root.cid, root.isPin === true, options), root, visit, options)
+}
+
+/**
+ * Marks the blocks of a pin to be kept, but only if all of them are stored. A partial DAG is left over from a failed
  * fetch and may be removed.
  */
-async function markIfWhole (storage: BlockStorage, root: Root, sweep: Sweep, { signal }: AbortOptions): Promise<void> {
+async function markIfWhole (components: GcComponents, root: Root, sweep: Sweep, options: AbortOptions): Promise<void> {
   const keys = new FingerprintSet()
-  const damage = await checkDag(root, existenceReader(storage), { signal, onVisit: (key) => keys.add(key) })
+  const reader = existenceReader(withDamaged(components, root.cid, true, options))
+  const damage = await checkDag(root, reader, { signal: options.signal, onVisit: (key) => keys.add(key) })
   if (damage === undefined) sweep.keepAll(keys)
 }
 
-/** Marks all blocks of a pin to be kept. Reads a block only if its links must be followed. */
+interface MarkOptions extends AbortOptions {
+  /** True if the collection is already refused, so that nothing needs to be fetched. */
+  readonly isRefused: boolean
+}
+
+/**
+ * Marks all blocks of a pin to be kept. Reads a block only if its links must be followed. Returns an error if a lost
+ * block may hide further ones.
+ */
 async function markPin (
-  { storage, fetch }: GcComponents,
-  { has, markIncomplete }: PinOwner,
-  { cid: root, maxDepth }: Root,
-  sweep: Sweep,
-  { signal }: AbortOptions
-): Promise<void> {
+  components: GcComponents,
+  owner: PinOwner,
+  pin: Root,
+  options: MarkOptions
+): Promise<UnreadablePinError | undefined> {
+  const { signal } = options
+  const { storage, recovery } = components
+  const { cid: root, maxDepth } = pin
+  const get = async (cid: CID, _: AbortOptions, followsLinks: boolean): Promise<Uint8Array | undefined> => {
+    if (!followsLinks || !mayHaveLinks(cid)) return undefined
+    const stored = await localBlock(storage, cid)
+    if (stored === undefined) throw new BlockNotFoundError(cid)
+    return stored
+  }
   try {
-    await walkDag(root, async (cid, options, followsLinks) => {
-      if (!followsLinks || !mayHaveLinks(cid)) return undefined
-      const stored = await localBlock(storage, cid)
-      if (stored !== undefined) return stored
-      await markIncomplete?.(root, new BlockNotFoundError(cid).message)
-      return await fetch(cid, options)
-    }, { maxDepth, signal, onVisit: sweep.keep, concurrency: 8 })
+    await walkDag(root, get, { maxDepth, signal, onVisit: owner.keep, concurrency: 8 })
+    return undefined
   } catch (error) {
     signal?.throwIfAborted()
-    if (!await has(root)) return
-    await markIncomplete?.(root, errorText(error))
-    throw new UnreadablePinError(root, error)
+    if (!await owner.has(root)) return undefined
+    // A full disk must not stop the collection that frees it.
+    await owner.markIncomplete?.(root, errorText(error)).catch(() => {})
   }
+  const [first, ...others] = await markDamagedPin(components, owner, pin, options)
+  if (first === undefined || !await owner.has(root)) return undefined
+  const paths = pathsOf([first, ...others])
+  const more = paths.length > shownPaths ? ` and ${paths.length - shownPaths} more` : ''
+  const fault = first.decodeError === undefined ? `block ${first.cid} is lost` : errorText(first.decodeError)
+  const cause = `${fault}, which affects ${printable(paths.slice(0, shownPaths).join(', '))}${more}`
+  return new UnreadablePinError(root, cause, recovery && lossRemedy(root))
+}
+
+/** Marks what can be reached with the help of other peers. Returns the lost blocks that may hide further ones. */
+async function markDamagedPin (
+  { storage, fetch, recovery }: GcComponents,
+  { keep }: PinOwner,
+  pin: Root,
+  { signal, isRefused }: MarkOptions
+): Promise<readonly LostBlock[]> {
+  const hides = ({ cid, isLeaf }: LostBlock): boolean => !isLeaf && recovery?.isAccepted(pin.cid, cid) !== true
+  const replace = async (block: LostBlock, options: AbortOptions): Promise<Uint8Array | undefined> => {
+    if (isRefused || !hides(block)) return undefined
+    const bytes = await fetch(block.cid, options).catch(() => undefined)
+    isRefused ||= bytes === undefined
+    return bytes
+  }
+  return (await findLosses(storage, pin, { signal, onVisit: keep, replace })).filter(hides)
 }

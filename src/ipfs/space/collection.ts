@@ -2,18 +2,19 @@
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../async/concurrently.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
+import { replacing } from '../../collections/override-methods.ts'
 import { type AbortOptions, errorText } from '../../component.ts'
-import { blockKey } from '../block.ts'
-import { storedSize } from '../embedded/block-storage.ts'
+import { blockKey, inlineBlock } from '../block.ts'
+import { type BlockStorage, type ErasedBlock, storedSize } from '../embedded/block-storage.ts'
 import type { Sweep } from '../embedded/gc-guard.ts'
-import { type GcComponents, mark, type Root, visitStored } from '../embedded/gc.ts'
+import { type GcComponents, mark, type Root, visitKept, visitStored } from '../embedded/gc.ts'
 import type { ErasedContent } from '../ipfs.ts'
 import { type Bin, binLifetime } from './bin.ts'
 
 export interface CollectionComponents extends GcComponents {
   readonly bin: Bin
   /** Yields the roots that have no pin record, but whose stored blocks are not garbage. */
-  readonly inUse: (options: AbortOptions) => AsyncIterable<Root>
+  readonly inUse: (options: AbortOptions) => AsyncIterable<Root & { readonly isPin?: boolean }>
 }
 
 /** What a collection must free, in bytes. It always deletes all garbage. */
@@ -52,10 +53,10 @@ async function withSweep<T> (
   options: AbortOptions,
   work: (sweep: Sweep, keep: (root: Root) => Promise<void>) => Promise<T>
 ): Promise<T> {
-  const { storage, app, guard, inUse } = components
+  const { app, guard, inUse } = components
   const sweep = guard.beginSweep()
   const keep = async (root: Root): Promise<void> =>
-    await visitStored(storage, root, (cid) => sweep.keep(blockKey(cid)), options)
+    await visitKept(components, root, (cid) => sweep.keep(blockKey(cid)), options)
   try {
     for await (const key of app.protectedBlocks(options)) sweep.keep(key)
     await mark(components, sweep, options)
@@ -114,16 +115,17 @@ const bytesOf = (removals: readonly Removal[]): number => removals.reduce((sum, 
 
 /** Returns the removals that have blocks of their own, oldest first, and the keys of those blocks. */
 async function measureBin (
-  { storage, bin }: CollectionComponents,
+  components: CollectionComponents,
   sweep: Sweep,
   since: number,
   options: AbortOptions
 ): Promise<{ readonly removals: readonly Removal[], readonly blocks: FingerprintSet }> {
+  const { storage, bin } = components
   const removals: Removal[] = []
   const blocks = new FingerprintSet()
   for await (const entry of bin.entries(since)) {
     let bytes = 0
-    await visitStored(storage, entry, async (cid) => {
+    await visitKept(components, entry, async (cid) => {
       const key = blockKey(cid)
       if (sweep.has(key) || blocks.has(key)) return
       blocks.add(key)
@@ -148,7 +150,7 @@ function countEvictions (removals: readonly Removal[], goal: Goal, freed: number
   return count
 }
 
-/** Deletes the blocks that only these roots use, and takes the roots out of the bin. */
+/** Deletes the blocks that only these roots use, and takes the roots out of the bin. Call it after an audit. */
 export async function erase (
   components: CollectionComponents,
   roots: readonly Root[],
@@ -157,32 +159,57 @@ export async function erase (
   const { storage, bin } = components
   const keys = new Set(roots.map(({ cid }) => blockKey(cid)))
   const isErased = ({ cid }: Root): boolean => keys.has(blockKey(cid))
-  await storage.audit?.(options)
   return await withSweep(components, options, async (sweep, keep) => {
     for await (const entry of bin.entries()) if (!isErased(entry)) await keep(entry)
     const results: ErasedContent[] = []
-    const visited: CID[][] = []
+    const dags: Erasable[] = []
     const remove = async (cid: CID): Promise<boolean> => await sweep.remove(blockKey(cid), () => storage.delete(cid))
-    for (const root of roots) {
-      const blocks: CID[] = []
-      await visitStored(storage, root, (cid) => blocks.push(cid), options)
-      visited.push(blocks)
+    for (const root of roots) dags.push(await erasableOf(storage, root, options))
+    for (const { root, blocks } of dags) {
       let [deleted, shared] = [0, 0]
       // Parents go last, so that another attempt still finds the rest after a crash.
-      for (const cid of blocks.toReversed()) {
+      for (const { cid } of blocks.toReversed()) {
         options.signal?.throwIfAborted()
         if (await remove(cid)) deleted++
-        else if (await storage.has(cid)) shared++
+        else if (await storage.has(cid) || await storage.peekDamaged?.(cid) !== undefined) shared++
       }
       results.push({ deleted, shared, isStored: await storage.has(root.cid) })
     }
+    // The descendants of a damaged block cannot be told from other garbage.
+    if (dags.some(({ hasDamage }) => hasDamage)) { for await (const cid of storage.all()) await remove(cid) }
     await bin.forget(bin.now, isErased)
+    const erased = dags.flatMap(({ blocks }) => blocks).filter(({ cid }) => !sweep.has(blockKey(cid)))
+    const isKnown = dags.every(({ isWhole }) => isWhole)
     // A purge can find an older copy of a deleted block, which is then stored again.
     for (let isPurged = storage.purge === undefined; !isPurged;) {
-      await storage.purge?.()
+      await (isKnown && storage.purgeOnly !== undefined ? storage.purgeOnly(erased) : storage.purge?.())
       isPurged = true
-      for (const cid of visited.flat()) if (await remove(cid)) isPurged = false
+      for (const { cid } of erased) if (await remove(cid)) isPurged = false
     }
     return results
   })
+}
+
+interface Erasable {
+  readonly root: Root
+  readonly blocks: ErasedBlock[]
+  /** False if a block with links is missing or damaged, so that `blocks` lacks its descendants. */
+  isWhole: boolean
+  hasDamage: boolean
+}
+
+async function erasableOf (storage: BlockStorage, root: Root, options: AbortOptions): Promise<Erasable> {
+  const dag: Erasable = { root, blocks: [], isWhole: true, hasDamage: false }
+  const get = async (cid: CID): Promise<Uint8Array | undefined> => {
+    const bytes = await storage.get(cid)
+    const damaged = bytes === undefined ? await storage.peekDamaged?.(cid) : undefined
+    if (bytes !== undefined || damaged?.isLeaf === true) return bytes
+    dag.isWhole = false
+    dag.hasDamage ||= damaged !== undefined
+    return undefined
+  }
+  await visitStored(replacing(storage, { get }), root, async (cid) => {
+    if (inlineBlock(cid) === undefined) dag.blocks.push({ cid, size: await storedSize(storage, cid) || undefined })
+  }, options)
+  return dag
 }

@@ -1,4 +1,5 @@
 /** The errors of a full store on a server, where a command can raise the limit. */
+import { formatBytes } from '../../encoding/format-number.ts'
 import { freeSpaceOf } from '../disk-space.ts'
 import { StorageFullError } from '../errors.ts'
 import type { RepoStat } from '../ipfs.ts'
@@ -29,6 +30,15 @@ export class PinTooLargeError extends StorageFullError {
     this.message = `the IPFS store is full: ${cause}. ${isLimit ? limitRemedy : diskRemedy}`
   }
 }
+
+/** Returns the text of the alert `unclaimed`, or undefined if there is no such content. */
+export const unclaimedProblem = (machine: string, bytes: number): string | undefined =>
+  bytes === 0
+    ? undefined
+    : `${machine} has ${
+      formatBytes(bytes)
+    } of unclaimed content, because a disk was newer than its records. It is never `
+      + 'deleted automatically. On that machine, list it with "pinswarm ipfs unclaimed", and pin what you need'
 
 const noted = new WeakSet<Error>()
 

@@ -2,7 +2,9 @@
 import type { CID } from 'multiformats/cid'
 import { withTimeout } from '../../async/signals.ts'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
+import { replacing } from '../../collections/override-methods.ts'
 import { type AbortOptions, systemClock } from '../../component.ts'
+import type { UnclaimedRoot } from '../../pin/editing.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { blockKey } from '../block.ts'
 import { embeddedProperties, statedProperties } from '../connector-properties.ts'
@@ -27,7 +29,9 @@ import { type CollectionComponents, erase } from './collection.ts'
 import { Collector } from './collector.ts'
 import { addNote } from './errors.ts'
 import { FitCheck } from './fit-check.ts'
+import { Losses } from './losses.ts'
 import { RootValues } from './root-values.ts'
+import { UnclaimedBlocks } from './unclaimed.ts'
 
 export interface ServerStoreOptions extends HeliaOptions {
   /** The time in ms between collections of garbage, and of what has left the bin. @default only when space is needed */
@@ -38,6 +42,7 @@ export interface ServerStoreOptions extends HeliaOptions {
 const restoreHold = 120_000
 /** How long a pass waits for other peers to confirm uploads, in ms. */
 const pruneTimeout = 5000
+const unclaimedRemedy = 'unclaimed content takes up space. See `pinswarm ipfs unclaimed`'
 const holdRemedy = 'uploads without a pin take up space for a day, or until `pinswarm ipfs gc`'
 
 export class ServerConnector extends HeliaConnector {
@@ -48,6 +53,8 @@ export class ServerConnector extends HeliaConnector {
   readonly #collection: CollectionComponents
   readonly #collector: Collector
   readonly #fit: FitCheck
+  readonly #unclaimed: UnclaimedBlocks
+  readonly #losses: Losses
   readonly #spaceListeners: Array<(cids: readonly CID[]) => void> = []
   /** The bytes of the blocks of uploads that are larger than the whole store. */
   readonly #oversized = new WeakSet<Uint8Array>()
@@ -59,9 +66,12 @@ export class ServerConnector extends HeliaConnector {
     super(components, options)
     const { store, logger, clock = systemClock } = components
     const storage = linksOnly(components.storage)
+    this.#unclaimed = new UnclaimedBlocks(store, components.storage)
+    this.#losses = new Losses(store, () => this.#bin.now)
     this.#bin = new Bin(store, clock)
     this.#holds = new RootValues(store, 'held/')
-    this.#collection = { ...this.gcComponents(true), storage, bin: this.#bin, inUse: (abort) => this.#inUse(abort) }
+    const gc = this.gcComponents(true)
+    this.#collection = { ...gc, storage: linksOnly(gc.storage), bin: this.#bin, inUse: (abort) => this.#inUse(abort) }
     this.#collector = new Collector({
       ...this.#collection,
       // An upload that cannot be checked stays protected.
@@ -86,7 +96,8 @@ export class ServerConnector extends HeliaConnector {
   }
 
   override async start (options?: AbortOptions): Promise<void> {
-    await Promise.all([this.#bin.load(), this.#holds.load(), this.#fit.load()])
+    await Promise.all([this.#bin.load(), this.#holds.load(), this.#fit.load(), this.#losses.load()])
+    await this.#unclaimed.exist()
     await super.start(options)
     this.#collector.start()
   }
@@ -109,10 +120,45 @@ export class ServerConnector extends HeliaConnector {
 
   /** Wakes the pins that wait for blocks that have returned, and asks the tracker to retry the incomplete ones. */
   protected async retryIncomplete (): Promise<void> {
+    this.#collector.measureSoon()
     await this.fetcher.recheckStore()
     const cids: CID[] = []
     for await (const { cid, isIncomplete } of this.#collection.records.all(this.tasks)) if (isIncomplete) cids.push(cid)
     if (cids.length > 0) { for (const listener of this.#spaceListeners) listener(cids) }
+  }
+
+  /** Looks for blocks that have returned unnoticed, such as a pack from a backup. @internal */
+  async findBlocks (options: AbortOptions): Promise<void> {
+    // The disks that are present have been searched even if the audit rejects.
+    await this.#collection.storage.audit?.(options).catch(() => options.signal?.throwIfAborted())
+    await this.fetcher.recheckStore()
+  }
+
+  /** The size of the unclaimed blocks, as of the last pass. @internal */
+  unclaimedBytes (): number {
+    return this.#unclaimed.bytes
+  }
+
+  /** @internal */
+  async *unclaimed (options: AbortOptions): AsyncGenerator<UnclaimedRoot> {
+    await this.#collection.storage.audit?.(options)
+    await this.#collector.measure(true)
+    yield* this.#unclaimed.roots(options)
+  }
+
+  /** @internal */
+  async releaseUnclaimed (options: AbortOptions): Promise<void> {
+    await this.#collection.storage.audit?.(options)
+    await this.#collector.exclusive(options, async (abort) => await this.#unclaimed.release(abort))
+    this.#collector.released()
+  }
+
+  /** Gives up the blocks of a pin that are damaged or stop collections, if no peer has them. Returns their paths. @internal */
+  async acceptLoss (cid: CID, options: AbortOptions): Promise<readonly string[]> {
+    const depth = (await this.clusterPins?.get(cid, options))?.maxDepth ?? -1
+    const paths = await this.#losses.accept(this.#collection, { cid, maxDepth: depth }, options)
+    this.#collector.released()
+    return paths
   }
 
   #announceSpace (stat: RepoStat): void {
@@ -137,6 +183,8 @@ export class ServerConnector extends HeliaConnector {
     super.pinned(cid)
     this.#fit.forget(cid)
     this.#holds.delete(cid)
+    this.#losses.forget(cid).catch(() => {})
+    if (this.#unclaimed.bytes > 0) this.#collector.measureSoon()
     this.#collector.reused()
   }
 
@@ -146,7 +194,12 @@ export class ServerConnector extends HeliaConnector {
     // A pin may be removed before this peer has finished it.
     const isStored = recorded !== undefined || await storage.has(cid)
     if (isRemoved && isStored) await this.#bin.add({ cid, maxDepth: recorded ?? -1 })
+    // No pass may have seen this pin since its blocks became unclaimed.
+    if (recorded !== undefined && this.#unclaimed.mayExist) {
+      await this.#unclaimed.claim({ cid, maxDepth: recorded }, this.tasks)
+    }
     await super.unpin(cid)
+    await this.#losses.forget(cid)
     this.#fit.forget(cid)
     if (recorded !== undefined) this.uploads.forget(cid)
     if (isStored) this.#collector.released()
@@ -170,7 +223,7 @@ export class ServerConnector extends HeliaConnector {
   }
 
   /** Yields the held roots, and the needed pins that have no record, unless they cannot fit. */
-  async *#inUse (options: AbortOptions): AsyncGenerator<Root> {
+  async *#inUse (options: AbortOptions): AsyncGenerator<Root & { readonly isPin?: boolean }> {
     for (const [cid, until] of this.#holds.entries()) {
       if (until > this.#bin.now) yield { cid, maxDepth: -1 }
       else if (this.#holds.get(cid) === until) this.#holds.delete(cid)
@@ -179,7 +232,7 @@ export class ServerConnector extends HeliaConnector {
     for await (const pin of this.#unrecorded(options)) {
       if (this.#fit.isRefused(pin.cid)) continue
       this.#hasUnrecorded = true
-      yield pin
+      yield { cid: pin.cid, maxDepth: pin.maxDepth, isPin: true }
     }
   }
 
@@ -192,13 +245,28 @@ export class ServerConnector extends HeliaConnector {
   }
 
   protected override gcComponents (keepRecent: boolean, force?: boolean): GcComponents {
-    return { ...super.gcComponents(keepRecent, force), unrecorded: (options) => this.#unrecorded(options) }
+    const { storage, ...components } = super.gcComponents(keepRecent, force)
+    return {
+      ...components,
+      // A disk that is added during a collection brings unclaimed blocks that the collection has not marked.
+      storage: replacing(storage, {
+        delete: async (cid) => !await this.#unclaimed.has(cid) && await storage.delete(cid)
+      }),
+      unrecorded: (options) => this.#unrecorded(options),
+      recovery: {
+        isAccepted: (root, block) => this.#losses.isAccepted(root, block),
+        isAwaited: (block) => this.#losses.isAwaited(block),
+        hasUnclaimed: async () => await this.#unclaimed.exist(),
+        keepUnclaimed: async (...args) => await this.#unclaimed.keep(...args)
+      }
+    }
   }
 
   protected override async put (block: Block): Promise<void> {
     if (this.#oversized.has(block.bytes)) return await super.put(block)
     await this.#collector.write(block.bytes.length, async () => await super.put(block)).catch((error: unknown) => {
-      const cause = this.#collector.failure || (this.#holds.size > 0 ? holdRemedy : '')
+      const cause = this.#collector.failure
+        || (this.#unclaimed.bytes > 0 ? unclaimedRemedy : this.#holds.size > 0 ? holdRemedy : '')
       if (error instanceof StorageFullError && cause !== '') addNote(error, cause)
       throw error
     })
@@ -249,7 +317,10 @@ export class ServerConnector extends HeliaConnector {
       this.pending.pinned(cid)
       this.uploads.forget(cid)
     }
-    return await this.#collector.exclusive(options, async (abort) => await erase(this.#collection, roots, abort))
-      .finally(() => this.#collector.released())
+    return await this.#collector.exclusive(options, async (abort) => {
+      await this.#collection.storage.audit?.(abort)
+      if (await this.#unclaimed.exist()) { for (const root of roots) await this.#unclaimed.claim(root, abort) }
+      return await erase(this.#collection, roots, abort)
+    }).finally(() => this.#collector.released())
   }
 }

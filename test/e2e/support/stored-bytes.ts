@@ -2,7 +2,7 @@
 import { CID } from 'multiformats/cid'
 import { open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { blockFile } from '../../../node/ipfs/files/file-blocks.ts'
+import { blockFile } from '../../../node/ipfs/files/block-names.ts'
 import { bytesIfExists, withHandle } from '../../../node/system/files.ts'
 import { blockKey } from '../../../src/ipfs/block.ts'
 

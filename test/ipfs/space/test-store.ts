@@ -1,10 +1,11 @@
 /** A server's store in memory, with a manual clock and a mock peer that has all content. */
+import type { CID } from 'multiformats/cid'
 import { onTestFinished } from 'vitest'
 import type { AddEntry } from '../../../src/adder/adder.ts'
 import { silentLogger } from '../../../src/component.ts'
-import { blockKey } from '../../../src/ipfs/block.ts'
+import { blockKey, isPbLeaf } from '../../../src/ipfs/block.ts'
 import { freeSpaceOf } from '../../../src/ipfs/disk-space.ts'
-import { MemoryBlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
+import { type BlockInfo, MemoryBlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { ServerConnector, type ServerStoreOptions } from '../../../src/ipfs/space/server-connector.ts'
 import { defaultPinOptions, type Pin, pinWith } from '../../../src/pin/pin.ts'
@@ -47,8 +48,30 @@ export async function folder (files: Readonly<Record<string, readonly string[]>>
 export const file = async (name: string, kilobytes: number): Promise<Content> =>
   await folder({ [name]: chunks(name, kilobytes) })
 
+/** A storage whose reads of chosen blocks fail. As on a disk, it keeps those blocks. */
+class FragileStorage extends MemoryBlockStorage {
+  readonly damaged = new Set<string>()
+
+  override async get (cid: CID): Promise<Uint8Array | undefined> {
+    return this.damaged.has(blockKey(cid)) ? undefined : await super.get(cid)
+  }
+
+  override async has (cid: CID): Promise<boolean> {
+    return await this.peek(cid) !== undefined
+  }
+
+  async peek (cid: CID, isDamaged = false): Promise<BlockInfo | undefined> {
+    const bytes = this.damaged.has(blockKey(cid)) === isDamaged ? await super.get(cid) : undefined
+    return bytes && { size: bytes.length, isLeaf: isPbLeaf(bytes) }
+  }
+
+  async peekDamaged (cid: CID): Promise<BlockInfo | undefined> {
+    return await this.peek(cid, true)
+  }
+}
+
 export class TestStore {
-  readonly storage: MemoryBlockStorage
+  readonly storage: FragileStorage
   /** The blocks that the mock peer has, by key. */
   readonly remote = new Map<string, Uint8Array>()
   /** The pins that the pinset assigns to this peer. */
@@ -60,12 +83,12 @@ export class TestStore {
   skew = 0
   ipfs: ServerConnector
   readonly #clock = new ManualClock()
-  readonly #store = Object.assign(new MemoryStore(), { close: async () => {} })
+  readonly records = Object.assign(new MemoryStore(), { close: async () => {} })
   readonly #options: ServerStoreOptions
   #skipped = 0
 
   private constructor (limit: number, options: ServerStoreOptions) {
-    this.storage = new MemoryBlockStorage(BigInt(limit))
+    this.storage = new FragileStorage(BigInt(limit))
     this.#options = options
     this.ipfs = this.#create()
     onTestFinished(async () => await this.ipfs.stop())
@@ -87,7 +110,7 @@ export class TestStore {
     const monotonic = (): number => this.#clock.now() + this.#skipped
     const ipfs = new ServerConnector({
       storage: this.storage,
-      store: this.#store,
+      store: this.records,
       members: { fetch, fetchNow: fetch },
       clock: { sleep: this.#clock.sleep, monotonic, now: () => monotonic() + this.skew },
       network: silentNetwork,

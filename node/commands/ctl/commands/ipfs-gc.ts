@@ -1,7 +1,8 @@
 /** `ipfs-cluster-ctl ipfs gc`. */
 import type { GcPart } from '../../../../src/api/json/repo-gc.ts'
 import { repoGcText } from '../../../../src/api/json/repo-gc.ts'
-import { command, toggle } from '../command.ts'
+import { command, toggle, UsageError } from '../command.ts'
+import { explainUnsupported } from '../editing.ts'
 import { formatRepoGc } from '../format/health.ts'
 import { jsonIndent } from '../output.ts'
 
@@ -15,9 +16,17 @@ wait for the collection. Kubo's own garbage collection (\`ipfs repo gc\`, --enab
   examples: [['ipfs gc', 'run on all peers'], ['ipfs gc --local', 'run only on the contacted peer']],
   flags: {
     local: toggle('run only on the contacted peer'),
-    force: toggle('do not protect adds whose pins have not arrived; their content may be lost')
+    force: toggle('do not protect adds whose pins have not arrived; their content may be lost'),
+    unclaimed: toggle('also delete the content that "ipfs unclaimed" lists; needs --local')
   },
   run: async ({ client, flags, out, signal }) => {
+    if (flags.unclaimed && !flags.local) {
+      throw new UsageError('--unclaimed applies to one peer. Check its list with "ipfs unclaimed", and add --local')
+    }
+    if (flags.unclaimed) {
+      await client.releaseUnclaimed({ force: flags.force, signal })
+        .catch((error: unknown) => explainUnsupported(error, 'delete unclaimed content'))
+    }
     const { gcPartsOf } = await import('../gc-parts.ts')
     const failed = new Set<string>()
     const parts = async function* (): AsyncGenerator<GcPart> {
