@@ -82,7 +82,8 @@ export function kuboFolderIn (text: string, file: string): string | undefined {
 
 const levelTexts = {
   damaged: /Corruption:|\.(?:ldb|sst): (?:Invalid argument|No such file)/,
-  full: /no space left|file too large|disk quota exceeded|ENOSPC|EFBIG|EDQUOT/i
+  full: /no space left|file too large|disk quota exceeded|ENOSPC|EFBIG|EDQUOT/i,
+  unwritable: /Permission denied|Operation not permitted|Read-only file system/
 }
 
 /** Returns true if a message of LevelDB has this meaning. */

@@ -11,7 +11,7 @@ import { findingText } from '../../src/config/schema/diagnostics.ts'
 import { sourceOf } from '../../src/config/source.ts'
 import type { Folder } from '../folder/folder.ts'
 import { defaultPeerName, readDocument, withoutLegacyIdentity } from '../folder/folder.ts'
-import { codeOf, writeAtomic } from '../system/files.ts'
+import { codeOf, isNotWritable, writableAdvice, writeAtomic } from '../system/files.ts'
 
 export interface ConfigFileComponents {
   readonly folder: Folder
@@ -64,7 +64,8 @@ export class ConfigFile {
       if (next.findings.errors.length > 0) throw badRequest(errorsOf(next))
       await this.#write(document).catch((cause: unknown) => {
         const reason = codeOf(cause) ?? errorText(cause)
-        throw new ApiError(409, `failed to write service.json (${reason}). Nothing was changed`, { cause })
+        const remedy = isNotWritable(cause) ? `. ${writableAdvice}` : ''
+        throw new ApiError(409, `failed to write service.json (${reason}). Nothing was changed${remedy}`, { cause })
       })
       this.#components.apply(next.config)
     })

@@ -2,6 +2,7 @@
 import { asError, errorText } from '../../src/component.ts'
 import { levelSays } from '../../src/foreign-errors.ts'
 import { StoreError } from '../../src/store/errors.ts'
+import { writableAdvice } from '../system/files.ts'
 
 /** The remedy that error messages give for a damaged folder. */
 const repairAdvice = 'stop the peer and run `ipfs-cluster-service state crdt repair`'
@@ -22,6 +23,11 @@ const isDamage = (error: unknown): boolean =>
   || levelSays('damaged', rootText(error))
 const isFull = (error: unknown): boolean => levelSays('full', rootText(error))
 
+const unwritableError = (folder: string, cause: unknown): StoreError =>
+  new StoreError('unavailable', `cannot write to the data folder ${folder}: ${rootText(cause)}. ${writableAdvice}`, {
+    cause
+  })
+
 export const damagedError = (folder: string, what: string, options?: ErrorOptions): StoreError =>
   new StoreError('damaged', `the data folder ${folder} is damaged: ${what}; ${repairAdvice}`, options)
 
@@ -41,6 +47,7 @@ export function openError (folder: string, error: unknown): StoreError {
   }
   if (isDamage(error)) return damagedError(folder, rootText(error), { cause: error })
   if (isFull(error)) return fullError(folder, rootText(error), { cause: error })
+  if (levelSays('unwritable', rootText(error))) return unwritableError(folder, error)
   return new StoreError('unavailable', `failed to open the data folder ${folder}: ${rootText(error)}`, {
     cause: error
   })
@@ -63,5 +70,5 @@ export function useError (folder: string, error: unknown, isOpen: boolean): Erro
   }
   if (isDamage(error)) return damagedError(folder, rootText(error), { cause: error })
   if (isFull(error)) return fullError(folder, rootText(error), { cause: error })
-  return asError(error)
+  return levelSays('unwritable', rootText(error)) ? unwritableError(folder, error) : asError(error)
 }

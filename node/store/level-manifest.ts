@@ -47,6 +47,7 @@ const fields: Readonly<Record<number, string>> = {
   9: 'n'
 }
 const logTag = 2
+const removalTag = 6
 const tableTag = 7
 
 /** Summary of the edits in a manifest. */
@@ -55,6 +56,8 @@ export interface ManifestSummary {
   log: number
   /** Number of tables ever added. */
   tables: number
+  /** The numbers of the tables that are in use. */
+  readonly live: Set<number>
 }
 
 /** Adds one manifest edit to the summary. Throws RangeError if the edit is malformed. */
@@ -69,10 +72,12 @@ function addEdit (summary: ManifestSummary, edit: Uint8Array): void {
     const tag = number()
     const shape = fields[tag]
     if (shape === undefined) throw new RangeError(`unknown manifest field ${tag}`)
-    for (const kind of shape) {
+    for (const [index, kind] of shape.split('').entries()) {
       const value = number()
       if (kind === 's') at += value
       else if (tag === logTag) summary.log = value
+      else if (tag === removalTag && index === 1) summary.live.delete(value)
+      else if (tag === tableTag && index === 1) summary.live.add(value)
     }
     if (tag === tableTag) summary.tables++
   }
@@ -80,9 +85,24 @@ function addEdit (summary: ManifestSummary, edit: Uint8Array): void {
 
 /** Summarizes a manifest. Throws RangeError if the file is not a manifest. */
 export function readManifest (file: Uint8Array): ManifestSummary {
-  const summary: ManifestSummary = { log: 0, tables: 0 }
+  const summary: ManifestSummary = { log: 0, tables: 0, live: new Set() }
   for (const record of recordsIn(file)) addEdit(summary, record)
   return summary
+}
+
+/** Summarizes the manifest of a folder with these files. Returns undefined if it has none that can be parsed. */
+export async function currentManifest (
+  folder: string,
+  names: readonly string[]
+): Promise<ManifestSummary & { readonly current: string } | undefined> {
+  const current = (await readIfExists(join(folder, 'CURRENT')))?.trim() ?? ''
+  if (!names.includes(current)) return undefined
+  try {
+    return { ...readManifest(await readFile(join(folder, current))), current }
+  } catch (error) {
+    if (error instanceof RangeError) return undefined
+    throw error
+  }
 }
 
 /**
@@ -90,15 +110,9 @@ export function readManifest (file: Uint8Array): ManifestSummary {
  * otherwise. LevelDB itself detects all other damage.
  */
 export async function manifestDamage (folder: string, names: readonly string[]): Promise<string | undefined> {
-  const current = (await readIfExists(join(folder, 'CURRENT')))?.trim() ?? ''
-  if (!names.includes(current)) return undefined
-  let summary: ManifestSummary
-  try {
-    summary = readManifest(await readFile(join(folder, current)))
-  } catch (error) {
-    if (error instanceof RangeError) return undefined
-    throw error
-  }
+  const summary = await currentManifest(folder, names)
+  if (summary === undefined) return undefined
+  const { current } = summary
   // A manifest written by LevelDB's repair lists tables but no log.
   if (summary.log === 0) {
     return summary.tables === 0 && names.some((name) => /\.(ldb|sst)$/.test(name))

@@ -11,6 +11,7 @@ import { makeFolder } from '../system/chown.ts'
 import { rename } from '../system/rename.ts'
 import { damagedError, openError } from './level-errors.ts'
 import { markOpen } from './level-folder.ts'
+import { currentManifest } from './level-manifest.ts'
 import type { Table } from './level-table.ts'
 import { readTable } from './level-table.ts'
 
@@ -44,9 +45,12 @@ export async function repairFolder (folder: string): Promise<void> {
   await markOpen(folder, true)
 }
 
-/** Throws StoreError if any table fails its checksums. */
+/** Throws StoreError if a table fails its checksums. Skips the unfinished tables that a crash has left. */
 export async function checkTables (folder: string): Promise<void> {
-  for (const name of (await readdir(folder).catch(() => [])).filter(isTable)) {
+  const names = await readdir(folder).catch(() => [])
+  const manifest = await currentManifest(folder, names)
+  for (const name of names.filter(isTable)) {
+    if (manifest?.live.has(Number.parseInt(name, 10)) === false) continue
     const table = await tableIn(join(folder, name))
     if (table?.isWhole !== true) throw damagedError(folder, `the file ${name} failed checksum verification`)
   }

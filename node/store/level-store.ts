@@ -11,6 +11,7 @@ import { flushDrive } from './disk-flush.ts'
 import { GroupedGets } from './grouped-gets.ts'
 import { openError, useError } from './level-errors.ts'
 import { checkFolder, checkFreeSpace, hasDropped, markClosed, markOpen, namesIn, needsCheck } from './level-folder.ts'
+import { checkTables } from './level-repair.ts'
 import { finishReplacing, isStoreFile } from './replace-store.ts'
 import { type Chunked, ShortLived } from './short-lived.ts'
 
@@ -21,6 +22,8 @@ export interface LevelStoreOptions {
   readonly cacheSize?: number | undefined
   /** Bytes of writes collected before they go to a sorted file. @default 16 MiB */
   readonly writeBufferSize?: number | undefined
+  /** Reads all tables before opening, because LevelDB returns damaged values without an error. @default false */
+  readonly verifiesTables?: boolean | undefined
   /** Frees space when the disk is full. The failed open or write is then tried once more. @default it fails */
   readonly onFull?: (() => Promise<void>) | undefined
 }
@@ -57,6 +60,7 @@ async function openOnce (folder: string, options: LevelStoreOptions): Promise<St
   try {
     await finishReplacing(folder)
     await checkFolder(folder)
+    if (options.verifiesTables === true) await checkTables(folder)
     inDoubt = await needsCheck(folder)
     await makeFolder(folder)
   } catch (error) {
@@ -191,6 +195,8 @@ class LevelStore implements Store {
   async #reopen (): Promise<void> {
     try {
       await checkFreeSpace(this.#folder)
+      // This write fails on a read-only disk, where the database could not be opened again, even for reading.
+      await markOpen(this.#folder, this.mayHaveGaps)
       await yieldToEventLoop() // Let reads that are already queued run before the database closes.
       await this.#database.close()
       await this.#database.open()

@@ -13,6 +13,11 @@ export const codeOf = (error: unknown): string | undefined =>
 /** Returns true if there are too many open files. Such an error says nothing about the file or its disk. */
 export const lacksDescriptors = (error: unknown): boolean => ['EMFILE', 'ENFILE'].includes(codeOf(error) ?? '')
 
+/** The remedy for a file or folder that cannot be written. */
+export const writableAdvice = 'Make it writable, and check that its disk is not read-only'
+
+export const isNotWritable = (error: unknown): boolean => ['EACCES', 'EPERM', 'EROFS'].includes(codeOf(error) ?? '')
+
 /** Reads a file, or returns undefined if it does not exist. */
 export async function bytesIfExists (path: string): Promise<Buffer | undefined> {
   try {
@@ -61,7 +66,8 @@ export async function writeAtomic (
     })
     await rename(temporary, path)
   } catch (error) {
-    await rm(temporary, { force: true })
+    await rm(temporary, { force: true }).catch(() => {})
+    if (error instanceof Error && isNotWritable(error)) error.message += `. ${writableAdvice}`
     throw error
   }
 }

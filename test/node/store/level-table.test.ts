@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { openLevelStore } from '../../../node/store/level-store.ts'
@@ -59,4 +59,21 @@ it('detects any corrupted byte in a table, and never returns wrong values', asyn
     kept++
   }))
   expect(kept).toBeGreaterThan(50)
+})
+
+it('verifies the tables in use before opening, but not one that a crash left unfinished', async () => {
+  const folder = await temporaryFolder()
+  const open = async (): Promise<void> => {
+    const store = await openLevelStore(folder, { verifiesTables: true })
+    await store.batch([{ type: 'put', key: '/key', value: Buffer.from('value') }])
+    await store.close()
+  }
+  for (let starts = 0; starts < 6; starts++) await open()
+  await writeFile(join(folder, '999999.ldb'), 'unfinished')
+  await open()
+  const name = (await readdir(folder)).filter((each) => /^0\d+\.ldb$/.test(each)).sort().at(-1) ?? ''
+  const table = await readFile(join(folder, name))
+  table.writeUInt8(table.readUInt8(5) ^ 1, 5)
+  await writeFile(join(folder, name), table)
+  await expect(open()).rejects.toThrow(`the file ${name} failed checksum verification`)
 })
