@@ -33,7 +33,7 @@ import { runPeer } from './compose.ts'
 import type { Folder } from './folder/folder.ts'
 import { defaultFolder, folderAt, loadFolder } from './folder/folder.ts'
 import type { Identity } from './folder/identity.ts'
-import { exists, peerIdOf, setUpFolder } from './folder/setup.ts'
+import { needsSetup, peerIdOf, setUpFolder } from './folder/setup.ts'
 import { LazyHelia } from './ipfs/lazy-helia.ts'
 import { ConfigFile } from './settings/config-file.ts'
 import { joinThrough } from './transport/join-through.ts'
@@ -43,8 +43,8 @@ export interface NodePeerOptions {
   /** Folder for the configuration, identity and data. Defaults to `IPFS_CLUSTER_PATH`, or else `~/.ipfs-cluster`. */
   readonly folder?: string | undefined
   /**
-   * The configuration. Defaults to the folder's service.json. If that file is missing, a new configuration that uses
-   * the embedded store is written.
+   * The configuration. Defaults to the folder's service.json. In a new folder, a configuration that uses the
+   * embedded store is written.
    */
   readonly config?: Config | undefined
   /** Defaults to the folder's identity.json. */
@@ -187,7 +187,7 @@ async function loadPeer (options: NodePeerOptions): Promise<NodePeer> {
   const { logger = silentLogger, environment = {} } = options
   const folder = folderAt(options.folder ?? defaultFolder(process.env))
   const log = logger.forComponent('config')
-  if (options.config === undefined && !await exists(folder.config)) {
+  if (options.config === undefined && await needsSetup(folder)) {
     await setUpFolder(folder, {
       ipfs: 'helia',
       environment,

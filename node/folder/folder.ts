@@ -134,7 +134,7 @@ async function identityOf (
     const stored = await loadIdentity(folder.identity, environment)
     if (stored !== undefined) return { identity: stored, isLegacy: false }
     if (id === undefined || key === undefined) {
-      throw new InvalidConfigError(`open ${folder.identity}`, 'no such file or directory')
+      throw new InvalidConfigError(`open ${folder.identity}`, 'no such file or directory. Restore it from a backup')
     }
     return { identity: decodeIdentity(id, key, 'cluster'), isLegacy: true }
   } catch (error) {

@@ -16,6 +16,13 @@ export interface Identity {
 
 const identityOf = (privateKey: PrivateKey): Identity => ({ privateKey, peerId: peerIdFromPrivateKey(privateKey) })
 
+/** Throws unless the key can sign. A stored Ed25519 key contains its public half, so damage keeps its peer ID. */
+export async function checkedKey (key: PrivateKey): Promise<PrivateKey> {
+  const message = Uint8Array.of(0)
+  if (await key.publicKey.verify(message, await key.sign(message))) return key
+  throw new Error('the private key does not match its public key')
+}
+
 /** Generates an Ed25519 identity. */
 export const createIdentity = async (): Promise<Identity> => identityOf(await generateKeyPair('Ed25519'))
 
@@ -69,10 +76,12 @@ export async function loadIdentity (path: string, environment: Environment): Pro
   if (id === undefined) throw new InvalidConfigError('identity.json.id', 'the key is missing')
   const nameOf = (inFile: string, variable: string): string =>
     environment[variable] === undefined ? `identity.json.${inFile}` : variable
-  return decodeIdentity(id, key, 'identity.json', {
-    id: nameOf('id', 'CLUSTER_ID'),
-    key: nameOf('private_key', 'CLUSTER_PRIVATEKEY')
+  const names = { id: nameOf('id', 'CLUSTER_ID'), key: nameOf('private_key', 'CLUSTER_PRIVATEKEY') }
+  const identity = decodeIdentity(id, key, 'identity.json', names)
+  await checkedKey(identity.privateKey).catch((cause: unknown) => {
+    throw new InvalidConfigError(names.key, 'is damaged. Restore it from a backup', { cause })
   })
+  return identity
 }
 
 /** Serializes `identity.json` as the Go implementation does: four-space indentation and no trailing newline. */

@@ -15,6 +15,7 @@ import { defaultsOf } from '../../src/config/schema/schema.ts'
 import { raftSchema } from '../../src/config/sections/raft.ts'
 import { peerIdOfText } from '../../src/encoding/parse-address.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
+import { hasStore } from '../store/replace-store.ts'
 import { writeAtomic } from '../system/files.ts'
 import type { Folder } from './folder.ts'
 import { createFolder, defaultPeerName } from './folder.ts'
@@ -54,6 +55,19 @@ export interface SetupOptions {
 }
 
 export const exists = async (path: string): Promise<boolean> => await access(path).then(() => true, () => false)
+
+/**
+ * Returns true if the folder has no configuration yet. Throws if it has lost it, because the defaults would run its
+ * data in a new cluster, without credentials or a member list.
+ */
+export async function needsSetup (folder: Folder): Promise<boolean> {
+  if (await exists(folder.config)) return false
+  if (!await exists(folder.identity) || !await hasStore(folder.at('leveldb'))) return true
+  throw new InvalidConfigError(
+    folder.config,
+    'is missing, but the folder has the data of a peer. Restore it from a backup, or write a new one with `pinswarm service init`'
+  )
+}
 
 /** Returns the peer ID at the end of a multiaddr, if any. */
 export function peerIdOf (address: Multiaddr): PeerId | undefined {

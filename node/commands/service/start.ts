@@ -9,7 +9,7 @@ import { version } from '../../../src/version.ts'
 import { webUiFolder } from '../../apis/webui.ts'
 import { defaultFolder, folderAt, inspectFolder } from '../../folder/folder.ts'
 import { localToken } from '../../folder/local-tokens.ts'
-import { exists, parsePeers, setUpFolder } from '../../folder/setup.ts'
+import { needsSetup, parsePeers, setUpFolder } from '../../folder/setup.ts'
 import { publicNetworkNotice } from '../../ipfs/public/notice.ts'
 import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { NodePeer } from '../../peer.ts'
@@ -122,7 +122,7 @@ function readyBlock (
 async function start (context: ServiceContext, flags: StartFlags, onReady?: (peer: NodePeer) => void): Promise<void> {
   const { folder, environment } = context
   const bootstrap = await doing('parsing --bootstrap', () => parsePeers(flags.bootstrap ?? '', '--bootstrap'))
-  const isNew = !await exists(folder.config)
+  const isNew = await doing('loading configurations', async () => await needsSetup(folder))
   if (isNew) {
     await doing(
       'saving configuration',

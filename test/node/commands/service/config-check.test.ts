@@ -113,7 +113,9 @@ test('reports invalid certificates, missing files and an unparsable service.json
   ])
   expect((await service(['daemon'], env)).stderr).toContain('api.restapi.ssl_cert_file: the certificate cannot be used')
   await rm(join(folder, 'identity.json'))
-  expect(linesOf(await check())).toEqual([`error: open ${folder}/identity.json: no such file or directory`])
+  expect(linesOf(await check())).toEqual([
+    `error: open ${folder}/identity.json: no such file or directory. Restore it from a backup`
+  ])
   await writeFile(join(folder, 'service.json'), '{\n  "cluster": { "secret": hunter2 }\n}')
   expect(linesOf(await check())).toEqual(['error: service.json: not valid JSON at line 2 column 26'])
   await writeFile(join(folder, 'service.json'), Buffer.from('{"cluster":{"peername":"caf\u00e9"}}', 'latin1'))
