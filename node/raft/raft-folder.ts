@@ -86,7 +86,7 @@ export class RaftFolder implements RaftStorage {
       await syncFolder(this.path)
       await syncFolder(dirname(this.path))
       const hasLostWrites = (await namesIn(this.path)).includes(lostName)
-      const pinset = await unlessDamaged(openLevelStore(pinsetPath, this.#storeOptions))
+      const pinset = await unlessDamaged(openLevelStore(pinsetPath, { ...this.#storeOptions, verifiesTables: true }))
         ?? await this.#replaceDamaged(pinsetPath)
       return {
         log: log ?? new MemoryStore(),

@@ -291,8 +291,7 @@ export class RaftConsensus implements Consensus {
     await this.#follow(() => voter.voters.length > 0 ? voter.voters : undefined, async (voters = []) => {
       const others = voters.filter((each) => each !== self)
       for (const other of others) transport.protect(peerIdOfText(other))
-      if (others.length === 0) return
-      log.info(`the Raft voters are ${voters.join(', ')}`)
+      if (others.length > 0) log.info(`the Raft voters are ${voters.join(', ')}`)
       await storage.setMembership('voter').catch((error: unknown) =>
         log.warn('failed to save the membership state:', errorText(error))
       )

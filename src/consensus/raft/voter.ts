@@ -59,7 +59,7 @@ export class Voter {
     return new MembershipError(
       `the Raft log of this peer is damaged: ${damage}. This peer must not vote, because other voters may rely on the lost entries. ${
         exportFirst(this.machine.count())
-      }. Then ${rejoinAdvice}. If no other member is left, ${recoveryGuide}`
+      }. Then ${rejoinAdvice}. If the other members are not a majority, ${recoveryGuide}`
     )
   }
 
