@@ -57,6 +57,7 @@ import {
   peerOptions,
   transportOptions
 } from './component-options.ts'
+import { openDatastore } from './folder/datastore.ts'
 import type { Folder } from './folder/folder.ts'
 import { isGoLevel, refuseForeign, setGoLevelAside } from './folder/foreign-store.ts'
 import type { Identity } from './folder/identity.ts'
@@ -77,7 +78,6 @@ import type { ConfigFile } from './settings/config-file.ts'
 import { LiveConfig } from './settings/live-config.ts'
 import { settingsHost } from './settings/settings-host.ts'
 import { openSharing, type Sharing } from './sharing/open-sharing.ts'
-import { openLevelStore } from './store/level-store.ts'
 import { directCertificate } from './transport/direct-certificate.ts'
 import { nodeTransports } from './transport/node-transports.ts'
 import { readPeerstore } from './transport/peerstore-file.ts'
@@ -139,9 +139,9 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         config.consensus.raft
       )
     if (raft === undefined) await checkForeign(options)
-    const store = await openLevelStore(folder.at(config.datastore.leveldb.folder), { onFull })
-    stack.defer(async () => await store.close())
-    const signer = await openListSigner(options)
+    const { store, close } = await openDatastore(folder, config.datastore.leveldb.folder, log, { onFull })
+    stack.defer(close)
+    const signer = await openListSigner(options, store, log)
 
     // 2. Set up metrics and tracing. Tracing starts early, so that it stops after the components that it records.
     const measures = newMeasures()
@@ -282,7 +282,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       signer,
       enforcer,
       headsOf: async (id) => (await headRelay?.request(id))?.current,
-      hasPublicInvitation: () => invitations.issuer.hasPublic
+      hasPublicInvitation: () => invitations.issuer.hasPublic,
+      beforeRevoking: async (id) => await invitations.issuer.expectRevocation(id)
     }, () => rewards)
     const alerting = serverAlerting(peer, history, gateway, options.config, {
       divergence: membership.divergence,

@@ -4,20 +4,26 @@ import type { PrivateKey } from '@libp2p/interface'
 import { DecodeError, InvalidConfigError } from '../../src/errors.ts'
 import { publicKeyOf } from '../../src/membership/list-signer.ts'
 import { type ListStorage, MemberList } from '../../src/membership/member-list.ts'
-import { readIfExists, writeAtomic } from '../system/files.ts'
+import { writeDurable } from '../system/durable-write.ts'
+import { readIfExists } from '../system/files.ts'
 import type { Folder } from './folder.ts'
+import { checkedKey } from './identity.ts'
 
 const listPath = (folder: Folder, key: string): string => folder.at(`members-${key}.json`)
 
 export const listsInFolder = (folder: Folder): ListStorage => ({
   read: async (key) => await readIfExists(listPath(folder, key)),
-  write: async (key, text) => await writeAtomic(listPath(folder, key), text, 0o600)
+  write: async (key, text) => await writeDurable(listPath(folder, key), text, 0o600)
 })
 
 /** Reads the list of `cluster.member_list_key`. A damaged list is an error, because an empty one would admit anyone. */
-export async function loadMemberList (folder: Folder, key: string): Promise<MemberList> {
+export async function loadMemberList (
+  folder: Folder,
+  key: string,
+  storage = listsInFolder(folder)
+): Promise<MemberList> {
   try {
-    return await new MemberList(listsInFolder(folder)).load(key)
+    return await new MemberList(storage).load(key)
   } catch (cause) {
     if (!(cause instanceof DecodeError)) throw cause
     const reason = 'is damaged. Replace it with the file of the same name from another server'
@@ -29,14 +35,14 @@ export async function readManagerKey (folder: Folder): Promise<PrivateKey | unde
   const path = folder.at('manager.key')
   const text = await readIfExists(path)
   try {
-    return text === undefined ? undefined : privateKeyFromProtobuf(Buffer.from(text, 'base64'))
+    return text === undefined ? undefined : await checkedKey(privateKeyFromProtobuf(Buffer.from(text, 'base64')))
   } catch (cause) {
     throw new InvalidConfigError(path, 'is damaged. Copy it from another manager, or remove it', { cause })
   }
 }
 
 export async function saveManagerKey (folder: Folder, key: PrivateKey): Promise<void> {
-  await writeAtomic(folder.at('manager.key'), `${Buffer.from(privateKeyToProtobuf(key)).toString('base64')}\n`, 0o600)
+  await writeDurable(folder.at('manager.key'), `${Buffer.from(privateKeyToProtobuf(key)).toString('base64')}\n`, 0o600)
 }
 
 /** Creates `manager.key` unless it exists, and returns the value for `cluster.member_list_key`. */

@@ -4,10 +4,12 @@ import { isUploadToken } from '../../src/api/auth/scopes.ts'
 import type { TokenRecord, TokenSource } from '../../src/api/auth/tokens.ts'
 import { decodeTokens, encodeTokens, maxTokens } from '../../src/api/auth/tokens.ts'
 import { KeyedLock } from '../../src/async/keyed-lock.ts'
-import type { Logger } from '../../src/component.ts'
+import { errorText, type Logger } from '../../src/component.ts'
 import { CodedError } from '../../src/error-codes.ts'
+import { DecodeError } from '../../src/errors.ts'
 import { decodeText, parseJsonText } from '../../src/input/text.ts'
-import { bytesIfExists, codeOf, fileVersion, writeAtomic } from '../system/files.ts'
+import { writeDurable } from '../system/durable-write.ts'
+import { bytesIfExists, codeOf, fileVersion } from '../system/files.ts'
 import type { Folder } from './folder.ts'
 import type { FolderLock } from './lock.ts'
 import { FolderLockedError, lockFile } from './lock.ts'
@@ -27,7 +29,8 @@ export async function readTokenFile (folder: Folder, file: TokenFile): Promise<r
     // Parse the text again to throw a better error: for invalid JSON, this call reports the position of the syntax
     // error.
     parseJsonText(text, file)
-    throw error
+    const remedy = 'Delete it, and create the tokens again. An older copy would bring back revoked ones'
+    throw new DecodeError(`${file} is damaged: ${errorText(error)}. ${remedy}`, { cause: error })
   }
 }
 
@@ -71,7 +74,7 @@ export async function changeTokens (
     const text = encodeTokens(tokens)
     // Validate before writing: a file that exceeds the limits could not be read back, which would disable every token.
     decodeTokens(text)
-    await writeAtomic(folder.at(file), text, 0o600)
+    await writeDurable(folder.at(file), text, 0o600)
   } finally {
     await Promise.resolve(lock?.release()).finally(endTurn)
   }

@@ -1,8 +1,10 @@
 /** The format of `invitations.json`, in which a peer keeps the invitations that it has issued. */
 import { invitationFields } from '../../src/api/definitions/invitations.ts'
-import { parseJson } from '../../src/encoding/go/json.ts'
+import { asObject, encodeJson, parseJson } from '../../src/encoding/go/json.ts'
+import { withChecksum, withoutChecksum } from '../../src/encoding/json-checksum.ts'
 import type { Infer } from '../../src/encoding/json-codec.ts'
-import { checked, listOf, struct, text } from '../../src/encoding/json-codec.ts'
+import { checked, listOf, optional, struct, text } from '../../src/encoding/json-codec.ts'
+import { maxRecords } from '../../src/membership/records.ts'
 
 /** The first bytes of every inbound connection are compared with each key, so their number is limited. */
 export const maxInvitations = 64
@@ -15,11 +17,16 @@ const stored = struct({
 export type StoredInvitation = Infer<typeof stored>
 
 const file = struct({
-  invitations: checked(listOf(stored), ({ length }) => length <= maxInvitations, 'there are too many invitations')
+  invitations: checked(listOf(stored), ({ length }) => length <= maxInvitations, 'there are too many invitations'),
+  /** The revoked peers at the time of writing. The files of 0.4.0 lack this. */
+  revoked: optional(checked(listOf(text), ({ length }) => length <= maxRecords, 'there are too many revoked peers'))
 })
+export type InvitationsFile = Infer<typeof file>
 
-export const decodeInvitations = (json: string): readonly StoredInvitation[] =>
-  file.decode(parseJson(json), 'invitations.json', true).invitations
+const name = 'invitations.json'
 
-export const encodeInvitations = (invitations: readonly StoredInvitation[]): string =>
-  `${JSON.stringify(file.encode({ invitations }), null, 2)}\n`
+export const decodeInvitations = (json: string): InvitationsFile =>
+  file.decode(withoutChecksum(asObject(parseJson(json), name)), name, true)
+
+export const encodeInvitations = (content: InvitationsFile): string =>
+  `${encodeJson(withChecksum(asObject(file.encode(content), name)), '  ')}\n`

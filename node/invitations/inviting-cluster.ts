@@ -33,6 +33,10 @@ export function invitingCluster (config: () => Config, self: PeerId, signer: Lis
     key: clusterKey(invitationOf(config(), self, [])),
     whyNot,
     isRevoked: (peer) => list.roleOf(peer) === 'revoked',
+    revokedHere: () =>
+      list.managers().some(({ id }) => id !== self.toString())
+        ? []
+        : list.peers().flatMap(({ id, value }) => value === 'revoked' ? id : []),
     list: async (peer, name, role) => await signer.listInvited(peer.toString(), name, role),
     welcome: (role) => ({
       link: { ...invitationOf(config(), self, []), memberListKey: list.key, role },

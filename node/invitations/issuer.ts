@@ -9,7 +9,8 @@ import { errorText } from '../../src/component.ts'
 import type { JoinRole } from '../../src/join/join-link.ts'
 import type { Refusal, Welcome } from '../../src/join/welcome.ts'
 import type { InvitationListener } from '../../src/transport/libp2p-options.ts'
-import { readIfExists, writeAtomic } from '../system/files.ts'
+import { writeDurable } from '../system/durable-write.ts'
+import { readIfExists } from '../system/files.ts'
 import type { StoredInvitation } from './invitations-file.ts'
 import { decodeInvitations, encodeInvitations, maxInvitations } from './invitations-file.ts'
 import { serveWelcome } from './welcome-server.ts'
@@ -24,6 +25,8 @@ export interface InvitingCluster {
   /** Returns the reason why this peer cannot admit newcomers on these terms at present, if there is one. */
   readonly whyNot: (terms: Terms) => Promise<string | undefined>
   readonly isRevoked: (peer: string) => boolean
+  /** Returns the revoked peers if this peer is the only manager, and so has revoked them itself. */
+  readonly revokedHere: () => readonly string[]
   /** Durably adds a peer to the member list, if this peer is a manager. Repeating the call has no effect. */
   readonly list: (peer: PeerId, name: string, role: JoinRole) => Promise<void>
   readonly welcome: (role: JoinRole) => Welcome
@@ -41,6 +44,7 @@ export interface IssuerComponents {
 /** Maximum number of simultaneous connections with one invitation key. */
 const maxConnections = 32
 
+const isLimited = ({ uses }: StoredInvitation): boolean => uses !== undefined
 const isUsedUp = ({ uses = Infinity, joined }: StoredInvitation): boolean => joined.length >= uses
 
 export class Issuer implements InvitationListener, Startable {
@@ -50,6 +54,8 @@ export class Issuer implements InvitationListener, Startable {
   /** The invitation key of each open connection. */
   readonly #connections = new Map<MultiaddrConnection, string>()
   #stored: readonly StoredInvitation[] = []
+  /** The revocations that the file knows of. */
+  #revoked: readonly string[] | undefined
 
   constructor (components: IssuerComponents) {
     this.#components = components
@@ -59,7 +65,11 @@ export class Issuer implements InvitationListener, Startable {
     const { path, log } = this.#components
     try {
       const text = await readIfExists(path)
-      if (text !== undefined) this.#stored = decodeInvitations(text)
+      if (text === undefined) return
+      const { invitations, revoked } = decodeInvitations(text)
+      this.#stored = invitations
+      this.#revoked = revoked
+      this.endIfOutdated()
     } catch {
       // The error is not logged, because it may quote a key.
       log.error(`${path} is damaged or unreadable, so its invitations are refused. Create new ones`)
@@ -68,6 +78,27 @@ export class Issuer implements InvitationListener, Startable {
 
   async stop (): Promise<void> {
     await this.#tasks.stop()
+  }
+
+  /**
+   * Ends the invitations if the member list has a revocation that the file lacks. The file is then an older copy, which
+   * may not show that a revoked peer has one of them, or that one was cancelled.
+   */
+  endIfOutdated (): void {
+    const { path, cluster, log } = this.#components
+    const known = this.#revoked && new Set(this.#revoked)
+    if (known === undefined || cluster.revokedHere().every((peer) => known.has(peer))) return
+    if (this.list().some(isLimited)) {
+      log.warn(`${path} is older than the member list, so its invitations are refused. Create new ones`)
+    }
+    this.#stored = this.#stored.filter((each) => !isLimited(each))
+  }
+
+  /** Records a revocation before it is signed, so that it does not make the file look outdated. Never rejects. */
+  async expectRevocation (peer: string): Promise<void> {
+    await this.#lock.run(async () => {
+      if (this.#stored.length > 0) await this.#save(this.#stored, [peer])
+    }).catch((error: unknown) => this.#components.log.warn('failed to save the invitations:', errorText(error)))
   }
 
   /** Returns the unexpired invitations. Changing the secret or joining another cluster ends all earlier ones. */
@@ -173,8 +204,12 @@ export class Issuer implements InvitationListener, Startable {
     return joined.some(this.#components.cluster.isRevoked)
   }
 
-  async #save (invitations: readonly StoredInvitation[]): Promise<void> {
-    await writeAtomic(this.#components.path, encodeInvitations(invitations), 0o600)
+  async #save (invitations: readonly StoredInvitation[], expected: readonly string[] = []): Promise<void> {
+    const { path, cluster } = this.#components
+    const revoked = [...new Set([...this.#revoked ?? [], ...cluster.revokedHere(), ...expected])]
+    await writeDurable(path, encodeInvitations({ invitations, revoked }), 0o600)
     this.#stored = invitations
+    this.#revoked = revoked
+    this.endIfOutdated()
   }
 }

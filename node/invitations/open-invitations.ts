@@ -42,6 +42,7 @@ export function openInvitations (
     clock: systemClock,
     log: logger.forComponent('cluster')
   })
+  list.onChange(() => issuer.endIfOutdated())
   const serverAddresses = (): readonly Multiaddr[] =>
     invitedAddresses(joinAddresses(config(), peerId.toString(), networkInterfaces()))
   return {

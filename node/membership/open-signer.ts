@@ -1,11 +1,13 @@
 /** Opens the member list of a server, and connects it to `manager.key` and `service.json`. */
-import { systemClock } from '../../src/component.ts'
+import { type Logger, systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import { withSection } from '../../src/config/document.ts'
 import { ListSigner, publicKeyOf } from '../../src/membership/list-signer.ts'
+import type { Store } from '../../src/store/store.ts'
 import type { Folder } from '../folder/folder.ts'
-import { listsInFolder, loadMemberList, readManagerKey, saveManagerKey } from '../folder/member-list.ts'
+import { readManagerKey, saveManagerKey } from '../folder/member-list.ts'
 import type { ConfigFile } from '../settings/config-file.ts'
+import { openList } from './open-list.ts'
 
 export interface SignerOptions {
   readonly folder: Folder
@@ -13,10 +15,13 @@ export interface SignerOptions {
   readonly file: ConfigFile
 }
 
-export const openListSigner = async ({ folder, config, file }: SignerOptions): Promise<ListSigner> =>
+export const openListSigner = async (
+  { folder, config, file }: SignerOptions,
+  store: Store,
+  log: Logger
+): Promise<ListSigner> =>
   new ListSigner({
-    list: await loadMemberList(folder, config().cluster.memberListKey),
-    storage: listsInFolder(folder),
+    ...await openList(folder, store, config().cluster.memberListKey, log),
     clock: systemClock,
     readKey: async () => await readManagerKey(folder),
     saveKey: async (key) => {

@@ -47,7 +47,7 @@ export class ChangeHold implements Startable {
 
   async start (): Promise<void> {
     const { transport } = this.#context
-    this.#begin([])
+    this.#begin([], true)
     onAbort(this.#tasks.signal, transport.onConnect((peer) => void this.holds(peer)))
     onAbort(this.#tasks.signal, transport.onDisconnect(() => this.#beginIfCutOff()))
     this.#tasks.repeat('watching for sleep', sleepTime / 3, () => this.#beginIfSlept())
@@ -70,9 +70,9 @@ export class ChangeHold implements Startable {
   exchanged (peer: PeerId): void {
     const role = this.#list.roleOf(peer.toString())
     if (this.#hold === undefined || role === undefined || role === 'revoked') return
-    if (!peer.equals(this.#context.self)) this.#hold.heard.add(peer.toString())
-    else if (!this.#isOnlyManager()) return
-    if (role === 'manager') this.#release()
+    const isSelf = peer.equals(this.#context.self)
+    if (!isSelf) this.#hold.heard.add(peer.toString())
+    if (this.#isOnlyManager() ? this.#hasHeardAll(this.#hold) : role === 'manager' && !isSelf) this.#release()
   }
 
   /** Two listed peers count only after the first step, so that two outdated peers cannot outrun a current one. */
@@ -82,7 +82,7 @@ export class ChangeHold implements Startable {
       await this.#context.clock.sleep(step, this.#tasks)
       this.#beginIfSlept()
       if (this.#hold !== hold) return
-      if (hold.heard.size >= 2 || steps === maxSteps) return this.#release()
+      if (hold.heard.size >= 2 || steps === maxSteps || this.#isOnlyManager()) return this.#release()
       this.#listeners.onWaiting()
     }
   }
@@ -93,14 +93,21 @@ export class ChangeHold implements Startable {
     this.#beginIfCutOff()
   }
 
-  /** The only manager has signed every record itself, so it cannot have missed one. */
+  #hasHeardAll ({ heard }: Hold): boolean {
+    return this.#list.peers().every(({ id, value }) => value === 'manager' || value === 'revoked' || heard.has(id))
+  }
+
+  /**
+   * The only manager has signed every record itself, so it can lack one only if its folder was restored. It therefore
+   * waits only after a start, and for one step at most.
+   */
   #isOnlyManager (): boolean {
     const managers = this.#list.managers()
     return managers.length === 1 && managers[0]?.id === this.#context.self.toString()
   }
 
-  #begin (exempt: readonly PeerId[]): void {
-    if (this.#list.key === undefined || this.#isOnlyManager()) return
+  #begin (exempt: readonly PeerId[], isStart = false): void {
+    if (this.#list.key === undefined || (this.#isOnlyManager() && !isStart)) return
     this.#hold = { exempt: new Set(exempt.map(String)), heard: new Set() }
   }
 

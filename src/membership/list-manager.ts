@@ -25,6 +25,8 @@ export interface ListManagerComponents {
   /** Requests the heads of a peer that is not trusted. */
   readonly headsOf: (peer: PeerId) => Promise<readonly CID[] | undefined>
   readonly hasPublicInvitation: () => boolean
+  /** Called before this peer signs a revocation. Must not reject. */
+  readonly beforeRevoking?: (peer: string) => Promise<void>
   readonly rewards?: {
     readonly payer: string,
     /** Ends the pay of a revoked peer. Rejects with the steps that are left to the user. */
@@ -105,13 +107,14 @@ export class ListManager implements Startable {
 
   /** The signal cancels only the checks. Once the record is signed, all other steps follow. */
   async revoke (peer: PeerId, decisions: Decisions = {}, options: AbortOptions = {}): Promise<ChangeResult> {
-    const { peer: { context, replication }, rewards, hasPublicInvitation } = this.#components
+    const { peer: { context, replication }, rewards, hasPublicInvitation, beforeRevoking } = this.#components
     const id = peer.toString()
     return await this.#command(async () => {
       const admitsStrangers = rewards !== undefined || hasPublicInvitation()
       const mode = this.#list.mode !== 'open' ? this.#list.mode : admitsStrangers ? 'restricted' : 'closed'
       const plan = await this.#plan(mode, decisions, [id, 'revoked'])
       if (decisions.force !== true && !this.#list.refuses(id)) await this.#requireOtherReplicas(peer, options)
+      if (decisions.dryRun !== true) await beforeRevoking?.(id)
       const result = await this.#commit(plan, decisions)
       if (decisions.dryRun === true) return result
       // Ending the pay starts a drain, so the record of the removal must follow it.
@@ -137,8 +140,11 @@ export class ListManager implements Startable {
     const { signer, peer } = this.#components
     const self = this.#self()
     const role = this.#list.roleOf(self.id)
-    if (role === 'manager' || role === 'revoked' || peer.context.options.followerMode) return
-    if (await signer.isManager()) await signer.set([{ ...self, value: 'manager' }])
+    if (role === 'revoked' || peer.context.options.followerMode) return
+    const hasKey = await signer.isManager()
+    if (hasKey && role !== 'manager') await signer.set([{ ...self, value: 'manager' }])
+    if (hasKey || role !== 'manager') return
+    throw new Error('manager.key is missing or outdated. Restore it, or replace it with `pinswarm peers manage`')
   }
 
   #requireServer (): void {

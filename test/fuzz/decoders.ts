@@ -648,7 +648,12 @@ const files: readonly Decoder[] = [
   ofText(
     'invitations.json',
     ['InvalidValueError', 'DecodeError'],
-    () => [encodeInvitations([{ ...invitation, id: '01', role: 'member', uses: 1, joined: [] }])],
+    () => [
+      encodeInvitations({
+        invitations: [{ ...invitation, id: '01', role: 'member', uses: 1, joined: [] }],
+        revoked: []
+      })
+    ],
     decodeInvitations
   ),
   {

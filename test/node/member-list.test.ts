@@ -2,7 +2,7 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { tcp } from '@libp2p/tcp'
 import { multiaddr } from '@multiformats/multiaddr'
-import { readFile, stat, writeFile } from 'node:fs/promises'
+import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { type Folder, folderAt } from '../../node/folder/folder.ts'
@@ -136,7 +136,7 @@ it('needs force for a member that lacks the list or has unknown changes', async 
   expect(remaining).toMatchObject({ read: 'yes', write: 'everywhere', peers: [{ id: keyless.id }] })
 }, 120_000)
 
-it('replaces a lost key without a restart, and does not start with a damaged list', async () => {
+it('replaces a lost key without a restart, and does not start with a damaged list that has no copy', async () => {
   const a = await create()
   const b = await joining(a)
   await expectOnline(a, 2)
@@ -152,6 +152,7 @@ it('replaces a lost key without a restart, and does not start with a damaged lis
   await back.stop()
   const path = b.folder.at(`members-${key}.json`)
   await writeFile(path, (await readFile(path, 'utf8')).replace('revoked', 'member'))
+  await rm(b.folder.at('leveldb'), { recursive: true })
   await expect(run(b.folder)).rejects.toThrow('is damaged')
 }, 120_000)
 

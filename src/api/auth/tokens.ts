@@ -5,6 +5,7 @@ import { base64url } from 'multiformats/bases/base64'
 import type { Json, JsonObject } from '../../encoding/go/json.ts'
 import { asInteger, asList, asObject, asText, encodeJson, parseJson } from '../../encoding/go/json.ts'
 import { formatGoTime, parseGoTime } from '../../encoding/go/time.ts'
+import { withChecksum, withoutChecksum } from '../../encoding/json-checksum.ts'
 import { DecodeError } from '../../errors.ts'
 import { minVersionBytes } from '../../names/names.ts'
 import type { Scope } from './scopes.ts'
@@ -156,7 +157,7 @@ function recordFromJson (value: Json): TokenRecord {
 }
 
 export const encodeTokens = (tokens: readonly TokenRecord[]): string =>
-  `${encodeJson({ tokens: tokens.map(recordToJson) })}\n`
+  `${encodeJson(withChecksum({ tokens: tokens.map(recordToJson) }))}\n`
 
 /**
  * Parses the token file. Throws if any entry is invalid, because skipping entries would give a wrong picture of who has
@@ -166,7 +167,7 @@ export function decodeTokens (text: string): readonly TokenRecord[] {
   if (text.length > maxTokensLength) {
     throw new DecodeError(`tokens: the file exceeds the limit of ${maxTokensLength} characters`)
   }
-  const list = asList(asObject(parseJson(text), 'tokens')['tokens'], 'tokens')
+  const list = asList(withoutChecksum(asObject(parseJson(text), 'tokens'))['tokens'], 'tokens')
   if (list.length > maxTokens) throw new DecodeError(`tokens: exceeds the limit of ${maxTokens} tokens`)
   return list.map(recordFromJson)
 }

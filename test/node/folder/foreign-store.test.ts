@@ -156,7 +156,11 @@ test("an interrupted import does not replace a Go peer's state with an empty pin
   await expect((await peer(false)).start()).rejects.toThrow('another IPFS Cluster program')
   expect((await service(['state', 'import', '-f'], pin)).code).toBe(0)
   expect((await service(['state', 'export'])).stdout.toString()).toContain('"name":"x"')
-  expect((await names()).filter((name) => name.startsWith('leveldb'))).toEqual(['leveldb', 'leveldb.go.0'])
+  expect((await names()).filter((name) => name.startsWith('leveldb'))).toEqual([
+    'leveldb',
+    'leveldb.counter',
+    'leveldb.go.0'
+  ])
 })
 
 test('resync leaves an existing pinswarm pinset unchanged', async () => {

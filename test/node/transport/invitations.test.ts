@@ -45,6 +45,7 @@ async function startIssuer (kind: Kind = 'TCP', overrides: Partial<InvitingClust
     key: 'a'.repeat(16),
     whyNot: async () => undefined,
     isRevoked: () => false,
+    revokedHere: () => [],
     list: async (peer, name, role) => void listed.push(`${peer.toString()} ${name} ${role}`),
     welcome: (role) => ({ link: { ...link, role }, members: '[]' }),
     ...overrides

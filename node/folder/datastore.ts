@@ -1,0 +1,60 @@
+/**
+ * Opens the database with the pinset, the private links and the ledger, and reports lost changes. A counter grows at
+ * each start and stop, in the database and in a file outside it. If the file is ahead, the database is older or new.
+ */
+import { basename } from 'node:path'
+import { errorText, type Logger } from '../../src/component.ts'
+import type { Store } from '../../src/store/store.ts'
+import { hasDropped } from '../store/level-folder.ts'
+import { type LevelStoreOptions, openLevelStore } from '../store/level-store.ts'
+import { readIfExists, writeAtomic } from '../system/files.ts'
+import type { Folder } from './folder.ts'
+
+const counterKey = '/counter'
+
+/** Returns 0 for a missing or invalid counter. */
+const counterIn = (text = ''): number => Number(/^\d{1,15}$/.exec(text.trim())?.[0] ?? 0)
+
+export interface Datastore {
+  readonly store: Store
+  readonly close: () => Promise<void>
+}
+
+/** `name` is the setting `datastore.leveldb.folder`. Throws StoreError if a table of the database is damaged. */
+export async function openDatastore (
+  folder: Folder,
+  name: string,
+  log: Logger,
+  options: LevelStoreOptions
+): Promise<Datastore> {
+  const path = folder.at(name)
+  const file = folder.at(`${basename(path)}.counter`)
+  const store = await openLevelStore(path, { ...options, verifiesTables: true })
+  const stored = async (): Promise<number> => counterIn(new TextDecoder().decode(await store.get(counterKey)))
+  // The database comes first, so that a crash cannot leave the file ahead.
+  const count = async (): Promise<void> => {
+    const next = `${await stored() + 1}\n`
+    await store.batch([{ type: 'put', key: counterKey, value: new TextEncoder().encode(next) }], { sync: true })
+    await writeAtomic(file, next, 0o644)
+  }
+  const check = async (): Promise<void> => {
+    if (counterIn(await readIfExists(file)) > await stored() || await hasDropped(path)) {
+      log.warn(
+        `${path} has lost changes: it was deleted, restored from a copy, or damaged. Other servers send them again. `
+          + 'If there is none, `pinswarm ipfs verify` lists the files that the pinset lacks, and `pinswarm share` the '
+          + 'private links, of which revoked ones may work again'
+      )
+    }
+    await count()
+  }
+  // A peer must start and stop on a full disk.
+  const skip = (error: unknown): void => log.debug(`failed to update ${file}:`, errorText(error))
+  await check().catch(skip)
+  return {
+    store,
+    close: async () => {
+      await count().catch(skip)
+      await store.close()
+    }
+  }
+}
