@@ -90,7 +90,7 @@ const withServers = [
 
 /** The simulations for which `npm test` has no time, and the tests that plant bugs in the simulators. */
 const simulations = [
-  'chaos/content/{name*,links,packs,removal,revocation}',
+  'chaos/content/{name*,links,packs,removal,revocation,store-faults}',
   'node/ipfs/packs/faults',
   'node/project/{pack,raft,replication}-builds'
 ]

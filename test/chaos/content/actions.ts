@@ -82,6 +82,17 @@ export class Actions {
     })
   }
 
+  addOnlyCopy (member: Member, file: SimFile): void {
+    this.run(member, `add ${file.name}`, async ({ id, peer, life }) => {
+      const acknowledge = this.#oracle.beginAdd(file)
+      const options = { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [id] }
+      await collect(peer.add(...addArguments(file, options)))
+      await peer.settled()
+      life.check()
+      acknowledge()
+    })
+  }
+
   set (member: Member): void {
     const [file, { text, options }] = [this.#cluster.dice.of(this.#files), this.#factors()]
     this.run(
@@ -278,14 +289,19 @@ export class Actions {
     this.#cluster.note(`${member.name} is gone for good`)
     this.members.splice(this.members.indexOf(member), 1)
     this.draining.delete(member)
-    // A pin that has not reached all other peers may be lost with this one. That is no fault of the product.
-    for (const file of new Set([...this.#files, ...this.#oracle.kept()])) {
-      const isKnown = await Promise.all(this.members.map(async (other) => await hasPin(other, file)))
-      if (cause === 'damaged' && isKnown.includes(false)) this.#oracle.beginRemoval(file)()
-    }
+    if (cause === 'damaged') await this.excuseUnsharedPins(member)
     if (beforeEnd !== undefined) await beforeEnd()
     await member.crash(false)
     member.ipfs.blocks.empty(cause)
+  }
+
+  /** A pin that has not reached all other peers may be lost with this one's pinset. That is no fault of the product. */
+  async excuseUnsharedPins (member: Member): Promise<void> {
+    const others = this.members.filter((other) => other !== member)
+    for (const file of this.#oracle.files()) {
+      const isKnown = await Promise.all(others.map(async (other) => await hasPin(other, file)))
+      if (others.length === 0 || isKnown.includes(false)) this.#oracle.excuse(file)
+    }
   }
 
   #factors () {

@@ -1,7 +1,5 @@
 /** Checks that a peer deletes removed content only on request, or when it needs the space. */
-import type { CID } from 'multiformats/cid'
 import type { Clock } from '../../../src/component.ts'
-import { blockKey, linksOf } from '../../../src/ipfs/block.ts'
 import type { Member } from './actions.ts'
 import type { Violate } from './oracle.ts'
 
@@ -15,14 +13,9 @@ export function watchBin (member: Member, clock: Clock, violate: Violate): void 
   let removals: Array<readonly string[]> = []
   let fullAt = -Infinity
 
-  const keysOf = (cid: CID, depth: number): readonly string[] => {
-    const block = disk.isIntact(blockKey(cid)) ? disk.snapshot().get(blockKey(cid)) : undefined
-    if (block === undefined) return []
-    return [blockKey(cid), ...depth === 0 ? [] : linksOf(cid, block.bytes).flatMap((link) => keysOf(link, depth - 1))]
-  }
   disk.onFull = () => fullAt = clock.now()
   disk.onPowerLoss = ipfs.onDeleted = () => removals = []
-  ipfs.onRemoved = (cid, maxDepth) => removals.push(keysOf(cid, maxDepth))
+  ipfs.onRemoved = (cid, maxDepth) => removals.push(disk.keysBelow(cid, maxDepth))
   disk.onLoss = (key, cause) => {
     onLoss(key, cause)
     const intact = removals.filter((keys) => !keys.includes(key))

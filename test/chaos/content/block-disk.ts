@@ -2,17 +2,33 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { createHash } from 'node:crypto'
-import { blockKey, isPbLeaf, matchesCid } from '../../../src/ipfs/block.ts'
-import type { BlockStorage, DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
+import { blockKey, isPbLeaf, linksOf } from '../../../src/ipfs/block.ts'
+import type { BlockInfo, BlockStorage, DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
 import { StorageFullError } from '../../../src/ipfs/errors.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
+import type { Store } from '../../../src/store/store.ts'
 import type { ProcessState } from '../simulation/process-state.ts'
 
-/** `deleted` is the product's doing, `unsynced` is a power loss, and `damaged` is any injected fault of the disk. */
-export type LossCause = 'deleted' | 'unsynced' | 'damaged'
+/**
+ * `deleted` is the product's decision. `destroyed` is its doing too, but no caller has asked the storage to delete the
+ * block. `unsynced` is a power loss, and `damaged` is any injected fault of the disk.
+ */
+export type LossCause = 'deleted' | 'destroyed' | 'unsynced' | 'damaged'
 
-const hashes = ({ cid, bytes }: Block): boolean =>
-  createHash('sha256').update(bytes).digest().equals(cid.multihash.digest)
+/** The part of a storage that is in the peer's folder. */
+export interface DiskCopy {
+  /** Puts the copy back. Returns the keys of the newer blocks that survive outside the folder. */
+  readonly restore: () => readonly string[]
+}
+
+const verified = new WeakSet<Block>()
+
+function hashes (block: Block): boolean {
+  if (verified.has(block)) return true
+  const isIntact = createHash('sha256').update(block.bytes).digest().equals(block.cid.multihash.digest)
+  if (isIntact) verified.add(block)
+  return isIntact
+}
 
 export const largeDisk = 10_000_000
 
@@ -30,8 +46,12 @@ export class BlockDisk {
   /** Called after an intact block has gone. */
   onLoss: (key: string, cause: LossCause) => void = () => {}
   onPowerLoss: () => void = () => {}
+  /** Called when blocks that counted as missing are available again. */
+  onMoreBlocks: () => void = () => {}
   /** Can delay each read. */
   onRead: (() => Promise<void>) | undefined
+  /** Can change the bytes that a read at this position has returned. The stored bytes stay intact. */
+  misread: ((bytes: Uint8Array, position: number) => void) | undefined
   readonly #blocks = new Map<string, Block>()
   readonly #unsynced = new Set<string>()
   /** The blocks that were damaged and not written since. The peer cannot know of that without reading them. */
@@ -61,6 +81,25 @@ export class BlockDisk {
     }
   }
 
+  backUp (): DiskCopy {
+    const snapshot = this.snapshot()
+    return {
+      restore: () => {
+        this.restore(snapshot)
+        this.#unsynced.clear()
+        return []
+      }
+    }
+  }
+
+  /** Returns the keys of the intact blocks that can be reached from a root. */
+  keysBelow (cid: CID, depth: number): readonly string[] {
+    const key = blockKey(cid)
+    const block = this.isIntact(key) ? this.#blocks.get(key) : undefined
+    if (block === undefined) return []
+    return [key, ...depth === 0 ? [] : linksOf(cid, block.bytes).flatMap((link) => this.keysBelow(link, depth - 1))]
+  }
+
   /** Stands for a replaced or unmounted disk, which a peer can notice without reading its blocks. */
   empty (cause: LossCause): void {
     for (const key of this.#blocks.keys()) this.replace(key, undefined, cause)
@@ -84,10 +123,11 @@ export class BlockDisk {
   heal (): void {
     this.capacity = largeDisk
     this.state = 'working'
+    this.misread = undefined
   }
 
   /** Returns a storage for one process. It treats corrupt and unreadable blocks as the storage of a Node.js peer does. */
-  open (life: ProcessState): BlockStorage {
+  open (life: ProcessState, _records?: Store): BlockStorage {
     const blocks = this.#blocks
     const limit = (): bigint => BigInt(this.capacity)
     let onDamage: DamageHandler = async (remove) => await remove()
@@ -95,6 +135,10 @@ export class BlockDisk {
     /** A sync covers only the blocks that this process has written or reused. */
     const written = new Set<string>()
     const size = (): bigint => BigInt(this.size)
+    const infoOf = (cid: CID): BlockInfo | undefined => {
+      const bytes = blocks.get(blockKey(cid))?.bytes
+      return bytes && { size: bytes.length, isLeaf: isPbLeaf(bytes) }
+    }
     const requireWorking = async (): Promise<void> => {
       await life.pass()
       if (this.state === 'failed') throw new Error('EIO: i/o error')
@@ -109,23 +153,19 @@ export class BlockDisk {
         await life.pass()
         const key = blockKey(cid)
         const block = blocks.get(key)
-        if (this.state === 'failed') {
+        if (this.state === 'failed' || (block !== undefined && (!hashes(block) || this.#isMisread(block)))) {
           if (!unreadable.has(key)) await onDamage(async () => void unreadable.add(key))
           return undefined
         }
-        unreadable.delete(key)
-        if (block === undefined || await matchesCid(cid, block.bytes)) return block?.bytes
-        await onDamage(async () => void (this.isIntact(key) || await storage.delete(cid)))
-        return undefined
+        if (unreadable.delete(key)) this.onMoreBlocks()
+        return block?.bytes
       },
       has: async (cid) => {
         await life.pass()
         return this.state !== 'failed' && !unreadable.has(blockKey(cid)) && blocks.has(blockKey(cid))
       },
-      peek: async (cid) => {
-        const bytes = await storage.has(cid) ? blocks.get(blockKey(cid))?.bytes : undefined
-        return bytes && { size: bytes.length, isLeaf: isPbLeaf(bytes) }
-      },
+      peek: async (cid) => await storage.has(cid) ? infoOf(cid) : undefined,
+      peekDamaged: async (cid) => await storage.has(cid) ? undefined : infoOf(cid),
       put: async ({ cid, bytes }) => {
         await requireWorking()
         const key = blockKey(cid)
@@ -165,6 +205,12 @@ export class BlockDisk {
       close: async () => {}
     }
     return storage
+  }
+
+  #isMisread ({ bytes }: Block): boolean {
+    const read = Uint8Array.from(bytes)
+    this.misread?.(read, 0)
+    return Buffer.compare(read, bytes) !== 0
   }
 
   protected replace (key: string, block: Block | undefined, cause: LossCause): void {

@@ -5,9 +5,11 @@ import { pinEditor } from '../../../src/cluster/editing/pin-editor.ts'
 import { unpinJournal } from '../../../src/cluster/editing/unpin-journal.ts'
 import { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { Scrub } from '../../../src/cluster/tasks/scrub.ts'
-import { type Clock, silentLogger } from '../../../src/component.ts'
+import { type AbortOptions, type Clock, silentLogger } from '../../../src/component.ts'
 import { ContentExchange } from '../../../src/exchange/content.ts'
 import { ServedBlocks } from '../../../src/exchange/served-blocks.ts'
+import type { BlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
+import type { HeliaComponents } from '../../../src/ipfs/embedded/helia.ts'
 import { PinRecords } from '../../../src/ipfs/embedded/pin-records.ts'
 import { ServerConnector } from '../../../src/ipfs/space/server-connector.ts'
 import { newMeasures } from '../../../src/observations/measures.ts'
@@ -23,6 +25,23 @@ import { SimMembership } from './sim-membership.ts'
 /** Shorter than the defaults of an hour and a month, so that a seed covers several of each. In ms. */
 export const gracePeriod = 10 * 60_000
 export const scrubInterval = 20 * 60_000
+
+/** Uses its storage as the connector of a Node.js peer does. */
+class SimConnector extends ServerConnector {
+  readonly #storage: BlockStorage
+
+  constructor (disk: BlockDisk, components: HeliaComponents) {
+    super(components, { gcInterval: scrubInterval })
+    this.#storage = components.storage
+    disk.onMoreBlocks = () => void this.tasks.track(this.retryIncomplete()).catch(() => {})
+  }
+
+  /** A pack store opens at its first use, and then writes records that the connector reads at its start. */
+  override async start (options?: AbortOptions): Promise<void> {
+    await this.#storage.size().catch(() => {})
+    await super.start(options)
+  }
+}
 
 export class EmbeddedIpfs implements SimIpfs {
   readonly blocks: BlockDisk
@@ -86,18 +105,18 @@ export class EmbeddedIpfs implements SimIpfs {
     const served = new ServedBlocks()
     const members = new ContentExchange({ ...shared, transport, blocks: served })
     const records = new FragileStore(this.records, life)
-    const connector = new ServerConnector(
+    const connector = new SimConnector(
+      this.blocks,
       {
         ...shared,
-        storage: this.blocks.open(life),
+        storage: this.blocks.open(life, records),
         store: records,
         network: silentNetwork,
         members: {
           fetch: async (...args) => this.#count(await members.fetch(...args)),
           fetchNow: async (...args) => this.#count(await members.fetchNow(...args))
         }
-      },
-      { gcInterval: scrubInterval }
+      }
     )
     served.add({ get: async (cid) => await connector.blockGetLocal(cid) })
     this.#observe(connector, new PinRecords(records))

@@ -1,4 +1,6 @@
 /** Compares what the peers report about replication with the copies that the oracle counts. */
+import type { CID } from 'multiformats/cid'
+import { checkDag } from '../../../src/ipfs/dag/check-dag.ts'
 import type { SimCluster } from '../simulation/sim-cluster.ts'
 import { type Actions, type Member, pinOf } from './actions.ts'
 import type { BlockDisk } from './block-disk.ts'
@@ -85,6 +87,17 @@ export class HealthCheck {
     }
     if (!await this.#cluster.within(isQuiet, repairTime + quietTime, 60_000)) {
       this.#violate('not quiet', 'blocks or pins keep changing')
+    }
+  }
+
+  /** Fails unless some peer returns each block of each kept file, whatever its earlier reads have returned. */
+  async expectReadable (): Promise<void> {
+    const connectors = this.#actions.members.map(({ ipfs }) => ipfs.peer.context.connector)
+    for (const file of this.#oracle.kept()) {
+      const get = async (cid: CID): Promise<Uint8Array | undefined> =>
+        (await Promise.all(connectors.map(async (each) => await each.blockGetLocal(cid)))).find(Boolean)
+      const damage = await checkDag({ cid: file.root, maxDepth: -1 }, { get }, {})
+      if (damage !== undefined) this.#violate('unreadable', `no peer returns an intact block of ${file.name}`)
     }
   }
 

@@ -10,7 +10,7 @@ interface SimLink {
   readonly token: string
   readonly file: SimFile
   readonly author: Member
-  isRevoking: boolean
+  mayHaveEnded: boolean
   /** The peers that were reported to have the revocation. */
   readonly revokedOn: Set<Member>
 }
@@ -38,7 +38,7 @@ export class LinkActions {
     this.#actions.run(author, `link to ${file.name}`, async ({ life }) => {
       const { id, token } = await createLink(author, file)
       life.check()
-      this.#links.push({ id: shortId(id), token, file, author, isRevoking: false, revokedOn: new Set() })
+      this.#links.push({ id: shortId(id), token, file, author, mayHaveEnded: false, revokedOn: new Set() })
     })
   }
 
@@ -49,7 +49,7 @@ export class LinkActions {
       member,
       `revoke link ${link.id} to ${link.file.name}`,
       async ({ ipfs: { links, peer }, life }) => {
-        link.isRevoking = true
+        link.mayHaveEnded = true
         const unconfirmed = await links.revoke(link.id)
         life.check()
         if (unconfirmed === undefined) return
@@ -59,6 +59,14 @@ export class LinkActions {
         }
       }
     )
+  }
+
+  /** A peer whose folder is rolled back forgets its newer links and revocations. */
+  rolledBack (member: Member): void {
+    for (const link of this.#links) {
+      link.revokedOn.delete(member)
+      link.mayHaveEnded ||= link.author === member
+    }
   }
 
   /** Checks, at any time, that no peer serves a link after it has confirmed the revocation. */
@@ -75,9 +83,9 @@ export class LinkActions {
   async expectAgreement (mayRemovePins: boolean): Promise<void> {
     const { members } = this.#actions
     await this.observe()
-    for (const { id, token, file, author, isRevoking } of this.#links) {
+    for (const { id, token, file, author, mayHaveEnded } of this.#links) {
       const answers = new Set(await Promise.all(members.map(async (member) => await serves(member, token))))
-      const isPromised = !isRevoking && !mayRemovePins && await pinOf(author, file) !== undefined
+      const isPromised = !mayHaveEnded && !mayRemovePins && await pinOf(author, file) !== undefined
       if (answers.size > 1) this.#cluster.fail(`only some peers serve link ${id}`)
       else if (isPromised && answers.has(false)) this.#cluster.fail(`link ${id} has ended without a revocation`)
     }

@@ -30,6 +30,13 @@ it('counts only the copies whose bytes match their hashes', async () => {
   expect(oracle.copies(file, [a, b])).toBe(1)
 })
 
+it('reports a block that the storage destroyed, even with another copy, and after its pin may have been lost', async () => {
+  const { file, a, oracle, violations } = await twoCopies()
+  oracle.excuse(file)
+  a.empty('destroyed')
+  expect(violations).toContain('the storage of a destroyed an intact block of file 1')
+})
+
 describe('losing the last copy', () => {
   it('is a violation if the product deleted it', async () => {
     const { a, b, violations } = await twoCopies()

@@ -7,6 +7,9 @@ import type { SimFile } from './files.ts'
 
 export type Rule =
   | 'lost'
+  | 'destroyed'
+  | 'unclaimed'
+  | 'unreadable'
   | 'reported safe'
   | 'not repaired'
   | 'no alert'
@@ -22,6 +25,8 @@ export type Violate = (rule: Rule, text: string) => void
 interface Promised {
   /** True after an acknowledged add, until a removal begins or a fault destroys the last copy of a block. */
   isKept: boolean
+  /** Like `isKept`, but no fault ends it. */
+  isWanted: boolean
   removals: number
   runningRemovals: number
   /** The earliest expiry that any add has requested. Concurrent adds may win in any order. */
@@ -53,11 +58,27 @@ export class Oracle {
     for (const [peer, disk] of disks) disk.onLoss = (key, cause) => this.#lost(peer, key, cause)
   }
 
+  files (): readonly SimFile[] {
+    return [...this.#files.keys()]
+  }
+
   /** Returns the files that were acknowledged, and that nobody removed. */
-  kept (): readonly SimFile[] {
+  wanted (): readonly SimFile[] {
     // Clocks that count as agreeing may differ a little.
     const now = this.#now() + 60_000
-    return [...this.#files].filter(([, { isKept, expiresAt }]) => isKept && now < expiresAt).map(([file]) => file)
+    return [...this.#files].filter(([, { isWanted, expiresAt }]) => isWanted && now < expiresAt).map(([file]) => file)
+  }
+
+  /** Returns the wanted files that no fault has destroyed. */
+  kept (): readonly SimFile[] {
+    return this.wanted().filter((file) => this.#of(file).isKept)
+  }
+
+  /** Records that a fault may have destroyed the pin of a file. */
+  excuse (file: SimFile): void {
+    const promised = this.#of(file)
+    promised.isKept = false
+    promised.removals++
   }
 
   /**
@@ -78,7 +99,7 @@ export class Oracle {
   /** Records that the cluster must keep a file. Its blocks must exist, unless a fault destroyed them after `begun`. */
   acknowledge (file: SimFile, begun: number): void {
     const missing = file.blocks.filter((key) => this.#holders(key).length === 0)
-    if (missing.length === 0) this.#of(file).isKept = true
+    if (missing.length === 0) Object.assign(this.#of(file), { isKept: true, isWanted: true })
     else if (missing.some((key) => (this.#damagedAt.get(key) ?? 0) < begun)) {
       this.#violate('lost', `the add of ${file.name} was acknowledged, but no disk has all of its blocks`)
     }
@@ -94,8 +115,8 @@ export class Oracle {
   /** Records the start of a removal, and returns the function that records its end. */
   beginRemoval (file: SimFile): () => void {
     const promised = this.#of(file)
-    promised.isKept = false
-    promised.removals++
+    this.excuse(file)
+    promised.isWanted = false
     promised.runningRemovals++
     return () => void promised.runningRemovals--
   }
@@ -136,6 +157,10 @@ export class Oracle {
 
   #lost (peer: string, key: string, cause: LossCause): void {
     if (cause === 'damaged') this.#damagedAt.set(key, this.#now())
+    const wanted = cause === 'destroyed' ? this.wanted().find(({ blocks }) => blocks.includes(key)) : undefined
+    if (wanted !== undefined) {
+      this.#violate('destroyed', `the storage of ${peer} destroyed an intact block of ${wanted.name}`)
+    }
     if (this.#holders(key).length > 0) return
     for (const file of this.kept().filter(({ blocks }) => blocks.includes(key))) {
       const promised = this.#of(file)
@@ -143,14 +168,21 @@ export class Oracle {
       // No peer can know of damage that happens after it has confirmed the other copies.
       const confirmedAt = (promised.releasedAt.get(peer) ?? 0) - confirmationLifetime
       if (cause === 'damaged' || (this.#damagedAt.get(key) ?? -Infinity) >= confirmedAt) continue
-      const how = cause === 'deleted' ? 'deleted' : 'had not synced'
+      const how = cause === 'unsynced' ? 'had not synced' : cause
       this.#violate('lost', `${peer} ${how} the last intact copy of a block of ${file.name} (${file.kind})`)
     }
   }
 
   #of (file: SimFile): Promised {
     const promised = this.#files.get(file)
-      ?? { isKept: false, removals: 0, runningRemovals: 0, expiresAt: Infinity, releasedAt: new Map<string, number>() }
+      ?? {
+        isKept: false,
+        isWanted: false,
+        removals: 0,
+        runningRemovals: 0,
+        expiresAt: Infinity,
+        releasedAt: new Map<string, number>()
+      }
     this.#files.set(file, promised)
     return promised
   }

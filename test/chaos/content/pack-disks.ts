@@ -1,5 +1,6 @@
 /** The real pack store on two simulated disks. The oracle's list of intact blocks is derived from their bytes. */
 import type { CID } from 'multiformats/cid'
+import type { FileSystem } from '../../../node/ipfs/disks/file-system.ts'
 import type { DiskSettings } from '../../../node/ipfs/packs/disk.ts'
 import { PackBlocks } from '../../../node/ipfs/packs/pack-blocks.ts'
 import { type Clock, every, silentLogger } from '../../../src/component.ts'
@@ -7,13 +8,14 @@ import { blockKey } from '../../../src/ipfs/block.ts'
 import type { BlockStorage, DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
 import { StorageFullError } from '../../../src/ipfs/errors.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
+import type { Store } from '../../../src/store/store.ts'
 import { seededPackIds } from '../../node/ipfs/packs/simulator/machine.ts'
 import { type SimDevice, SimFileSystem } from '../../node/ipfs/packs/simulator/sim-file-system.ts'
 import type { SimFile } from '../../node/ipfs/packs/simulator/sim-file.ts'
 import { SimIndex } from '../../node/ipfs/packs/simulator/sim-index.ts'
 import type { Dispatch } from '../../node/ipfs/packs/simulator/system-calls.ts'
 import type { ProcessState } from '../simulation/process-state.ts'
-import { BlockDisk, type LossCause } from './block-disk.ts'
+import { BlockDisk, type DiskCopy, type LossCause } from './block-disk.ts'
 
 /** This size in bytes gives packs of about eight blocks. */
 const diskSize = 150_000
@@ -26,16 +28,31 @@ interface Copy {
   readonly end: number
 }
 
+/** The results of `endsOf`. Each change of a file replaces its buffer. */
+const searches = new WeakMap<Buffer, Map<Block, readonly number[]>>()
+
+/** Returns the offset after each copy of a block in a file. */
+function endsOf (block: Block, bytes: Buffer): readonly number[] {
+  const results = searches.get(bytes) ?? new Map<Block, readonly number[]>()
+  const known = results.get(block)
+  if (known !== undefined) return known
+  const pattern = Buffer.concat([block.cid.multihash.bytes, block.bytes])
+  const ends: number[] = []
+  for (let at = bytes.indexOf(pattern); at >= 0; at = bytes.indexOf(pattern, at + 1)) ends.push(at + pattern.length)
+  searches.set(bytes, results.set(block, ends))
+  return ends
+}
+
 export class PackDisks extends BlockDisk {
   readonly index: SimIndex
   /** The store of the running process, once it is open. */
   store: PackBlocks | undefined
   readonly #clock: Clock
   readonly #random: () => number
-  readonly #records = new SimIndex(() => this.#random())
   readonly #fs = new SimFileSystem()
   readonly #disks: [SimDevice, SimDevice] = [this.#mount(), this.#mount()]
   #draining: SimDevice | undefined
+  #purges = 0
   /** Every block that was ever passed to the store. */
   readonly #known = new Map<string, Block>()
   /** The copies that existed when their block was deleted. They count again only if the store revives the block. */
@@ -63,6 +80,21 @@ export class PackDisks extends BlockDisk {
   override restore (snapshot: ReadonlyMap<string, Block>): void {
     this.#disks[0].restore(this.#backups.get(snapshot) ?? new Map())
     this.#review('damaged')
+  }
+
+  /** The folder has the index and the first disk. */
+  override backUp (): DiskCopy {
+    const [older, index] = [this.snapshot(), this.index.backUp()]
+    return {
+      restore: () => {
+        this.index.restore(index)
+        this.restore(older)
+        const isLive = ({ id }: Copy): boolean => !this.#deleted.has(id)
+        return [...this.#known.keys()].filter((key) =>
+          !older.has(key) && this.#copies(key, [this.#disks[1]]).some(isLive)
+        )
+      }
+    }
   }
 
   override empty (cause: LossCause): void {
@@ -113,7 +145,7 @@ export class PackDisks extends BlockDisk {
   }
 
   /** As in a peer, a store that could not be opened is tried again later. */
-  override open (life: ProcessState): BlockStorage {
+  override open (life: ProcessState, records?: Store): BlockStorage {
     const closing = new AbortController()
     const limit = (): bigint => BigInt(this.capacity)
     let onDamage: DamageHandler = async (remove) => await remove()
@@ -121,10 +153,11 @@ export class PackDisks extends BlockDisk {
     const opened = async (): Promise<PackBlocks> => {
       await life.pass()
       closing.signal.throwIfAborted()
-      const store = await (opening ??= this.#openStore(life, (remove) => onDamage(remove)).catch((error: unknown) => {
-        opening = undefined
-        throw error
-      }))
+      const store =
+        await (opening ??= this.#openStore(life, records, (remove) => onDamage(remove)).catch((error: unknown) => {
+          opening = undefined
+          throw error
+        }))
       store.storageMax = limit()
       return store
     }
@@ -133,7 +166,12 @@ export class PackDisks extends BlockDisk {
       if (result !== undefined) this.#noteStored(blockKey(cid))
       return result
     }
-    const poll = async (): Promise<void> => void opened().then((store) => store.maintain()).catch(() => {})
+    let finds = 0
+    const maintain = async (store: PackBlocks): Promise<void> => {
+      if (finds !== (finds = store.finds)) this.onMoreBlocks()
+      await store.maintain()
+    }
+    const poll = async (): Promise<void> => void opened().then(maintain).catch(() => {})
     void every(this.#clock, pollInterval, poll, { signal: closing.signal, onError: () => {} })
     this.store = undefined
     return {
@@ -142,6 +180,8 @@ export class PackDisks extends BlockDisk {
       },
       get: (cid) => find(cid, (store) => store.get(cid)),
       peek: (cid) => find(cid, (store) => store.peek(cid)),
+      peekDamaged: async (cid) => await (await opened()).peekDamaged(cid),
+      reuse: async (cid) => await (await opened()).reuse(cid),
       has: async (cid) => await find(cid, (store) => store.peek(cid)) !== undefined,
       put: async (block) => await this.#put(await opened(), block),
       delete: async (cid) => await this.#delete(await opened(), cid),
@@ -150,7 +190,8 @@ export class PackDisks extends BlockDisk {
       check: async () => await (await opened()).check(),
       audit: async (options) => await (await opened()).audit(options),
       compact: async (options) => await (await opened()).compact(options),
-      purge: async () => await (await opened()).purge(),
+      purge: async () => await this.#whilePurging((await opened()).purge()),
+      purgeOnly: async (blocks) => await this.#whilePurging((await opened()).purgeOnly(blocks)),
       size: async () => await (await opened()).size(),
       diskFree: async () => {
         const free = await (await opened()).diskFree()
@@ -168,14 +209,15 @@ export class PackDisks extends BlockDisk {
     }
   }
 
-  async #openStore (life: ProcessState, onDamage: DamageHandler): Promise<PackBlocks> {
+  async #openStore (life: ProcessState, records: Store | undefined, onDamage: DamageHandler): Promise<PackBlocks> {
     const dispatch: Dispatch = async ({ name, path }, effect) => {
       // Syncs take time, so that crashes also interrupt commits and compactions.
       if (name.startsWith('sync')) await this.#clock.sleep(5)
       await life.pass()
       for (const disk of this.#disks) disk.foreignBytes = this.state === 'full' ? diskSize : 0
       const result = await effect(this.state === 'failed' && path !== '' ? 'EIO' : undefined)
-      if (name === 'unlink') this.#review('deleted')
+      // An erasure must rewrite a pack whatever its reads return.
+      if (name === 'unlink') this.#review(this.#purges > 0 && this.misread !== undefined ? 'damaged' : 'destroyed')
       if (name === 'write') this.changes++
       return result
     }
@@ -183,8 +225,8 @@ export class PackDisks extends BlockDisk {
     return this.store = await PackBlocks.open(
       {
         index: this.index.open(dispatch),
-        records: this.#records.open(dispatch),
-        fs: this.#fs.open(dispatch),
+        records,
+        fs: this.#withMisreads(this.#fs.open(dispatch)),
         disks: this.#settings(),
         clock: this.#clock,
         log: silentLogger.forComponent('packs'),
@@ -195,8 +237,31 @@ export class PackDisks extends BlockDisk {
     )
   }
 
+  /** A store that writes back what it has read can then destroy blocks. */
+  #withMisreads (fs: FileSystem): FileSystem {
+    return {
+      ...fs,
+      open: async (path, mode) => {
+        const file = await fs.open(path, mode)
+        const read: typeof file.read = async (buffer, position) => {
+          const length = await file.read(buffer, position)
+          this.misread?.(buffer.subarray(0, length), position)
+          return length
+        }
+        const overwrite: typeof file.write = async (...args) =>
+          await file.write(...args).finally(() => this.#review('destroyed'))
+        return { ...file, read, write: mode === 'update' ? overwrite : file.write }
+      }
+    }
+  }
+
+  async #whilePurging (work: Promise<void>): Promise<void> {
+    this.#purges++
+    await work.finally(() => this.#purges--)
+  }
+
   async #put (store: PackBlocks, { cid, bytes }: Block): Promise<void> {
-    this.#known.set(blockKey(cid), { cid, bytes: bytes.slice() })
+    if (!this.#known.has(blockKey(cid))) this.#known.set(blockKey(cid), { cid, bytes: bytes.slice() })
     await store.put({ cid, bytes }).catch((error: unknown) => {
       if (error instanceof StorageFullError) this.onFull()
       throw error
@@ -229,14 +294,13 @@ export class PackDisks extends BlockDisk {
     }
   }
 
-  #copies (key: string): readonly Copy[] {
+  #copies (key: string, disks = this.#disks.filter(({ isAttached }) => isAttached)): readonly Copy[] {
     const block = this.#known.get(key)
     if (block === undefined) return []
-    const pattern = Buffer.concat([block.cid.multihash.bytes, block.bytes])
     const copies: Copy[] = []
-    for (const [path, file] of this.#disks.flatMap(({ isAttached, files }) => isAttached ? [...files] : [])) {
-      for (let at = file.bytes.indexOf(pattern); at >= 0; at = file.bytes.indexOf(pattern, at + 1)) {
-        copies.push({ id: `${path} ${at}`, file, end: at + pattern.length })
+    for (const { files } of disks) {
+      for (const [path, file] of files) {
+        for (const end of endsOf(block, file.bytes)) copies.push({ id: `${path} ${end}`, file, end })
       }
     }
     return copies

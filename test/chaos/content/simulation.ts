@@ -21,6 +21,8 @@ import { firstPackSeed, packSteps } from './pack-actions.ts'
 import { PackDisks } from './pack-disks.ts'
 import { inviteAll, Revocations, useMemberList } from './revocation.ts'
 import { Rotation } from './rotation.ts'
+import { StoreFaults, storeFaultsOf } from './store-faults.ts'
+import { UnclaimedOracle } from './unclaimed-oracle.ts'
 
 /**
  * The optional parts of a run. A seed uses only a few of them, which reaches rare combinations sooner and keeps the
@@ -56,7 +58,9 @@ export const features = [
   'links',
   'revocation',
   'full-pinset',
-  'packs'
+  'packs',
+  'rollback',
+  'wrong-reads'
 ] as const
 export type Feature = typeof features[number]
 
@@ -70,20 +74,30 @@ function stepsOf (
   actions: Actions,
   names: NameActions,
   links: LinkActions,
-  revocations: Revocations
+  revocations: Revocations,
+  faults: StoreFaults,
+  hasPacks: boolean
 ): Partial<Record<Feature, readonly Step[]>> {
   const { dice } = cluster
   const shared = (...acts: ReadonlyArray<Parameters<typeof cluster.act>[0]>): Step[] =>
     acts.map((name) => (member) => cluster.act(name, member))
   const gc: Step = (member) => actions.collectGarbage(member)
   const publish: Step = (member) => names.publish(member)
+  const packs = packSteps(cluster, actions)
+  const restart: Step = (member) => actions.restart(member)
+  const crash: Step = async (member) => await actions.crash(member, dice.chance(0.5))
+  const copy: Step = async (member) => await faults.copyFolder(member)
+  const loseRecords: Step = async (member) => await faults.loseRecords(member)
+  const whileMisreading = [gc, restart, ...hasPacks ? packs : []]
   return {
+    rollback: [copy, copy, async (member) => await faults.rollBack(member), ...hasPacks ? [loseRecords] : []],
+    'wrong-reads': Array.from({ length: 4 }, () => async (member) => await faults.misread(member, whileMisreading)),
     names: [
       ...Array.from({ length: 8 }, () => publish),
       (member) => names.removeCurrent(member),
       (member) => names.restore(member)
     ],
-    packs: packSteps(cluster, actions),
+    packs,
     links: [(member) => links.create(member), (member) => links.create(member), (member) => links.revoke(member)],
     revocation: [async (member) => await revocations.revoke(member)],
     set: [(member) => actions.set(member)],
@@ -105,8 +119,8 @@ function stepsOf (
       const repair = dice.chance(0.3)
       actions.restart(member, `turn repair ${repair ? 'on' : 'off'}`, () => member.ipfs.settings.repair = repair)
     }],
-    restart: [(member) => actions.restart(member)],
-    crash: [async (member) => await actions.crash(member, dice.chance(0.5)), ...shared('start', 'start')],
+    restart: [restart],
+    crash: [crash, ...shared('start', 'start')],
     pause: shared('pause', 'resume', 'resume'),
     death: [async (member) => await actions.die(member), (member) => actions.giveUp(member)],
     partition: shared('part', 'join', 'cut'),
@@ -126,7 +140,8 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
   const fixed: Partial<Record<Feature, boolean>> = {
     revocation: [2, 8].includes(seed % 10),
     'full-pinset': [4, 7, 9].includes(seed % 20),
-    packs: seed >= firstPackSeed
+    packs: seed >= firstPackSeed,
+    ...storeFaultsOf(seed)
   }
   const drawn = features.filter((name) => fixed[name] ?? dice.chance(0.25))
   const used = chosen ?? drawn
@@ -166,7 +181,9 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
   if (revokes) useMemberList(cluster)
   const health = new HealthCheck(cluster, oracle, actions, violate)
   const add: Step = (member) => actions.add(member, used.includes('expiry'))
-  const optional = stepsOf(cluster, actions, names, links, revocations)
+  const faults = new StoreFaults(cluster, actions, new UnclaimedOracle(cluster.members, oracle, violate))
+  faults.onRollback = (member) => links.rolledBack(member)
+  const optional = stepsOf(cluster, actions, names, links, revocations, faults, used.includes('packs'))
   const fullPinsets = new FullPinsets(cluster, oracle, actions, violate)
   optional['full-pinset'] = [async (member) => await fullPinsets.fill(member)]
   const others = used.flatMap((name) => optional[name] ?? [])
@@ -198,6 +215,7 @@ export async function simulateContent (seed: number, chosen?: readonly Feature[]
       await health.expectRepair()
       agreedAfter = clock.now() - healedAt
       await health.expectQuiet()
+      await cluster.complete('reading the files', health.expectReadable())
       if (revokes) await revocations.expectEnforced()
       await names.expectKept()
       await links.expectAgreement(used.some((name) => removesPins.includes(name)))

@@ -94,6 +94,25 @@ export class Disk {
     return this.#writes
   }
 
+  /** Copies the content, including unsynced writes. The returned function restores the copy durably. */
+  backUp (): () => void {
+    const synced = [...this.#synced].map(([key, value]): StoreOperation => ({ type: 'put', key, value }))
+    const operations = [...synced, ...this.#unsynced.flat()]
+    return () => this.#replace(operations)
+  }
+
+  erase (): void {
+    this.#replace([])
+  }
+
+  #replace (operations: readonly StoreOperation[]): void {
+    this.#synced.clear()
+    this.#unsynced = [operations]
+    this.#flush(1)
+    this.#content = new MemoryStore()
+    void this.#content.batch(operations)
+  }
+
   async #apply (write: Write): Promise<void> {
     if (write.applied) return
     write.applied = true
