@@ -6,7 +6,8 @@
  * describe.runIf(has('kubo'))(`a peer with kubo${needs('kubo')}`, () => {})
  */
 import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmdirSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 
 /** Returns the path of a program on PATH, or undefined. */
@@ -28,6 +29,14 @@ export function firefoxProgram (): string | undefined {
 
 const installed = (...programs: readonly string[]): boolean => programs.every((name) => onPath(name) !== undefined)
 
+/** Returns true if this user can make a temporary folder immutable. */
+function canSetImmutable (): boolean {
+  const folder = mkdtempSync(join(tmpdir(), 'pinswarm-immutable-'))
+  const works = ['+i', '-i'].every((flag) => spawnSync('chattr', [flag, folder]).status === 0)
+  rmdirSync(folder)
+  return works
+}
+
 const prerequisites = {
   kubo: {
     isMet: () => installed('ipfs'),
@@ -42,6 +51,10 @@ const prerequisites = {
       process.platform === 'linux' && process.getuid?.() === 0 && installed('ip', 'tc', 'nft')
       && spawnSync('unshare', ['--net', '--mount', 'true']).status === 0,
     remedy: 'install iproute2 and nftables, and run as root on Linux with permission to create network namespaces'
+  },
+  chattr: {
+    isMet: canSetImmutable,
+    remedy: 'install e2fsprogs, and run as root on Linux with TMPDIR on a file system that supports `chattr +i`'
   },
   firefox: {
     isMet: () => firefoxProgram() !== undefined,

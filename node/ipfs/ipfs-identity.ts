@@ -7,6 +7,7 @@ import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { base64pad } from 'multiformats/bases/base64'
 import { InvalidValueError } from '../../src/errors.ts'
+import { checkedKey } from '../folder/identity.ts'
 import { readIfExists, writeAtomic } from '../system/files.ts'
 
 /**
@@ -15,7 +16,7 @@ import { readIfExists, writeAtomic } from '../system/files.ts'
  */
 export async function ipfsIdentity (path: string): Promise<PrivateKey> {
   const text = await readIfExists(path)
-  if (text !== undefined) return decode(path, text)
+  if (text !== undefined) return await decode(path, text)
   const key = await generateKeyPair('Ed25519')
   const file = {
     id: peerIdFromPrivateKey(key).toString(),
@@ -25,14 +26,16 @@ export async function ipfsIdentity (path: string): Promise<PrivateKey> {
   return key
 }
 
-function decode (path: string, text: string): PrivateKey {
+async function decode (path: string, text: string): Promise<PrivateKey> {
   try {
     const value = JSON.parse(text) as unknown
     if (
       typeof value !== 'object' || value === null || !('private_key' in value) || typeof value.private_key !== 'string'
     ) throw new Error('private_key is missing')
-    return privateKeyFromProtobuf(base64pad.baseDecode(value.private_key))
+    return await checkedKey(privateKeyFromProtobuf(base64pad.baseDecode(value.private_key)))
   } catch (error) {
-    throw new InvalidValueError('private_key', `${path} is not a valid identity file`, { cause: error })
+    throw new InvalidValueError('private_key', `${path} is not a valid identity file. Delete it to get a new one`, {
+      cause: error
+    })
   }
 }

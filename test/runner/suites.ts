@@ -95,6 +95,10 @@ const simulations = [
   'node/project/{pack,raft,replication}-builds'
 ]
 
+/** The table of faults in everything that a server stores. */
+const damage = ['node/damage/*']
+const damageInCi = ['node/damage/{lone,pair-access}']
+
 /** Long tests that guard neither data nor access, or that only add seeds and cases to those of CI. */
 const slow = [
   'chaos/content/more-seeds',
@@ -131,7 +135,15 @@ export const suites: readonly Suite[] = [
     name: 'unit',
     tier: 'quick',
     include: [...core, 'node/**/*', 'interop/soak/*', 'e2e/servers/two-peers'],
-    exclude: [...withProcesses, ...withLongWaits, ...withModuleMocks, ...withServers, ...simulations, ...slow],
+    exclude: [
+      ...withProcesses,
+      ...withLongWaits,
+      ...withModuleMocks,
+      ...withServers,
+      ...simulations,
+      ...damage,
+      ...slow
+    ],
     sharesModules: true
   },
   // This simulation replaces the global timers, so it cannot share a process with other tests.
@@ -162,6 +174,8 @@ export const suites: readonly Suite[] = [
   { ...playwright, name: 'pages', tier: 'ci', include: mainFlows },
   { ...vitest, name: 'servers', tier: 'ci', include: withServers },
   { ...vitest, name: 'packs', tier: 'ci', include: ['e2e/servers/packs/*'] },
+  { ...vitest, name: 'damage', tier: 'ci', include: damageInCi },
+  { ...vitest, name: 'more-damage', tier: 'all', include: damage, exclude: damageInCi },
   { ...vitest, name: 'slow', tier: 'all', include: slow },
   { ...vitest, name: 'go', tier: 'all', include: ['interop/{go-programs,mixed}/*'], sharesModules: true },
   { ...playwright, name: 'more-pages', tier: 'all', include: ['e2e/**/*'], exclude: [...mainFlows, ...crowds] },
