@@ -5,6 +5,7 @@ import { isUploadToken } from '../../src/api/auth/scopes.ts'
 import { ApiError, orBadRequest } from '../../src/api/errors.ts'
 import type { SettingsHost } from '../../src/api/routes/settings.ts'
 import { within } from '../../src/async/signals.ts'
+import { TaskGroup } from '../../src/async/task-group.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import { systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
@@ -44,6 +45,20 @@ function whyUnavailable ({ cluster, ipfsConnector }: Config, name: SettingName):
     : undefined
 }
 
+/** The time in ms after which a disk that does not respond is left out. */
+const measureTimeout = 5000
+/** A disk that hangs occupies the threads of one measurement, however many requests follow. */
+const measurements = new TaskGroup()
+
+const measure = async (path: string) =>
+  await within(
+    systemClock,
+    measureTimeout,
+    {},
+    async () => await measurements.singleFlight(path, async () => await Promise.all([diskSpace(path), stat(path)]))
+  )
+    .catch(() => [])
+
 /** Returns the sum over the disks that are present. */
 async function diskOf (folder: Folder, { ipfsConnector: ipfs }: Config): Promise<Settings['disk']> {
   if (ipfs.kind !== 'helia') return undefined
@@ -56,7 +71,7 @@ async function diskOf (folder: Folder, { ipfsConnector: ipfs }: Config): Promise
   const devices = new Set<number>()
   const sum = { size: 0, free: 0 }
   for (const path of paths) {
-    const [space, found] = await Promise.all([diskSpace(path), stat(path).catch(() => undefined)])
+    const [space, found] = await measure(path)
     if (space === undefined || found === undefined || devices.has(found.dev)) continue
     devices.add(found.dev)
     sum.size += Number(space.total)

@@ -21,8 +21,14 @@ interface Call {
 const hangSeconds = (name: string): number => name.startsWith('sync') ? 60 : 30
 const remedy = 'Check the disk. It is used again as soon as it works'
 
+/** Returns the system's code for an error, or else the message of its first cause. */
+function reasonOf (error: unknown): string {
+  if (error instanceof Error && error.cause !== undefined) return reasonOf(error.cause)
+  return /^E[A-Z]+$/.exec(codeOf(error) ?? '')?.[0] ?? errorText(error)
+}
+
 export const notWritable = (folder: string, cause: unknown): Error =>
-  new Error(`${folder} is not writable (${codeOf(cause) ?? errorText(cause)}). ${remedy}`, { cause })
+  new Error(`${folder} is not writable (${reasonOf(cause)}). ${remedy}`, { cause })
 
 const concernsDisk = (error: unknown): boolean =>
   !isDiskFull(error) && !lacksDescriptors(error) && !['ENOENT', 'EEXIST'].includes(codeOf(error) ?? '')

@@ -22,8 +22,8 @@ export const toOpenPack = ({ disks, writer }: CompactionContext): Destination =>
 }
 
 /**
- * Why a pack is compacted. For `space`, a pack with damage is skipped. The others are requested by the owner, so they
- * discard bytes that no entry names once two scans have read the same. Only `erase` copies damaged blocks.
+ * Why a pack is compacted. A pack with damage is skipped for `space`, and fails a `move`. `erase` must not wait: it
+ * copies damaged blocks, and discards bytes that no entry names once two scans have read the same.
  */
 export type Purpose = 'space' | 'move' | 'erase'
 
@@ -45,21 +45,24 @@ export async function compact (
   const mover = new Mover(context, pack, destination)
   let rest = await mover.moveIntact()
   const isUnconfirmed = (): boolean => rest.hasUnnamed && pack.state.doubt?.confirmedFor === undefined
-  if (purpose !== 'space' && isUnconfirmed()) rest = await mover.moveIntact()
+  if (purpose === 'erase' && isUnconfirmed()) rest = await mover.moveIntact()
   const damaged = purpose === 'erase' ? await mover.copyUnchanged(rest.damaged) : rest.damaged
   await mover.requireCopies()
 
   if (!rest.hasUnnamed) pack.update({ doubt: undefined })
-  const isInDoubt = purpose === 'space' ? pack.isInDoubt : isUnconfirmed()
+  const isInDoubt = purpose === 'erase' ? isUnconfirmed() : pack.isInDoubt
   const readError = rest.hasUnnamed ? rest.readError : undefined
   if (damaged.length > 0 || isInDoubt || readError !== undefined) {
     await mover.retireMoved()
     if (readError !== undefined) throw new DamagedPackError(`a part of it is unreadable: ${errorText(readError)}`)
     if (purpose === 'space') return
+    if (damaged.length > 0) {
+      throw new DamagedPackError(`${plural(damaged.length, 'block is', 'blocks are')} damaged or unreadable`)
+    }
     throw new DamagedPackError(
-      damaged.length === 0
+      purpose === 'erase'
         ? 'two reads of it returned different bytes'
-        : `${plural(damaged.length, 'block is', 'blocks are')} damaged or unreadable`
+        : 'a part of it is no intact block, as after an interrupted write. All intact blocks were moved'
     )
   }
 

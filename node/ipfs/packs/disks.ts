@@ -65,8 +65,11 @@ export class Disks {
     return this.all.filter(({ isWritable }) => isWritable)
   }
 
+  /** The dead bytes on a disk that takes no writes do not count, because compaction cannot reclaim them. */
   total (name: 'live' | 'dead'): number {
-    return this.all.reduce((sum, { failure, totals }) => sum + (failure === undefined ? totals[name] : 0), 0)
+    const counts = (disk: Disk): boolean =>
+      disk.failure === undefined && (name === 'live' || disk.writeFailure === undefined)
+    return this.all.reduce((sum, disk) => sum + (counts(disk) ? disk.totals[name] : 0), 0)
   }
 
   /** The bytes that new blocks may take after compaction. Throws if no disk is writable. */

@@ -19,6 +19,9 @@ export const deadBy = (fraction: number): Selection => ({ dead, recordBytes, gap
   (dead > 0 && dead >= fraction * recordBytes) || (!state.isOpen && (recordBytes === 0 || gap !== 0))
   || state.failure !== undefined
 
+/** Returns false for a pack that a compaction for space would keep. */
+export const yieldsSpace = ({ isHeld, disk }: Pack): boolean => !isHeld && disk.writeFailure === undefined
+
 const isDraining = ({ disk }: Pack): boolean => disk.settings.isDraining === true
 
 const liveFraction = ({ state, recordBytes }: Pack): number => state.used / (recordBytes || 1)
@@ -121,7 +124,7 @@ export class Maintenance {
       const [pack] = this.#emptiestFirst((one) =>
         isSelected(one) && !one.disk.awaitsSpace && (one.state.failure?.retryAt ?? -Infinity) <= now()
         && disks.canCopy(one.state.used, one.disk)
-        && (isDraining(one) || (!one.isHeld && one.disk.writeFailure === undefined))
+        && (isDraining(one) || yieldsSpace(one))
       )
       return pack !== undefined && !isDiskFull(await this.#compact(pack, isDraining(pack) ? 'move' : 'space'))
     })

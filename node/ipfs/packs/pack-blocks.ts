@@ -5,6 +5,7 @@ import { TaskGroup } from '../../../src/async/task-group.ts'
 import type { AbortOptions, Clock, Logger } from '../../../src/component.ts'
 import { monotonicTime, systemClock } from '../../../src/component.ts'
 import type { BlockInfo, BlockStorage, DamageHandler, ErasedBlock } from '../../../src/ipfs/embedded/block-storage.ts'
+import { damageWait } from '../../../src/ipfs/embedded/block-storage.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import type { Store } from '../../../src/store/store.ts'
 import { isDiskFull } from '../disk-full.ts'
@@ -15,7 +16,7 @@ import { Admission } from './admission.ts'
 import type { ScanProgress } from './audit.ts'
 import type { DiskSettings } from './disk.ts'
 import { Disks, type ReserveOptions } from './disks.ts'
-import { type CompactOptions, deadBy, Maintenance } from './maintenance.ts'
+import { type CompactOptions, deadBy, Maintenance, yieldsSpace } from './maintenance.ts'
 import type { CompactionContext, Destination } from './mover.ts'
 import { NewerPacks } from './newer-packs.ts'
 import { PackIndex } from './pack-index.ts'
@@ -54,6 +55,8 @@ export interface DiskStatus {
   readonly packs: number
   readonly used: number
   readonly free: number
+  /** Why the disk is missing. */
+  readonly error: string | undefined
 }
 
 /** The dead fraction at which a pack is compacted in the background, and by `ipfs gc`. */
@@ -149,6 +152,12 @@ export class PackBlocks implements BlockStorage {
     return await this.#blocks.peek(cid, true)
   }
 
+  isInDoubt (): boolean {
+    const { index, reader, now } = this.#context
+    const isRecent = (time = -Infinity): boolean => now() - time < damageWait
+    return isRecent(reader.shortAt) || [...index.packs.values()].some(({ state }) => isRecent(state.doubt?.since))
+  }
+
   async reuse (cid: CID): Promise<void> {
     await this.#blocks.reuse(cid)
   }
@@ -224,7 +233,7 @@ export class PackBlocks implements BlockStorage {
   }
 
   async compact (options: AbortOptions = {}): Promise<void> {
-    const isSelected = (pack: Pack): boolean => !pack.isHeld && deadBy(thresholds.requested)(pack)
+    const isSelected = (pack: Pack): boolean => yieldsSpace(pack) && deadBy(thresholds.requested)(pack)
     await this.#run(async () => await this.#maintenance.compactAll(isSelected, 'space', options))
   }
 
@@ -289,7 +298,8 @@ export class PackBlocks implements BlockStorage {
       state: failure === undefined ? settings.isDraining === true ? 'draining' : 'active' : 'missing',
       packs: totals.packs,
       used: totals.live,
-      free: isWritable ? Math.floor(capacity) : 0
+      free: isWritable ? Math.floor(capacity) : 0,
+      error: failure?.message
     }))
   }
 

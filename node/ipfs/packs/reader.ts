@@ -21,6 +21,8 @@ export class PackReader {
   readonly #handles = new Map<Pack, Handle>()
   readonly #reads = new Semaphore(maxOpenFiles)
   #closed = Promise.resolve()
+  /** The last time that a pack with live blocks was found missing or too short. A failed `stat` looks the same. */
+  shortAt = -Infinity
   /** The length of each file, or Infinity if it has all the bytes that were written to it. */
   readonly #lengths = new WeakMap<Pack, { readonly at: number, readonly length: Promise<number> }>()
 
@@ -46,6 +48,7 @@ export class PackReader {
     const length = await pack.disk.fs.size(pack.path).catch(() => 0)
     if (length >= expected) return Infinity
     if (pack.state.used > 0 && length !== await previous) {
+      this.shortAt = this.#context.now()
       requestAudit()
       // The audit reports the damage again if this fails.
       await onDamage(async () => {}).catch(() => {})

@@ -7,6 +7,7 @@ import { blockKey, inlineBlock, matchesCid } from '../../../src/ipfs/block.ts'
 import type { BlockInfo } from '../../../src/ipfs/embedded/block-storage.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { lacksDescriptors } from '../../system/files.ts'
+import { isDiskFull } from '../disk-full.ts'
 import type { Admission } from './admission.ts'
 import { type Entry, isSameLocation } from './index-values.ts'
 import type { CompactionContext } from './mover.ts'
@@ -136,8 +137,8 @@ export class StoredBlocks {
         await writer.append({ key, cid, bytes, disk, growth, replaces: damaged.has(key) ? entry : undefined })
       } catch (error) {
         // Another disk can take the block. If earlier blocks were lost as well, their `sync` fails.
-        if (disk.isWritable || !disks.hasWritable || ++failures.count >= disks.all.length) throw error
-        return growth
+        if (!disk.isWritable && disks.hasWritable && ++failures.count < disks.all.length) return growth
+        throw isDiskFull(error) ? error : disk.writeFailure ?? error
       }
     } else this.#use(entry)
     this.#halfDeleted.delete(key)

@@ -86,8 +86,8 @@ export class DiskEditor {
   async #inspect (disk: ListedDisk): Promise<DiskInfo> {
     const folder = pathOfDisk(this.#store, disk)
     try {
+      await this.#requireUsable(folder)
       const packs = await this.#packsOf(disk)
-      await this.#requireOwn(folder)
       let size = 0
       await forEachConcurrently(packs, 8, async (path) => {
         const found = await statIfExists(path)
@@ -101,13 +101,13 @@ export class DiskEditor {
     }
   }
 
-  /** Throws if another process has a listed disk. The lock itself does not say whether this peer has it. */
-  async #requireOwn (folder: string): Promise<void> {
+  /** Throws if the running peer misses a disk, or if the peer is stopped and another process has the disk. */
+  async #requireUsable (folder: string): Promise<void> {
     const { peer } = this.#folders
-    const isTaken = await isFolderLocked(peer)
-      ? (await readReport(this.#store))?.taken?.includes(folder) === true
-      : await isDiskLocked(folder)
-    if (isTaken) throw lockedDisk(peer, folder)
+    if (await isFolderLocked(peer)) {
+      const missing = (await readReport(this.#store))?.missing?.find((disk) => disk.folder === folder)
+      if (missing !== undefined) throw new Error(missing.error)
+    } else if (await isDiskLocked(folder)) throw lockedDisk(peer, folder)
   }
 
   /** Checks the ID before and after the listing, because an unmounted disk looks empty. */
@@ -174,8 +174,8 @@ export class DiskEditor {
   async startEmptying (path: string): Promise<void> {
     await this.#edit(async (disks) => {
       const listed = await this.#require(disks, path)
+      await this.#requireUsable(pathOfDisk(this.#store, listed))
       await this.#packsOf(listed)
-      await this.#requireOwn(pathOfDisk(this.#store, listed))
       return disks.map((disk) => disk === listed ? { ...disk, emptying: true } : disk)
     })
   }
@@ -206,6 +206,9 @@ export class DiskEditor {
   }
 
   async #find (disks: readonly ListedDisk[], path: string): Promise<ListedDisk | undefined> {
+    // This finds a disk that hangs without touching it.
+    const named = disks.find((disk) => pathOfDisk(this.#store, disk) === resolve(path))
+    if (named !== undefined) return named
     for (const disk of disks) if (await isSameFolder(pathOfDisk(this.#store, disk), resolve(path))) return disk
     return undefined
   }

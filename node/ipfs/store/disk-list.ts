@@ -25,8 +25,8 @@ const diskReport = struct({
   /** The `fileVersion` of the list that is in effect. */
   version: text,
   problems: listOf(text),
-  /** The folders that another process has locked. */
-  taken: optional(listOf(text))
+  /** Commands do not touch these disks, which may hang. */
+  missing: optional(listOf(struct({ folder: text, error: text })))
 })
 
 export type ListedDisk = Infer<typeof listedDisk>

@@ -15,8 +15,6 @@ export const lockedDisk = (peer: string, folder: string): WrongDiskError =>
   )
 
 export class DiskLocks {
-  /** The folders whose locks another process has. */
-  readonly taken = new Set<string>()
   readonly #peer: string
   readonly #locks = new Map<string, DiskLock>()
   #isClosed = false
@@ -35,9 +33,7 @@ export class DiskLocks {
     })
     // A check that hung can return after the store has closed.
     if (this.#isClosed || this.#locks.get(folder) !== lock) throw new Error(`${folder} is no longer used`)
-    if (await lock.hold()) return void this.taken.delete(folder)
-    this.taken.add(folder)
-    throw lockedDisk(this.#peer, folder)
+    if (!await lock.hold()) throw lockedDisk(this.#peer, folder)
   }
 
   /** Releases the locks of all other folders. Never rejects. */
@@ -45,7 +41,6 @@ export class DiskLocks {
     await Promise.all([...this.#locks].map(async ([folder, lock]) => {
       if (folders.includes(folder)) return
       this.#locks.delete(folder)
-      this.taken.delete(folder)
       await within(systemClock, releaseTimeout, {}, async () => await lock.release()).catch(() => {})
     }))
   }

@@ -1,10 +1,11 @@
 /** Empties a disk. A running peer does the work. If there is none, this process opens the store itself. */
-import { rm } from 'node:fs/promises'
+import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { asError } from '../../../src/component.ts'
 import { isFolderLocked, lockFolder } from '../../folder/lock.ts'
 import { fileVersion } from '../../system/files.ts'
+import { isCounterName } from '../disks/counter.ts'
 import { isDiskLocked, removeLock } from '../disks/lock.ts'
 import { reserveName } from '../packs/disk.ts'
 import { DiskEditor, packsIn } from './disk-editor.ts'
@@ -80,5 +81,7 @@ export async function moveAllPacks (
     await sleep(pollInterval)
   }
   await removeLock(path)
-  await rm(join(path, reserveName), { force: true })
+  for (const name of [reserveName, ...(await readdir(path)).filter(isCounterName)]) {
+    await rm(join(path, name), { force: true })
+  }
 }

@@ -250,8 +250,8 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
     }
     if (version === 'ENOENT') return
     await check()
-    const taken = locks.taken.size === 0 ? {} : { taken: [...locks.taken] }
-    await reserves.withRoom(async () => await writeReport(store, { version, problems: problems(), ...taken }))
+    const missing = blocks.disks().flatMap(({ folder, error }) => error === undefined ? [] : { folder, error })
+    await reserves.withRoom(async () => await writeReport(store, { version, problems: problems(), missing }))
   }
   return {
     blocks,

@@ -72,6 +72,7 @@ export class StoreDisk {
       has: async (cid) => await this.#readable.blocks.has(cid),
       peek: async (cid) => await this.#readable.blocks.peek(cid),
       peekDamaged: async (cid) => await this.#readable.blocks.peekDamaged(cid),
+      isInDoubt: () => this.#readable.blocks.isInDoubt?.() === true,
       purgeOnly: async (erased) => {
         const { blocks } = this.#writable
         await (blocks.purgeOnly?.(erased) ?? blocks.purge())

@@ -150,7 +150,7 @@ export const editingApi = define({
     returns: 'the pins',
     failures: { 400: 'invalid parameter', 404: unsupported }
   }),
-  unclaimed: route('GET', '/ipfs/unclaimed', ['admin'], {
+  unclaimed: route('GET', '/store/unclaimed', ['admin'], {
     lines: struct({
       cid,
       size: integer.about('the bytes of its stored blocks'),
@@ -162,7 +162,7 @@ export const editingApi = define({
     returns: 'the roots',
     failures: { 404: unsupported }
   }),
-  releaseUnclaimed: route('DELETE', '/ipfs/unclaimed', ['admin'], {
+  releaseUnclaimed: route('DELETE', '/store/unclaimed', ['admin'], {
     query: { force: flag.about('`true`: also if the pinset is not synchronized') }
   }).about({
     summary: 'Turn the unclaimed content of this peer into garbage, which the next collection deletes',

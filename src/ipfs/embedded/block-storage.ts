@@ -18,6 +18,9 @@ import type { Block } from '../ipfs.ts'
  */
 export type DamageHandler = (remove: () => Promise<void>) => Promise<void>
 
+/** How long damage that may be temporary stops the collection of content without a pin record, in ms. @internal */
+export const damageWait = 600_000
+
 export interface BlockInfo {
   readonly size: number
   /** True only if the bytes are a DAG-PB node without links. Under another codec, they may still have links. */
@@ -61,6 +64,8 @@ export interface BlockStorage {
   readonly peek?: ((cid: CID) => Promise<BlockInfo | undefined>) | undefined
   /** Like `peek`, for a block that counts as missing because its last read failed. `all` lists it too. @internal */
   readonly peekDamaged?: ((cid: CID) => Promise<BlockInfo | undefined>) | undefined
+  /** Returns true while a block may only look missing, because a part of the storage was recently unreadable. @internal */
+  readonly isInDoubt?: (() => boolean) | undefined
   /** Finds the blocks that the storage has lost track of. Rejects if nothing may be deleted. This method is optional. */
   readonly audit?: ((options: AbortOptions) => Promise<void>) | undefined
   /** Returns most of the space of deleted blocks to the disk. It is not needed if `delete` does that. */

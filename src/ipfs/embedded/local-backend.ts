@@ -11,7 +11,9 @@ import { ProgressWatch } from '../progress-watch.ts'
 import type { AppPin, HeliaBackend } from './backend.ts'
 import type { BlockFetcher } from './block-fetcher.ts'
 import { beginWrites, localBlock } from './block-storage.ts'
-import { collectGarbage, deleteUnpinned, type GcComponents, visitStored } from './gc.ts'
+import type { GcComponents } from './gc-components.ts'
+import { collectGarbage, deleteUnpinned } from './gc.ts'
+import { visitStored } from './visit-stored.ts'
 
 export interface LocalBackendComponents extends GcComponents {
   readonly fetcher: BlockFetcher

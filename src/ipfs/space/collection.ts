@@ -6,8 +6,10 @@ import { replacing } from '../../collections/override-methods.ts'
 import { type AbortOptions, errorText } from '../../component.ts'
 import { blockKey, inlineBlock } from '../block.ts'
 import { type BlockStorage, type ErasedBlock, storedSize } from '../embedded/block-storage.ts'
+import type { GcComponents, Root } from '../embedded/gc-components.ts'
 import type { Sweep } from '../embedded/gc-guard.ts'
-import { type GcComponents, mark, type Root, visitKept, visitStored } from '../embedded/gc.ts'
+import { mark } from '../embedded/gc.ts'
+import { visitKept, visitStored } from '../embedded/visit-stored.ts'
 import type { ErasedContent } from '../ipfs.ts'
 import { type Bin, binLifetime } from './bin.ts'
 
@@ -175,8 +177,8 @@ export async function erase (
       }
       results.push({ deleted, shared, isStored: await storage.has(root.cid) })
     }
-    // The descendants of a damaged block cannot be told from other garbage.
-    if (dags.some(({ hasDamage }) => hasDamage)) { for await (const cid of storage.all()) await remove(cid) }
+    // The descendants of a lost block cannot be told from other garbage.
+    if (dags.some(({ hidesBlocks }) => hidesBlocks)) { for await (const cid of storage.all()) await remove(cid) }
     await bin.forget(bin.now, isErased)
     const erased = dags.flatMap(({ blocks }) => blocks).filter(({ cid }) => !sweep.has(blockKey(cid)))
     const isKnown = dags.every(({ isWhole }) => isWhole)
@@ -195,17 +197,18 @@ interface Erasable {
   readonly blocks: ErasedBlock[]
   /** False if a block with links is missing or damaged, so that `blocks` lacks its descendants. */
   isWhole: boolean
-  hasDamage: boolean
+  /** True if such descendants may be stored. Without its root, the content has usually never been here. */
+  hidesBlocks: boolean
 }
 
 async function erasableOf (storage: BlockStorage, root: Root, options: AbortOptions): Promise<Erasable> {
-  const dag: Erasable = { root, blocks: [], isWhole: true, hasDamage: false }
+  const dag: Erasable = { root, blocks: [], isWhole: true, hidesBlocks: false }
   const get = async (cid: CID): Promise<Uint8Array | undefined> => {
     const bytes = await storage.get(cid)
     const damaged = bytes === undefined ? await storage.peekDamaged?.(cid) : undefined
     if (bytes !== undefined || damaged?.isLeaf === true) return bytes
     dag.isWhole = false
-    dag.hasDamage ||= damaged !== undefined
+    dag.hidesBlocks ||= damaged !== undefined || !cid.equals(root.cid)
     return undefined
   }
   await visitStored(replacing(storage, { get }), root, async (cid) => {

@@ -8,15 +8,12 @@ import { LruMap } from '../../collections/bounded-map.ts'
 import type { AbortOptions } from '../../component.ts'
 import { prefixRange, type Store } from '../../store/store.ts'
 import { blockKey } from '../block.ts'
-import { storedSize } from '../embedded/block-storage.ts'
-import type { GcComponents, Root } from '../embedded/gc.ts'
+import { damageWait, storedSize } from '../embedded/block-storage.ts'
+import type { GcComponents, Root } from '../embedded/gc-components.ts'
 import { findLosses, type LostBlock, pathsOf } from '../embedded/lost-blocks.ts'
 
 const prefix = 'lost/'
 const prefixOf = (root: CID): string => `${prefix}${blockKey(root)}/`
-
-/** How long a damaged block of unpinned content stops collections, in ms. */
-const damageWait = 600_000
 
 export class Losses {
   readonly #store: Store

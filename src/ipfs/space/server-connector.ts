@@ -10,9 +10,10 @@ import { blockKey } from '../block.ts'
 import { embeddedProperties, statedProperties } from '../connector-properties.ts'
 import { freeSpaceOf } from '../disk-space.ts'
 import { linksOnly } from '../embedded/block-storage.ts'
-import { type GcComponents, type Root, visitStored } from '../embedded/gc.ts'
+import type { GcComponents, Root } from '../embedded/gc-components.ts'
 import { type HeliaComponents, HeliaConnector, type HeliaOptions } from '../embedded/helia.ts'
 import { pinSingleBlocks } from '../embedded/single-block-pins.ts'
+import { visitStored } from '../embedded/visit-stored.ts'
 import { StorageFullError } from '../errors.ts'
 import type {
   Block,
@@ -142,7 +143,11 @@ export class ServerConnector extends HeliaConnector {
   /** @internal */
   async *unclaimed (options: AbortOptions): AsyncGenerator<UnclaimedRoot> {
     await this.#collection.storage.audit?.(options)
+    const { passes } = this.#unclaimed
     await this.#collector.measure(true)
+    if (passes === this.#unclaimed.passes && await this.#unclaimed.exist()) {
+      throw new Error('cannot tell which blocks the pins use. Run "ipfs gc --local" for the cause')
+    }
     yield* this.#unclaimed.roots(options)
   }
 

@@ -11,8 +11,9 @@ import { cidOfKey, isBlockKey } from '../block-key.ts'
 import { blockKey, inlineBlock, linksOf, versionsOf } from '../block.ts'
 import { unixFsNode } from '../dag/unixfs-node.ts'
 import { type BlockStorage, linksOnly, storedSize } from '../embedded/block-storage.ts'
+import type { Root } from '../embedded/gc-components.ts'
 import type { Sweep } from '../embedded/gc-guard.ts'
-import { type Root, visitStored } from '../embedded/gc.ts'
+import { visitStored } from '../embedded/visit-stored.ts'
 import { unclaimedPrefix } from './unclaimed-records.ts'
 
 interface Unclaimed {
@@ -38,6 +39,8 @@ export class UnclaimedBlocks {
   bytes = 0
   /** The last result of `exist`. */
   mayExist = true
+  /** Counts the passes that have let the pins claim their blocks. */
+  passes = 0
   readonly #store: Store
   readonly #storage: BlockStorage
 
@@ -67,6 +70,7 @@ export class UnclaimedBlocks {
       for (const { key } of left) bytes += await storedSize(this.#storage, cidOfKey(key))
     }
     this.bytes = bytes
+    this.passes++
     // A pin may have claimed a block that an unclaimed file shares. That block must outlast the pin.
     for await (const chunk of this.#all(options)) {
       for (const block of chunk.filter(({ key }) => !claimed.has(key))) {

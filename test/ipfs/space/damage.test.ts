@@ -48,6 +48,15 @@ describe.for(['damaged', 'missing'] as const)('a %s block', (fault) => {
     expect(await store.ipfs.pinStatus(nested.pin)).toBe('indirect')
   })
 
+  it('does not hide its descendants from an erasure', async () => {
+    const store = await TestStore.open(10 * size)
+    await store.add(a, b)
+    await store.remove(a)
+    await withLoss(fault, store, fileNode(a))
+    await store.run(store.ipfs.erase([a.pin]))
+    expect(Number(await store.storage.size())).toBe(b.size)
+  })
+
   it('is not given up while a peer has it, and needs a new decision after a repair', async () => {
     const store = await TestStore.open(10 * size)
     await store.add(a)
@@ -77,6 +86,17 @@ it('deletes nothing of a listed pin without a record while one of its reads fail
   expect(await store.has(a)).toEqual([true])
 })
 
+it('deletes nothing of a listed pin without a record while a scan may have overlooked its root', async () => {
+  const store = await TestStore.open(10 * size)
+  const rest = { blocks: a.blocks.slice(0, -1) }
+  for (const block of rest.blocks) await store.storage.put(block)
+  store.assigned.push(a.pin)
+  store.storage.isInDoubt = () => true
+  await expect(gc(store)).rejects.toThrow('try again in ten minutes')
+  await expect(store.run(store.ipfs.emptyBin())).rejects.toThrow('try again in ten minutes')
+  expect(await store.has(rest)).toEqual([true])
+})
+
 it('keeps removed content through a failed read, but waits only ten minutes for it', async () => {
   const store = await TestStore.open(2 * size + 100)
   await store.add(a, b)
@@ -86,15 +106,6 @@ it('keeps removed content through a failed read, but waits only ten minutes for 
   expect(await store.has(a)).toEqual([true])
   await store.wait(600_000)
   await store.add(c)
-})
-
-it('erases the blocks below a damaged one', async () => {
-  const store = await TestStore.open(10 * size)
-  await store.add(a, b)
-  await store.remove(a)
-  store.storage.damaged.add(blockKey(fileNode(a)))
-  await store.run(store.ipfs.erase([a.pin]))
-  expect(Number(await store.storage.size())).toBe(b.size)
 })
 
 it.for(['time', 'removal'])('keeps the bin if a digit of its %s is flipped', async (record) => {

@@ -51,6 +51,7 @@ export const file = async (name: string, kilobytes: number): Promise<Content> =>
 /** A storage whose reads of chosen blocks fail. As on a disk, it keeps those blocks. */
 class FragileStorage extends MemoryBlockStorage {
   readonly damaged = new Set<string>()
+  isInDoubt = (): boolean => false
 
   override async get (cid: CID): Promise<Uint8Array | undefined> {
     return this.damaged.has(blockKey(cid)) ? undefined : await super.get(cid)

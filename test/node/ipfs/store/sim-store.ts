@@ -134,7 +134,8 @@ export class SimStore {
     assert(!this.device.files.has(at('converting')) && !this.device.files.has(at('blocks/size')))
     await this.#checkContent(format)
     const [paths, keys] = [[...this.device.files.keys()], (await collect(this.#records.open().keys({}))).flat()]
-    if (format === 'files') return assert(!paths.some((path) => path.endsWith('.car')))
+    // A pack with a torn write is kept, and reported.
+    if (format === 'files') return assert(paths.every((path) => !path.endsWith('.car') || this.skipped.includes(path)))
     assert.equal(this.#kindOf(at('pins')), 'file')
     assert(
       !keys.some((key) => key.startsWith(smallBlockPrefix))

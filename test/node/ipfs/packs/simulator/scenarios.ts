@@ -529,6 +529,17 @@ export const scenarios = {
     await world.run('maintain')
     assert(locate(world, b).path.startsWith(machine.device(0).root) && await problems(world) === '')
   }),
+  'keeps a pack that is read wrongly when its disk is emptied without an index': scenario(two, async (world) => {
+    await useBothDisks(world)
+    const { machine } = world
+    await world.replaceIndex()
+    machine.disks = machine.disks.map((disk, at) => ({ ...disk, isDraining: at === 1 }))
+    readWrongly(world, b)
+    await world.run('maintain')
+    assert.match(await problems(world), /cannot compact .*disk1.*no intact block/)
+    assert(await machine.use((store) => store.isInDoubt()))
+    machine.fs.misread = undefined
+  }),
   'writes to the other disk while one rejects writes, and returns to it': scenario(two, async (world) => {
     await useBothDisks(world)
     const { machine } = world
