@@ -1,6 +1,7 @@
 /** Mounts small file systems for tests, for example to simulate a full disk. */
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { renameSync, rmSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 
 /**
  * Mounts a tmpfs of this size on an empty folder. Returns false if mounting fails, as it does without the necessary
@@ -32,6 +33,9 @@ export function mountWithoutLinks (folder: string, image: string): (() => void) 
 export interface LoopDisk {
   /** Replaces the disk with a copy of its backing file, which lacks all that is only in the page cache. */
   readonly cutPower: () => void
+  /** Aborts the journal, as an I/O error does. The disk is then read-only until `mountAgain`. */
+  readonly abort: () => void
+  readonly mountAgain: () => void
   readonly remove: () => void
 }
 
@@ -54,9 +58,48 @@ export function mountExt4 (folder: string, mebibytes: number): LoopDisk | undefi
       renameSync(`${image}.copy`, image)
       mount()
     },
+    abort: () => void spawnSync('mount', ['-o', 'remount,abort', folder]),
+    mountAgain: () => {
+      // The open files of a process keep the old mount, so the new one needs a copy.
+      execFileSync('umount', ['-l', folder])
+      execFileSync('cp', ['--sparse=always', image, `${image}.copy`])
+      renameSync(`${image}.copy`, image)
+      mount()
+    },
     remove: () => {
       spawnSync('umount', ['-l', folder])
       rmSync(image)
     }
   }
+}
+
+export interface HangingDisk {
+  /** Makes all calls wait, apart from those that the kernel's cache serves. */
+  readonly hang: () => void
+  readonly resume: () => void
+  readonly remove: () => void
+}
+
+/** Mounts a FUSE file system whose driver can be stopped. Returns undefined if this machine cannot do that. */
+export async function mountHanging (folder: string, mebibytes: number): Promise<HangingDisk | undefined> {
+  const image = `${folder}.exfat`
+  spawnSync('truncate', ['-s', `${mebibytes}M`, image])
+  const isMade = spawnSync('mkfs.exfat', [image]).status === 0
+  const device = isMade ? spawnSync('losetup', ['--find', '--show', image], { encoding: 'utf8' }).stdout?.trim() : ''
+  rmSync(image, { force: true })
+  if (!device) return undefined
+  // With -d, the driver stays in the foreground.
+  const driver = spawn('mount.exfat-fuse', ['-d', device, folder], { stdio: 'ignore' }).on('error', () => {})
+  const remove = (): void => {
+    driver.kill('SIGKILL')
+    spawnSync('umount', ['-l', folder])
+    spawnSync('losetup', ['-d', device])
+  }
+  while (spawnSync('mountpoint', ['-q', folder]).status !== 0) {
+    await sleep(50)
+    if (driver.exitCode === null) continue
+    remove()
+    return undefined
+  }
+  return { hang: () => void driver.kill('SIGSTOP'), resume: () => void driver.kill('SIGCONT'), remove }
 }

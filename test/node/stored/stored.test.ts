@@ -19,6 +19,7 @@ async function expectComplete (peer: NodePeer): Promise<void> {
   expect(peer.name).toBe('red')
   expect(await pinNames(peer)).toEqual(['directory', 'large'])
   await expectContent(peer)
+  expect(await collect(peer.recovery?.unclaimed({}) ?? expect.unreachable())).toEqual([])
 }
 
 it.for(['0.1.0', '0.2.0', '0.3.0', '0.4.0'])(
@@ -59,5 +60,15 @@ it.for(['0.1.0', '0.2.0', '0.3.0', '0.4.0'])(
       expect([...await (await again.helia()).datastore.get(key)]).toEqual([7])
       await again.stop()
     }
+  }
+)
+
+it.for([['0.3.0', 'packs'], ['0.4.0', 'files']] as const)(
+  'makes no garbage of version %s unclaimed if the first command converts it to %s',
+  async ([version, format]) => {
+    const folder = await unpack(version, await temporaryFolder())
+    const env = { IPFS_CLUSTER_PATH: folder }
+    expect(await runInProcess(runService, ['store', 'convert', format], { env })).toMatchObject({ code: 0 })
+    await expectComplete(await start(folder))
   }
 )

@@ -4,7 +4,18 @@ import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, type TestContext } from 'vitest'
 import { createServers, eventually, type Server, startServers } from '../../support/servers.ts'
-import { addFile, ctl, lostFiles, packPaths, packSettings, removeFile, settled, type StoredFile } from './store.ts'
+import {
+  addFile,
+  addFiles,
+  ctl,
+  lostFiles,
+  packPaths,
+  packSettings,
+  removeFile,
+  settled,
+  type StoredFile,
+  whileStopped
+} from './store.ts'
 
 const timeout = 600_000
 /** Packs of 1 MB, which hold the blocks of three or four files. */
@@ -14,19 +25,6 @@ async function startOne (test: TestContext): Promise<Server> {
   const { server } = await createServers(test, smallPacks, { server: {} })
   await server.start()
   return server
-}
-
-async function addFiles (server: Server, count: number, size = 300_000): Promise<StoredFile[]> {
-  const files: StoredFile[] = []
-  while (files.length < count) files.push(await addFile(server, size))
-  await settled(server)
-  return files
-}
-
-async function whileStopped (server: Server, change: () => Promise<unknown>): Promise<void> {
-  await server.stop()
-  await change()
-  await server.start()
 }
 
 const inStore = ({ folder }: Server, name: string): string => join(folder, 'helia', name)
@@ -50,7 +48,6 @@ async function removeHalf (server: Server, files: readonly StoredFile[]): Promis
   return files.filter((_, index) => index % 2 === 0)
 }
 
-/** An erasure compacts every pack that has a dead byte. */
 async function erase (server: Server, file: StoredFile): Promise<void> {
   await removeFile(server, file)
   await ctl(server, 'pin', 'erase', file.cid)
@@ -59,7 +56,8 @@ async function erase (server: Server, file: StoredFile): Promise<void> {
 async function collectAndCompact (server: Server, files: readonly StoredFile[]): Promise<StoredFile[]> {
   const before = await packPaths(server)
   const kept = await removeHalf(server, files)
-  await erase(server, await addFile(server, 100))
+  // Without a root, an erasure compacts every pack that has a dead byte.
+  await ctl(server, 'pin', 'erase', 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o')
   expect(await packPaths(server)).not.toEqual(expect.arrayContaining(before))
   return kept
 }

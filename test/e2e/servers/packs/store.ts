@@ -3,6 +3,7 @@ import { hash, randomBytes } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, type TestContext } from 'vitest'
+import { type Output, run } from '../../../processes.ts'
 import { type LoopDisk, mountExt4 } from '../../../small-file-system.ts'
 import { createServers, eventually, request, type Server } from '../../support/servers.ts'
 
@@ -57,12 +58,31 @@ export const settled = async (server: Server): Promise<void> =>
     expect(await request(server, '/pins?local=true&filter=queued,pinning,unpinning')).toEqual([])
   })
 
+export async function addFiles (server: Server, count: number, size = 300_000): Promise<StoredFile[]> {
+  const files: StoredFile[] = []
+  while (files.length < count) files.push(await addFile(server, size))
+  await settled(server)
+  return files
+}
+
+export async function whileStopped (server: Server, change: () => Promise<unknown>): Promise<void> {
+  await server.stop()
+  await change()
+  await server.start()
+}
+
+/** Runs a `store` command of the service. */
+export const store = async ({ env }: Server, ...args: string[]): Promise<Output> =>
+  await run('ipfs-cluster-service', ['store', ...args], { env })
+
 export async function packPaths ({ folder }: Server): Promise<string[]> {
   const packs = join(folder, 'helia/blocks/packs')
   return (await readdir(packs)).filter((name) => name.endsWith('.car')).map((name) => join(packs, name))
 }
 
-export async function ctl (server: Server, ...args: string[]): Promise<void> {
+/** Expects success, and returns the output. */
+export async function ctl (server: Server, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await server.ctl(...args)
   expect(code, `${args.join(' ')}: ${String(stdout).slice(-500)}${String(stderr)}`).toBe(0)
+  return String(stdout)
 }
