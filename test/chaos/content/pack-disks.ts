@@ -181,6 +181,7 @@ export class PackDisks extends BlockDisk {
       get: (cid) => find(cid, (store) => store.get(cid)),
       peek: (cid) => find(cid, (store) => store.peek(cid)),
       peekDamaged: async (cid) => await (await opened()).peekDamaged(cid),
+      isInDoubt: () => this.store?.isInDoubt() ?? false,
       reuse: async (cid) => await (await opened()).reuse(cid),
       has: async (cid) => await find(cid, (store) => store.peek(cid)) !== undefined,
       put: async (block) => await this.#put(await opened(), block),

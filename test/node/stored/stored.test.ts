@@ -19,7 +19,7 @@ async function expectComplete (peer: NodePeer): Promise<void> {
   expect(peer.name).toBe('red')
   expect(await pinNames(peer)).toEqual(['directory', 'large'])
   await expectContent(peer)
-  expect(await collect(peer.recovery?.unclaimed({}) ?? expect.unreachable())).toEqual([])
+  expect(await collect(peer.cluster.recovery?.unclaimed({}) ?? expect.unreachable())).toEqual([])
 }
 
 it.for(['0.1.0', '0.2.0', '0.3.0', '0.4.0'])(
