@@ -11,7 +11,7 @@ import { linksOnly } from './block-storage.ts'
 import type { GcComponents, Root } from './gc-components.ts'
 import type { Sweep } from './gc-guard.ts'
 import { markPin, type PinOwner } from './mark-pin.ts'
-import { markIfWhole, visitKept } from './visit-stored.ts'
+import { markIfWhole, markUpload, visitKept } from './visit-stored.ts'
 
 /** A block cannot be deleted because it is in use. Helia's error for this case has the same name. */
 export class BlockPinnedError extends Error {
@@ -74,7 +74,7 @@ export async function mark (components: GcComponents, sweep: Sweep, options: Abo
     await visitKept(components, { cid, maxDepth: -1 }, (block) => sweep.keep(blockKey(block)), options)
   for (const upload of uploads()) {
     if (upload instanceof FingerprintSet) sweep.keepAll(upload)
-    else await markStored(upload)
+    else await markUpload(components, upload, sweep, options)
   }
   await forEachConcurrently(awaited(), 8, async (cid) => {
     await markIfWhole(components, { cid, maxDepth: await depthOf(cid, options) }, sweep, options)

@@ -4,13 +4,15 @@ import type { CID } from 'multiformats/cid'
 import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 import { replacing } from '../../collections/override-methods.ts'
 import type { AbortOptions } from '../../component.ts'
-import { mayHaveLinks } from '../block.ts'
+import { blockKey, inlineBlock, mayHaveLinks } from '../block.ts'
 import { checkDag } from '../dag/check-dag.ts'
 import { walkDag } from '../dag/dag-walk.ts'
 import { UnreadablePinError } from '../errors.ts'
-import { type BlockInfo, type BlockStorage, existenceReader, localBlock } from './block-storage.ts'
+import { type BlockStorage, existenceReader, localBlock, storedSize } from './block-storage.ts'
 import type { GcComponents, Root } from './gc-components.ts'
 import type { Sweep } from './gc-guard.ts'
+
+const waitRemedy = 'try again in ten minutes, if the block is not readable before'
 
 /** Calls `visit` for each block of a DAG that can be reached through stored blocks. Fetches nothing. */
 export async function visitStored (
@@ -35,17 +37,10 @@ function withDamaged (
   isPin: boolean,
   options: AbortOptions
 ): BlockStorage {
-  const later = 'try again in ten minutes, if the block is not readable before'
-  /** Returns undefined for a block that is certainly missing. */
-  const peekDamaged = async (cid: CID): Promise<BlockInfo | undefined> => {
-    const damaged = await storage.peekDamaged?.(cid)
-    if (damaged !== undefined || storage.isInDoubt?.() !== true) return damaged
-    throw new UnreadablePinError(root, `block ${cid} may be in a damaged part of a pack`, later)
-  }
   const get = async (cid: CID, attempts = 3): Promise<Uint8Array | undefined> => {
     const bytes = await storage.get(cid)
     if (bytes !== undefined || recovery === undefined || recovery.isAccepted(root, cid)) return bytes
-    const damaged = await peekDamaged(cid)
+    const damaged = await storage.peekDamaged?.(cid)
     if (damaged === undefined) {
       if (!await storage.has(cid)) return undefined
       // Another read has found the block intact meanwhile.
@@ -54,12 +49,12 @@ function withDamaged (
     else if (!isPin && !recovery.isAwaited(cid)) return undefined
     return await fetch(cid, options).catch(() => {
       options.signal?.throwIfAborted()
-      throw new UnreadablePinError(root, `block ${cid} is damaged`, isPin ? lossRemedy(root) : later)
+      throw new UnreadablePinError(root, `block ${cid} is damaged`, isPin ? lossRemedy(root) : waitRemedy)
     })
   }
   // The first test is repeated, because the block may have been found intact in between.
   const has = async (cid: CID): Promise<boolean> =>
-    await storage.has(cid) || await peekDamaged(cid) !== undefined || await storage.has(cid)
+    await storage.has(cid) || await storage.peekDamaged?.(cid) !== undefined || await storage.has(cid)
   return replacing(storage, { get, has })
 }
 
@@ -74,6 +69,26 @@ export async function visitKept (
   options: AbortOptions
 ): Promise<void> {
   await visitStored(withDamaged(components, root.cid, root.isPin === true, options), root, visit, options)
+}
+
+/**
+ * Marks a finished upload, which may be the only copy. All of its blocks were stored, so a missing one may be in a part of
+ * the storage that was read wrongly.
+ */
+export async function markUpload (
+  components: GcComponents,
+  cid: CID,
+  sweep: Sweep,
+  options: AbortOptions
+): Promise<void> {
+  const { storage } = components
+  const isInDoubt = storage.isInDoubt?.() === true
+  await visitKept(components, { cid, maxDepth: -1 }, async (block) => {
+    sweep.keep(blockKey(block))
+    if (!isInDoubt || !mayHaveLinks(block) || inlineBlock(block) !== undefined) return
+    if (await storedSize(storage, block) > 0) return
+    throw new UnreadablePinError(cid, `block ${block} may be in a damaged part of a pack`, waitRemedy)
+  }, options)
 }
 
 /**

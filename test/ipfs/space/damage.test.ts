@@ -86,15 +86,17 @@ it('deletes nothing of a listed pin without a record while one of its reads fail
   expect(await store.has(a)).toEqual([true])
 })
 
-it('deletes nothing of a listed pin without a record while a scan may have overlooked its root', async () => {
+it('deletes nothing while a scan may have overlooked the root of an upload, but does not wait for a new pin', async () => {
   const store = await TestStore.open(10 * size)
-  const rest = { blocks: a.blocks.slice(0, -1) }
-  for (const block of rest.blocks) await store.storage.put(block)
-  store.assigned.push(a.pin)
   store.storage.isInDoubt = () => true
+  store.assigned.push(b.pin)
+  await store.run(store.ipfs.emptyBin())
+  await store.upload(a)
+  await store.storage.delete(a.pin.cid)
+  await store.restart()
   await expect(gc(store)).rejects.toThrow('try again in ten minutes')
   await expect(store.run(store.ipfs.emptyBin())).rejects.toThrow('try again in ten minutes')
-  expect(await store.has(rest)).toEqual([true])
+  expect(await store.has({ blocks: a.blocks.slice(0, -1) })).toEqual([true])
 })
 
 it('keeps removed content through a failed read, but waits only ten minutes for it', async () => {
