@@ -3,7 +3,6 @@
  * partial blocks. Blocks are verified against their CID on read. They are durable after `sync`; concurrent callers
  * share one sync. Small blocks go into a key-value store, if one is provided.
  */
-import { varint } from 'multiformats'
 import type { CID } from 'multiformats/cid'
 import { access, constants, mkdir, readdir, rm } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
@@ -28,6 +27,7 @@ import { nodeFileSystem } from '../disks/file-system.ts'
 import { DiskHealth } from '../disks/health.ts'
 import { watchedFileSystem, writeProbe } from '../disks/watched.ts'
 import { blockFile, isBlockName, temporary } from './block-names.ts'
+import { isDamagedLeaf } from './damaged-leaf.ts'
 import { readFile, readStart, stat, unlink, writeFile } from './file-io.ts'
 import { FileSync } from './file-sync.ts'
 import { smallBlock, SmallBlocks } from './small-blocks.ts'
@@ -42,15 +42,6 @@ const maxOpenFiles = 64
 /** A write that hangs still changes the size of the store when it ends. */
 const awaitedWrite = { isWrite: true, isAwaited: true } as const
 const isMissing = (error: unknown): boolean => codeOf(error) === 'ENOENT'
-
-/** Returns a copy that starts like a DAG-PB leaf of the same size. */
-function withLeafPrefix (bytes: Uint8Array): Uint8Array {
-  const copy = bytes.slice()
-  const length = [2, 3, 4, 5].map((prefix) => bytes.length - prefix)
-    .find((rest) => rest >= 0 && 1 + varint.encodingLength(rest) + rest === bytes.length)
-  if (length !== undefined) varint.encodeTo(length, copy.fill(0x0a, 0, 1), 1)
-  return copy
-}
 
 const hasBytes = async (file: string, bytes: Uint8Array): Promise<boolean> =>
   await readFile(file).then((found) => Buffer.compare(found, bytes) === 0, () => false)
@@ -223,8 +214,7 @@ export class FileBlocks implements BlockStorage {
     const { file } = this.#path(key)
     const bytes = await this.#small?.get(key) ?? await this.#withFile(() => readFile(file)).catch(() => undefined)
     if (bytes === undefined) return await stat(file).then(({ size }) => ({ size, isLeaf: false }), () => undefined)
-    // The damage may be in the first bytes, which tell a leaf from other blocks.
-    return { size: bytes.length, isLeaf: isPbLeaf(bytes) || await matchesCid(cid, withLeafPrefix(bytes)) }
+    return { size: bytes.length, isLeaf: await isDamagedLeaf(cid, bytes) }
   }
 
   async purge (): Promise<void> {

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path'
 import { errorText } from '../../../src/component.ts'
 import { checked, type Infer, listOf, mark, optional, struct, text } from '../../../src/encoding/json-codec.ts'
 import { readIfExists } from '../../system/files.ts'
-import { writeDurably } from './layout.ts'
+import { writeStoreFile } from './layout.ts'
 
 export const maxDisks = 256
 /** Relative to the store, so that the store can be moved. */
@@ -53,7 +53,7 @@ export async function readDisks (store: string): Promise<readonly ListedDisk[]> 
 }
 
 export async function writeDisks (store: string, disks: readonly ListedDisk[]): Promise<void> {
-  await writeDurably(diskListFile(store), JSON.stringify(diskList.encode(disks), undefined, 2))
+  await writeStoreFile(diskListFile(store), JSON.stringify(diskList.encode(disks), undefined, 2))
 }
 
 /** Returns undefined if there is no readable report. */
@@ -62,5 +62,5 @@ export const readReport = async (store: string): Promise<DiskReport | undefined>
 
 export async function writeReport (store: string, report: DiskReport): Promise<void> {
   const json = JSON.stringify(report)
-  if (json !== JSON.stringify(await readReport(store))) await writeDurably(diskReportFile(store), json)
+  if (json !== JSON.stringify(await readReport(store))) await writeStoreFile(diskReportFile(store), json)
 }

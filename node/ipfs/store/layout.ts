@@ -1,12 +1,12 @@
 /** The paths inside `ipfs_connector.helia.folder`, and the format that they reveal. */
 import type { Stats } from 'node:fs'
 import { stat } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import type { HeliaConfig } from '../../../src/config/sections/helia.ts'
 import { namesIn } from '../../store/level-folder.ts'
 import { makeFolder } from '../../system/chown.ts'
-import { codeOf, writeAtomic } from '../../system/files.ts'
-import { syncFolder } from '../../system/fsync-directory.ts'
+import { writeDurable } from '../../system/durable-write.ts'
+import { codeOf } from '../../system/files.ts'
 
 export type StoreFormat = HeliaConfig['format']
 
@@ -56,9 +56,8 @@ export async function refuseHalfConverted ({ peer, store }: StoreFolders): Promi
 }
 
 /** Replaces a small file of the store, so that the change survives a power loss. */
-export async function writeDurably (path: string, text: string): Promise<void> {
-  await writeAtomic(path, `${text}\n`, 0o644)
-  await syncFolder(dirname(path))
+export async function writeStoreFile (path: string, text: string): Promise<void> {
+  await writeDurable(path, `${text}\n`, 0o644)
 }
 
 export const pinsFileText = 'This store uses packs. Keep this file: it stops pinswarm 0.3.0 and earlier.'
@@ -72,5 +71,5 @@ export async function stopEarlierReleases (store: string): Promise<void> {
   }
   if (found !== undefined) return
   await makeFolder(store)
-  await writeDurably(path, pinsFileText)
+  await writeStoreFile(path, pinsFileText)
 }

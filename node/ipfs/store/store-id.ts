@@ -21,7 +21,7 @@ import {
   recordsFolder,
   stopEarlierReleases,
   storeCommand,
-  writeDurably
+  writeStoreFile
 } from './layout.ts'
 
 export const idFileName = 'store-id'
@@ -56,7 +56,7 @@ export async function readId (folder: string): Promise<string | undefined> {
 export async function writeId (folder: string, text: string): Promise<void> {
   await makeFolder(folder)
   await syncFolder(dirname(folder))
-  await writeDurably(join(folder, idFileName), text)
+  await writeStoreFile(join(folder, idFileName), text)
 }
 
 /** Returns the folders without which the store cannot be used. With added disks, no single disk is essential. */

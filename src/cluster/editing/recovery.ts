@@ -5,7 +5,6 @@ import { within } from '../../async/signals.ts'
 import { type AbortOptions, errorText } from '../../component.ts'
 import { errorCodeOf } from '../../error-codes.ts'
 import { PinRefusedError } from '../../errors.ts'
-import { machineName } from '../../history/machines.ts'
 import type { AcceptedLoss, ForceOptions, Recovery } from '../../pin/editing.ts'
 import { isAllocatedTo } from '../../pin/pin.ts'
 import type { PinEditorComponents } from '../components.ts'
@@ -51,7 +50,7 @@ async function* acceptLoss (
     .map((member) => ({ ...member, isHolder: pin !== undefined && isAllocatedTo(pin, member.id) }))
   const offline = others.filter(({ isHolder, state }) => isHolder && state !== 'present')
   if (offline.length > 0 && !force) {
-    const names = offline.map(({ id, name }) => machineName(id, name)).join(', ')
+    const names = offline.map(({ id, name }) => name === '' ? id.toString() : name).join(', ')
     throw new PinRefusedError(
       `nothing was accepted, because an offline server may still have the content: ${names}. Start it, or add --force`
     )

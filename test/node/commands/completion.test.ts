@@ -30,7 +30,7 @@ afterAll(async () => {
 /** Command lines and the expected completions of their last word. */
 const cases: ReadonlyArray<readonly [words: readonly string[], offered: readonly string[]]> = [
   [['ipfs-cluster-ctl', 'pi'], ['pin']],
-  [['ipfs-cluster-ctl', 'pin', ''], ['add', 'erase', 'import', 'ls', 'restore', 'rm', 'set', 'update']],
+  [['ipfs-cluster-ctl', 'pin', ''], ['accept-loss', 'add', 'erase', 'import', 'ls', 'restore', 'rm', 'set', 'update']],
   [['ipfs-cluster-ctl', '--enc', ''], ['json', 'text']],
   [['ipfs-cluster-ctl', '--host', '/ip4/127.0.0.1/tcp/9094', '--enc', 'json', 'health', 'm'], ['metrics']],
   // Here `status` is the value of `--name`, so it must not be taken for the `status` command.

@@ -1,3 +1,4 @@
+import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -5,6 +6,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, truncate, utimes, writeFile } fr
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { blockFile } from '../../../node/ipfs/files/block-names.ts'
 import { FileBlocks } from '../../../node/ipfs/files/file-blocks.ts'
 import { UsedSpace } from '../../../node/ipfs/files/used-space.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
@@ -16,6 +18,7 @@ import { pinWith } from '../../../src/pin/pin.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { blockStorageContract, numberedBlock } from '../../contract/block-storage.ts'
 import { silentNetwork } from '../../doubles/silent-network.ts'
+import { blockOf } from '../../ipfs/codec-blocks.ts'
 import { mountSmall } from '../../small-file-system.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { writerBlock } from './helia-blocks.ts'
@@ -239,6 +242,26 @@ it('keeps a corrupt block, and excludes it from the total size if it is deleted 
   expect(await again.size()).toBe(
     BigInt(blocks.reduce((sum, { bytes }) => sum + bytes.length, 0) - broken.bytes.length)
   )
+})
+
+it('recognizes a damaged leaf wherever its bit is flipped, and takes no node with a link for one', async () => {
+  const folder = await temporaryFolder()
+  const blocks = await FileBlocks.open(folder, 1_000_000n, silentLogger.forComponent('test'), { sync: false })
+  onTestFinished(() => blocks.close())
+  const leaf = await blockOf(dagPb.code, dagPb.encode({ Data: new Uint8Array(200), Links: [] }))
+  const parent = await blockOf(dagPb.code, dagPb.encode({ Links: [{ Hash: leaf.cid }] }))
+  for (const block of [leaf, parent]) {
+    const { cid, bytes } = block
+    await blocks.put(block)
+    for (let bit = 0; bit < 48; bit++) {
+      await writeFile(
+        blockFile(folder, blockKey(cid)).file,
+        bytes.with(bit >> 3, (bytes[bit >> 3] ?? 0) ^ (1 << bit % 8))
+      )
+      expect([await blocks.get(cid), await blocks.peekDamaged(cid)])
+        .toEqual([undefined, { size: bytes.length, isLeaf: block === leaf }])
+    }
+  }
 })
 
 it('reports a full disk as StorageFullError, and still reads content from other peers', async (context) => {
