@@ -410,7 +410,7 @@ const embeddedStore: readonly Part[] = [{
   contains: ['helia/blocks/{??/b*,.probe}'],
   flip: { in: 'helia/blocks/??/*', ...leaf('late-1') },
   missing: reported(noStoreId, accept, addAgain),
-  older: { foundBy: 'ipfs verify --full', manual: 'older block files', says: /missing/, remedy: [addAgain] },
+  older: reported(noCopy, addAgain),
   flipped: corruptBlock,
   unwritable: reported(/alert: (The storage|A disk).*(not writable|helia\/blocks)/)
 }, {
