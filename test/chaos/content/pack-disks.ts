@@ -85,14 +85,16 @@ export class PackDisks extends BlockDisk {
   /** The folder has the index and the first disk. */
   override backUp (): DiskCopy {
     const [older, index] = [this.snapshot(), this.index.backUp()]
+    const isLive = ({ id }: Copy): boolean => !this.#deleted.has(id)
+    const onSecondDisk = (): readonly string[] =>
+      [...this.#known.keys()].filter((key) => this.#copies(key, [this.#disks[1]]).some(isLive))
+    // The snapshot lacks the blocks of a missing disk, although the records know them.
+    const before = new Set(onSecondDisk())
     return {
       restore: () => {
         this.index.restore(index)
         this.restore(older)
-        const isLive = ({ id }: Copy): boolean => !this.#deleted.has(id)
-        return [...this.#known.keys()].filter((key) =>
-          !older.has(key) && this.#copies(key, [this.#disks[1]]).some(isLive)
-        )
+        return onSecondDisk().filter((key) => !older.has(key) && !before.has(key))
       }
     }
   }
