@@ -19,6 +19,7 @@ type Step = (member: Member) => void | Promise<void>
 interface FolderCopy {
   readonly pinset: () => void
   readonly records: () => void
+  readonly guards: () => void
   readonly blocks: DiskCopy
 }
 
@@ -42,7 +43,12 @@ export class StoreFaults {
     const { dice, clock } = this.#cluster
     const { disk, ipfs: { records, blocks } } = member
     const copy = (): void =>
-      void this.#copies.set(member, { pinset: disk.backUp(), records: records.backUp(), blocks: blocks.backUp() })
+      void this.#copies.set(member, {
+        pinset: disk.backUp(),
+        records: records.backUp(),
+        guards: this.#unclaimed.backUp(member),
+        blocks: blocks.backUp()
+      })
     if (dice.chance(0.4)) this.#actions.restart(member, 'copy the stopped folder', copy)
     else {
       this.#cluster.note(`copy the folder of ${member.name}`)
@@ -62,6 +68,7 @@ export class StoreFaults {
       await this.#actions.excuseUnsharedPins(member)
       copy.pinset()
       copy.records()
+      copy.guards()
       this.#unclaimed.guard(member, copy.blocks.restore())
       this.onRollback(member)
     })

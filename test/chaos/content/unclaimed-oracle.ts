@@ -26,6 +26,15 @@ export class UnclaimedOracle {
     }
   }
 
+  /** Returns a function for a rollback. The restored records explain the blocks that were not guarded at this time. */
+  backUp (member: Member): () => void {
+    const guarded = this.#guarded.get(member) ?? new Set<string>()
+    const before = new Set(guarded)
+    return () => {
+      for (const key of guarded) if (!before.has(key)) guarded.delete(key)
+    }
+  }
+
   guard (member: Member, keys: Iterable<string>): void {
     for (const key of keys) this.#guarded.get(member)?.add(key)
   }
