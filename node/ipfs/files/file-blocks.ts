@@ -1,13 +1,10 @@
 /**
- * Stores each block as a file. Files are written under a temporary name and then renamed, so a killed process leaves no
- * partial blocks. Blocks are verified against their CID on read. They are durable after `sync`; concurrent callers
- * share one sync. Small blocks go into a key-value store, if one is provided.
+ * Stores each block as a file. Blocks are verified against their CID on read. They are durable after `sync`; concurrent
+ * callers share one sync. Small blocks go into a key-value store, if one is provided.
  */
 import type { CID } from 'multiformats/cid'
-import { access, constants, mkdir, readdir, rm } from 'node:fs/promises'
-import { basename, join, resolve } from 'node:path'
-import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
-import { forEachConcurrently } from '../../../src/async/concurrently.ts'
+import { access, constants } from 'node:fs/promises'
+import { basename } from 'node:path'
 import { Semaphore } from '../../../src/async/semaphore.ts'
 import type { Logger } from '../../../src/component.ts'
 import { errorText, systemClock } from '../../../src/component.ts'
@@ -19,24 +16,19 @@ import { LimitReachedError } from '../../../src/ipfs/space/errors.ts'
 import type { Store } from '../../../src/store/store.ts'
 import { diskFree } from '../../system/disk-free.ts'
 import { codeOf, lacksDescriptors } from '../../system/files.ts'
-import { rename } from '../../system/rename.ts'
 import { DiskFullError, isDiskFull } from '../disk-full.ts'
 import type { DiskCounter } from '../disks/counter.ts'
 import { DamagedBlocks, damageProblem } from '../disks/damaged-blocks.ts'
 import { nodeFileSystem } from '../disks/file-system.ts'
 import { DiskHealth } from '../disks/health.ts'
 import { watchedFileSystem, writeProbe } from '../disks/watched.ts'
-import { blockFile, isBlockName, temporary } from './block-names.ts'
+import { BlockFolder, bytesIn } from './block-folder.ts'
 import { isDamagedLeaf } from './damaged-leaf.ts'
-import { readFile, readStart, stat, unlink, writeFile } from './file-io.ts'
+import { readFile, readStart, stat, unlink } from './file-io.ts'
 import { FileSync } from './file-sync.ts'
 import { smallBlock, SmallBlocks } from './small-blocks.ts'
 import { UsedSpace } from './used-space.ts'
 
-/** Number of files measured concurrently in a recount. More would delay other work in Node's thread pool. */
-const countConcurrency = 8
-/** Number of blocks that `all` yields in one turn of the event loop. */
-const blocksPerTurn = 500
 /** Maximum number of open files. A batch may contain thousands of blocks, and file descriptors are limited. */
 const maxOpenFiles = 64
 /** A write that hangs still changes the size of the store when it ends. */
@@ -45,19 +37,6 @@ const isMissing = (error: unknown): boolean => codeOf(error) === 'ENOENT'
 
 const hasBytes = async (file: string, bytes: Uint8Array): Promise<boolean> =>
   await readFile(file).then((found) => Buffer.compare(found, bytes) === 0, () => false)
-
-/** Returns the keys of the block files in a subfolder. Ignores files with other names. */
-const keysIn = async (folder: string): Promise<readonly string[]> => (await readdir(folder)).filter(isBlockName)
-
-async function bytesIn (folder: string, signal: AbortSignal): Promise<number> {
-  let bytes = 0
-  await forEachConcurrently(await keysIn(folder), countConcurrency, async (key) => {
-    signal.throwIfAborted()
-    const size = await stat(`${folder}/${key}`).then((status) => status.size, () => 0)
-    bytes += size
-  })
-  return bytes
-}
 
 export interface FileBlocksOptions {
   /** Whether stored blocks must survive a power loss after `sync`, and not only a killed process. @default true */
@@ -78,9 +57,8 @@ export class FileBlocks implements BlockStorage {
   /** Increases when blocks that counted as missing are available again. */
   finds = 0
   readonly check: () => Promise<void>
-  readonly #folder: string
+  readonly #folder: BlockFolder
   readonly #log: Logger
-  readonly #folders = new Map<string, Promise<unknown>>()
   readonly #writing = new Map<string, Promise<void>>()
   readonly #used: UsedSpace
   readonly #damaged: DamagedBlocks
@@ -88,7 +66,6 @@ export class FileBlocks implements BlockStorage {
   readonly #counter: DiskCounter | undefined
   #onDamage: DamageHandler = (remove) => remove()
   #closed = false
-  #serial = 0
   readonly #unsynced: FileSync | undefined
   readonly #small: SmallBlocks | undefined
   readonly #files = new Semaphore(maxOpenFiles)
@@ -99,11 +76,11 @@ export class FileBlocks implements BlockStorage {
     this.#damaged = new DamagedBlocks({ records, now: () => performance.now() })
     this.#counter = counter
     this.check = async () => await this.#health.run('check', check)
-    this.#folder = resolve(folder)
+    this.#folder = new BlockFolder(folder, log)
     this.storageMax = storageMax
     this.#log = log
     this.#used = new UsedSpace(folder, log)
-    this.#unsynced = sync ? new FileSync(folder, async (file) => await this.#discard(file)) : undefined
+    this.#unsynced = sync ? new FileSync(folder, async (file, isNew) => await this.#recover(file, isNew)) : undefined
     this.#small = store === undefined ? undefined : new SmallBlocks(store, {
       sync,
       reserve: (bytes) => {
@@ -121,32 +98,14 @@ export class FileBlocks implements BlockStorage {
     options: FileBlocksOptions = {}
   ): Promise<FileBlocks> {
     const blocks = new FileBlocks(folder, storageMax, log, options)
-    await mkdir(folder, { recursive: true })
-    await blocks.#removeTemporaryFiles()
+    await blocks.#folder.open()
     await blocks.#damaged.load()
     await blocks.#used.open({
       outsideFolders: async (signal) => await blocks.#small?.count(signal) ?? 0,
-      folders: async () => await blocks.#subfolders(),
-      inFolder: async (subfolder, signal) => await bytesIn(subfolder, signal)
+      folders: async () => await blocks.#folder.subfolders(),
+      inFolder: bytesIn
     })
     return blocks
-  }
-
-  /** Removes the partial files that a killed process left. */
-  async #removeTemporaryFiles (): Promise<void> {
-    for (const name of await readdir(this.#folder)) {
-      if (name.endsWith(temporary)) await this.#removeTemporary(join(this.#folder, name))
-    }
-  }
-
-  async #removeTemporary (file: string): Promise<void> {
-    await rm(file, { force: true }).catch((error: unknown) => {
-      this.#log.debug('failed to remove %s: %s', file, errorText(error))
-    })
-  }
-
-  #path (key: string): { readonly folder: string, readonly file: string } {
-    return blockFile(this.#folder, key)
   }
 
   onDamage (handler: DamageHandler): void {
@@ -186,7 +145,7 @@ export class FileBlocks implements BlockStorage {
   async #read (cid: CID): Promise<Uint8Array | string | undefined> {
     const key = blockKey(cid)
     const bytes = await this.#small?.get(key)
-      ?? await this.#withFile(async () => await readFile(this.#path(key).file)).catch((error: unknown) => {
+      ?? await this.#withFile(async () => await readFile(this.#folder.pathsOf(key).file)).catch((error: unknown) => {
         if (lacksDescriptors(error)) throw error
         return isMissing(error) ? undefined : errorText(error)
       })
@@ -196,7 +155,8 @@ export class FileBlocks implements BlockStorage {
   async has (cid: CID): Promise<boolean> {
     const key = blockKey(cid)
     if (this.#damaged.has(key)) return false
-    return await this.#small?.has(key) === true || await stat(this.#path(key).file).then(() => true, () => false)
+    return await this.#small?.has(key) === true
+      || await stat(this.#folder.pathsOf(key).file).then(() => true, () => false)
   }
 
   async peek (cid: CID): Promise<BlockInfo | undefined> {
@@ -204,14 +164,14 @@ export class FileBlocks implements BlockStorage {
     if (this.#damaged.has(key)) return undefined
     const small = await this.#small?.get(key)
     if (small !== undefined) return { size: small.length, isLeaf: isPbLeaf(small) }
-    return await this.#withFile(async () => await readStart(this.#path(key).file))
+    return await this.#withFile(async () => await readStart(this.#folder.pathsOf(key).file))
       .then(({ size, start }) => ({ size, isLeaf: isPbLeaf(start, size) }), () => undefined)
   }
 
   async peekDamaged (cid: CID): Promise<BlockInfo | undefined> {
     const key = blockKey(cid)
     if (!this.#damaged.has(key)) return undefined
-    const { file } = this.#path(key)
+    const { file } = this.#folder.pathsOf(key)
     const bytes = await this.#small?.get(key) ?? await this.#withFile(() => readFile(file)).catch(() => undefined)
     if (bytes === undefined) return await stat(file).then(({ size }) => ({ size, isLeaf: false }), () => undefined)
     return { size: bytes.length, isLeaf: await isDamagedLeaf(cid, bytes) }
@@ -255,7 +215,7 @@ export class FileBlocks implements BlockStorage {
   }
 
   async #write (key: string, bytes: Uint8Array): Promise<void> {
-    const { folder, file } = this.#path(key)
+    const { folder, file } = this.#folder.pathsOf(key)
     const loss = this.#unsynced?.lastLoss
     this.#counter?.use()
     const present = await stat(file).catch(() => undefined)
@@ -263,33 +223,32 @@ export class FileBlocks implements BlockStorage {
     if (present?.size === bytes.length && await hasBytes(file, bytes)) {
       // A killed process may have written the file without a sync.
       await this.#unsynced?.add(folder, file)
-      // The file may have been discarded while it was read.
+      // The file may have failed to sync while it was read.
       if (this.#unsynced?.lastLoss !== loss) await this.#write(key, bytes)
       return
     }
     const growth = bytes.length - (present?.size ?? 0)
     await this.check()
     this.#requireSpace(growth)
-    const partial = join(this.#folder, `${this.#serial++}${temporary}`)
     try {
-      const write = async (): Promise<void> => {
-        await this.#makeFolder(folder)
-        await writeFile(partial, bytes)
-        await rename(partial, file)
-      }
-      await this.#used.change(folder, growth, async () => await this.#health.run('write', write, awaitedWrite))
-      await this.#unsynced?.add(folder, file)
+      // Until it is synced, a new file must not replace one that was perhaps only read wrongly.
+      const sync = present !== undefined && this.#unsynced !== undefined
+      await this.#used.change(folder, growth, async () => await this.#writeFile(file, bytes, sync))
+      await this.#unsynced?.add(folder, file, { isNew: present === undefined })
     } catch (error) {
-      await this.#removeTemporary(partial)
       throw this.#mapError(error)
     }
+  }
+
+  async #writeFile (file: string, bytes: Uint8Array, sync: boolean): Promise<void> {
+    await this.#health.run('write', async () => await this.#folder.write(file, bytes, { sync }), awaitedWrite)
   }
 
   /** Syncs a file of any age. A clean file costs little, and timestamps cannot show which process wrote it. */
   async reuse (cid: CID): Promise<void> {
     this.#counter?.use()
     if (this.#unsynced === undefined) return
-    const { folder, file } = this.#path(blockKey(cid))
+    const { folder, file } = this.#folder.pathsOf(blockKey(cid))
     if (await stat(file).then(() => true, () => false)) await this.#unsynced.add(folder, file)
   }
 
@@ -311,28 +270,22 @@ export class FileBlocks implements BlockStorage {
     }
   }
 
-  async #discard (file: string): Promise<void> {
+  /** Handles a failed sync. A file that existed before may be the only copy of its block, so it is never deleted. */
+  async #recover (file: string, isNew: boolean): Promise<void> {
     const cid = cidOfKey(basename(file))
-    await this.#onDamage(async () => {
-      await this.delete(cid)
-    })
-    this.#log.warn('removed block %s, which the disk failed to sync', cid)
-  }
-
-  async #makeFolder (folder: string): Promise<void> {
-    const making = this.#folders.get(folder) ?? mkdir(folder, { recursive: true })
-    this.#folders.set(folder, making)
-    try {
-      await making
-    } catch (error) {
-      this.#folders.delete(folder)
-      throw error
+    if (isNew) {
+      await this.#onDamage(async () => void await this.delete(cid))
+      this.#log.warn('removed block %s, which the disk failed to sync', cid)
+      return
     }
+    // `get` could wait forever, because the writers that hold all open files wait for this sync.
+    const bytes = await readFile(file).catch(() => undefined)
+    if (bytes !== undefined && await matchesCid(cid, bytes)) await this.#writeFile(file, bytes, true)
   }
 
   async delete (cid: CID): Promise<boolean> {
     const key = blockKey(cid)
-    const { folder, file } = this.#path(key)
+    const { folder, file } = this.#folder.pathsOf(key)
     await this.check()
     let existed = await this.#small?.delete(key) === true
     try {
@@ -351,22 +304,10 @@ export class FileBlocks implements BlockStorage {
   }
 
   async *all (): AsyncGenerator<CID> {
-    for (const folder of await this.#subfolders()) {
-      for (const [index, key] of (await keysIn(folder)).entries()) {
-        if (index % blocksPerTurn === 0) await yieldToEventLoop()
-        yield cidOfKey(key)
-      }
-    }
+    for await (const key of this.#folder.keys()) yield cidOfKey(key)
     if (this.#small !== undefined) {
       for await (const keys of this.#small.keys()) for (const key of keys) yield cidOfKey(key)
     }
-  }
-
-  /** Ignores other folders, such as the unreadable `lost+found` of a separate disk. */
-  async #subfolders (): Promise<readonly string[]> {
-    const entries = await readdir(this.#folder, { withFileTypes: true })
-    return entries.filter((entry) => entry.isDirectory() && entry.name.length === 2)
-      .map(({ name }) => join(this.#folder, name))
   }
 
   /** While a large store is recounted after a crash, returns an estimate. */
@@ -379,16 +320,16 @@ export class FileBlocks implements BlockStorage {
   async diskFree (): Promise<bigint | undefined> {
     await this.check()
     if (this.#health.failure !== undefined) throw this.#health.failure
-    await access(this.#folder, constants.W_OK).catch((cause: unknown) => {
+    await access(this.#folder.path, constants.W_OK).catch((cause: unknown) => {
       throw new Error(`the block folder is not writable (${codeOf(cause) ?? 'unknown error'})`, { cause })
     })
-    return await this.#health.run('space', () => diskFree(this.#folder))
+    return await this.#health.run('space', () => diskFree(this.#folder.path))
   }
 
   /** Does the background work that is due. The owner calls it every few seconds. */
   async maintain (): Promise<void> {
     await this.#health.probe(async () =>
-      await writeProbe(watchedFileSystem(nodeFileSystem, this.#health), this.#folder)
+      await writeProbe(watchedFileSystem(nodeFileSystem, this.#health), this.#folder.path)
     )
     if (this.#health.failure === undefined) await this.#counter?.flush()
     for (const key of this.#damaged.due()) if (!this.#closed) await this.get(cidOfKey(key))
@@ -397,7 +338,10 @@ export class FileBlocks implements BlockStorage {
   /** Describes what needs the owner's attention. */
   problems (): readonly string[] {
     const [{ failure }, { size }] = [this.#health, this.#damaged]
-    return [...failure === undefined ? [] : [failure.message], ...size === 0 ? [] : [damageProblem(size, this.#folder)]]
+    return [
+      ...failure === undefined ? [] : [failure.message],
+      ...size === 0 ? [] : [damageProblem(size, this.#folder.path)]
+    ]
   }
 
   async close (): Promise<void> {

@@ -16,35 +16,39 @@ interface SyncLoss {
   readonly error: unknown
 }
 
+/**
+ * Removes or replaces a file whose sync has failed. A retry would not help: Linux drops the pending write, and reports
+ * success to the next sync. `isNew` is true if this process created the file, and never synced it.
+ */
+export type RecoverFile = (file: string, isNew: boolean) => Promise<void>
+
 export class FileSync {
   readonly #root: string
-  readonly #discard: (file: string) => Promise<void>
+  readonly #recover: RecoverFile
   #files = new Set<string>()
   #folders = new Set<string>()
-  /** Files that failed to sync and are not yet discarded, mapped to their errors. */
+  readonly #newFiles = new Set<string>()
+  /** Files that failed to sync and are not yet recovered, mapped to their errors. */
   readonly #failed = new Map<string, unknown>()
   #lastLoss: SyncLoss | undefined
   #reportedLoss: SyncLoss | undefined
   #running: Promise<unknown> = Promise.resolve()
   #next: Promise<void> | undefined
 
-  /**
-   * @param root the parent of the folders that hold the files
-   * @param discard removes a file whose sync has failed. A retry would not help: Linux drops the pending write, and
-   *   reports success to the next sync.
-   */
-  constructor (root: string, discard: (file: string) => Promise<void>) {
+  /** @param root the parent of the folders that hold the files */
+  constructor (root: string, recover: RecoverFile) {
     this.#root = root
-    this.#discard = discard
+    this.#recover = recover
   }
 
-  /** The most recent sync failure. Each discarded file creates a new object, so callers can compare it by identity. */
+  /** The most recent sync failure. Each failed file creates a new object, so callers can compare it by identity. */
   get lastLoss (): SyncLoss | undefined {
     return this.#lastLoss
   }
 
-  /** Registers a file that was written and renamed into `folder`. Waits for a sync at `maxWaiting` files. */
-  async add (folder: string, file: string): Promise<void> {
+  /** Registers a file in `folder` that was written or reused. Waits for a sync at `maxWaiting` files. */
+  async add (folder: string, file: string, { isNew = false } = {}): Promise<void> {
+    if (isNew) this.#newFiles.add(file)
     this.#files.add(file)
     this.#folders.add(folder)
     const isFull = this.#files.size >= maxWaiting
@@ -55,7 +59,7 @@ export class FileSync {
     if (isFull) await this.#running
   }
 
-  /** Resolves when all previously added files are on disk. Rejects if a file was discarded since the last call. */
+  /** Resolves when all previously added files are on disk. Rejects if a file failed to sync since the last call. */
   async run (): Promise<void> {
     if (this.#next === undefined) {
       this.#next = this.#running.then(async () => {
@@ -78,7 +82,7 @@ export class FileSync {
     this.#files = new Set()
     const errors: unknown[] = []
     await forEachConcurrently(files, concurrency, async (file) => {
-      await this.#syncOrDiscard(file).catch((error: unknown) => {
+      await this.#syncOrRecover(file).then(() => this.#newFiles.delete(file), (error: unknown) => {
         this.#files.add(file)
         errors.push(error)
       })
@@ -86,8 +90,8 @@ export class FileSync {
     return errors
   }
 
-  /** Ignores a file that has since been removed. Rejects if the file cannot be opened or discarded. */
-  async #syncOrDiscard (file: string): Promise<void> {
+  /** Ignores a file that has since been removed. Rejects if the file cannot be opened or recovered. */
+  async #syncOrRecover (file: string): Promise<void> {
     try {
       if (!this.#failed.has(file)) return await syncFile(file)
     } catch (error) {
@@ -95,7 +99,7 @@ export class FileSync {
       if ((error as NodeJS.ErrnoException).syscall !== 'fdatasync') throw error
       this.#failed.set(file, error)
     }
-    await this.#discard(file)
+    await this.#recover(file, this.#newFiles.has(file))
     this.#lastLoss = { error: this.#failed.get(file) }
     this.#failed.delete(file)
   }

@@ -1,8 +1,9 @@
-import { mkdir, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rename, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { blockFile } from '../../../node/ipfs/files/block-names.ts'
 import { FileBlocks } from '../../../node/ipfs/files/file-blocks.ts'
+import { readFile, syncFile } from '../../../node/ipfs/files/file-io.ts'
 import { FileSync } from '../../../node/ipfs/files/file-sync.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { blockKey } from '../../../src/ipfs/block.ts'
@@ -13,6 +14,8 @@ import { collect } from '../../contract/values.ts'
 import { silentNetwork } from '../../doubles/silent-network.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { putAll, writerBlock } from './helia-blocks.ts'
+
+vi.mock(import('../../../node/ipfs/files/file-io.ts'), { spy: true })
 
 /** Replaces a file with one that can be opened, but not synced. */
 async function breakSync (file: string): Promise<void> {
@@ -29,7 +32,7 @@ describe('FileSync', () => {
     const files = Array.from({ length: count }, (_, index) => join(folder, String(index)))
     for (const file of files) await writeFile(file, 'content')
     const addAll = async (): Promise<void> => {
-      for (const file of files) await sync.add(folder, file)
+      for (const file of files) await sync.add(folder, file, { isNew: true })
     }
     return { sync, discard, addAll, first: join(folder, '0') }
   }
@@ -46,7 +49,7 @@ describe('FileSync', () => {
     await breakSync(first)
     await addAll()
     await sync.idle()
-    expect(discard.mock.calls).toEqual([[first]])
+    expect(discard.mock.calls).toEqual([[first, true]])
     await expect(sync.run()).rejects.toMatchObject(syncError)
     await expect(sync.run()).resolves.toBeUndefined()
   })
@@ -135,4 +138,47 @@ it.each(['an add', 'a pin'])('syncs a file that a killed process left before %s 
     await sync()
   })
   await expect(use === 'a pin' ? ipfs.pin(pinWith(block.cid)) : putAll(ipfs, block)).rejects.toMatchObject(syncError)
+})
+
+describe('a block file that existed before a failed sync', async () => {
+  const block = await writerBlock(1)
+  const failure = Object.assign(new Error('EIO'), { code: 'EIO', ...syncError })
+
+  async function stored () {
+    const folder = await temporaryFolder()
+    const storage = await FileBlocks.open(folder, 10_000_000n, silentLogger.forComponent('test'))
+    onTestFinished(() => void vi.mocked(syncFile).mockReset())
+    await storage.put(block)
+    await storage.sync()
+    return { storage, file: blockFile(folder, blockKey(block.cid)).file }
+  }
+
+  it.for(['put', 'reuse'])('is replaced by a synced copy after %s', async (use) => {
+    const { storage, file } = await stored()
+    const before = await stat(file)
+    vi.mocked(syncFile).mockRejectedValueOnce(failure)
+    await (use === 'put' ? storage.put(block) : storage.reuse(block.cid))
+    await expect(storage.sync()).rejects.toBe(failure)
+    expect((await stat(file)).ino).not.toBe(before.ino)
+    expect(await storage.get(block.cid)).toEqual(block.bytes)
+  })
+
+  it('stays in place while every sync fails', async () => {
+    const { storage, file } = await stored()
+    const before = await stat(file)
+    vi.mocked(syncFile).mockRejectedValue(failure)
+    await storage.reuse(block.cid)
+    await expect(storage.sync()).rejects.toThrow('EIO')
+    expect((await stat(file)).ino).toBe(before.ino)
+    expect(await storage.get(block.cid)).toEqual(block.bytes)
+  })
+
+  it('is not overwritten by an unsynced copy after a wrong read', async () => {
+    const { storage, file } = await stored()
+    const before = await stat(file)
+    vi.mocked(readFile).mockResolvedValueOnce(new Uint8Array(block.bytes.length))
+    vi.mocked(syncFile).mockRejectedValue(failure)
+    await expect(storage.put(block)).rejects.toThrow('EIO')
+    expect((await stat(file)).ino).toBe(before.ino)
+  })
 })
