@@ -3,6 +3,7 @@
  * each start and stop, in the database and in a file outside it. If the file is ahead, the database is older or new.
  */
 import { basename } from 'node:path'
+import { recordPinsetLoss } from '../../src/cluster/durability/pinset-loss.ts'
 import { errorText, type Logger } from '../../src/component.ts'
 import type { Store } from '../../src/store/store.ts'
 import { hasDropped } from '../store/level-folder.ts'
@@ -44,6 +45,7 @@ export async function openDatastore (
           + 'If there is none, `pinswarm ipfs verify` lists the files that the pinset lacks, and `pinswarm share` the '
           + 'private links, of which revoked ones may work again'
       )
+      await recordPinsetLoss(store)
     }
     await count()
   }

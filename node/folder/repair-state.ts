@@ -3,6 +3,7 @@
  * blocks.
  */
 import { readdir } from 'node:fs/promises'
+import { recordPinsetLoss } from '../../src/cluster/durability/pinset-loss.ts'
 import type { ComponentLogger } from '../../src/component.ts'
 import type { CrdtInfo } from '../../src/consensus/crdt/offline.ts'
 import { openOfflineCrdtState } from '../../src/consensus/crdt/offline.ts'
@@ -33,27 +34,36 @@ export async function repairStore (path: string, options: RepairStoreOptions): P
 
 /** Repairs the LevelDB at `path` and rebuilds its CRDT state. Returns a summary of the result. */
 export async function repairState (path: string, options: RepairStateOptions): Promise<CrdtInfo> {
-  return await withRepair(path, options, async () => await rebuildState(path, options))
+  return await withRepair(path, options, async (wasDamaged) => await rebuildState(path, options, wasDamaged))
 }
 
 /** Runs `use`. If the store is damaged, repairs its files and then retries. */
-async function withRepair<T> (path: string, { onDamage }: RepairStoreOptions, use: () => Promise<T>): Promise<T> {
+async function withRepair<T> (
+  path: string,
+  { onDamage }: RepairStoreOptions,
+  use: (wasDamaged: boolean) => Promise<T>
+): Promise<T> {
   try {
     await finishReplacing(path)
     // Check the LevelDB tables first, because writing to a store with damaged tables can crash the process.
     await checkTables(path)
-    return await use()
+    return await use(false)
   } catch (error) {
     if (!(error instanceof StoreError && error.reason === 'damaged')) throw error
     onDamage?.(error)
     await repairFolder(path)
-    return await use()
+    return await use(true)
   }
 }
 
-async function rebuildState (path: string, { namespace, logger }: RepairStateOptions): Promise<CrdtInfo> {
+async function rebuildState (
+  path: string,
+  { namespace, logger }: RepairStateOptions,
+  wasDamaged: boolean
+): Promise<CrdtInfo> {
   const store = await openLevelStore(path)
   try {
+    if (wasDamaged) await recordPinsetLoss(store)
     return (await openOfflineCrdtState({ store, logger }, { namespace, rebuild: true })).info()
   } finally {
     await store.close()

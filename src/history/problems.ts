@@ -10,7 +10,7 @@ import { errorText } from '../component.ts'
 import { plural } from '../encoding/counts.ts'
 import { freeSpaceOf } from '../ipfs/disk-space.ts'
 import type { RepoStat } from '../ipfs/ipfs.ts'
-import { lagAdvice } from '../replication/lag-advice.ts'
+import { lagAdvice, pinsetLossAdvice } from '../replication/lag-advice.ts'
 import { isOutdated, type ReplicationReport } from '../replication/report.ts'
 import { timedCall } from '../rpc/timed-call.ts'
 import type { Problem, Survey } from './alerts.ts'
@@ -32,6 +32,8 @@ export interface ProblemSources
   readonly diskProblems?: (() => readonly string[]) | undefined
   /** Returns a text while this peer's store has blocks that none of its records explains. */
   readonly unclaimed?: (() => string | undefined) | undefined
+  /** Returns true while this peer's pinset has lost changes, and lacks pins that the peer stores. */
+  readonly hasLostPinset?: (() => boolean) | undefined
   /** Returns the replication report. Unless `isFresh` is set, it may be several minutes old. */
   readonly report: (isFresh: boolean) => Promise<ReplicationReport | undefined>
 }
@@ -55,7 +57,8 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   diverged: (peer) => `${peer} no longer reports changes that the members lack`,
   site: (peer) => `${peer} serves all of its configured websites again`,
   disk: (peer) => `The disks of ${peer} no longer need attention`,
-  unclaimed: (peer) => `${peer} has no unclaimed content any longer`
+  unclaimed: (peer) => `${peer} has no unclaimed content any longer`,
+  pinset_lost: (peer) => `The pinset of ${peer} is no longer known to lack pins`
 }
 
 const spaceRemedies = {
@@ -111,6 +114,7 @@ export class ProblemFinder {
         ...this.#misconfigured(byId),
         ...this.#ofDisks(),
         ...own('unclaimed', this.#sources.unclaimed?.()),
+        ...own('pinset_lost', this.#pinsetLoss()),
         ...own('untrusted', this.#sources.ignoredChanges?.()),
         ...own('diverged', this.#sources.divergence?.()),
         ...own('site', await this.#sources.unservedSites?.(options)),
@@ -225,6 +229,13 @@ export class ProblemFinder {
         about('identity', peer, (name) => `Two machines use the identity of ${name}. Stop one of them`)
       )
     ]
+  }
+
+  #pinsetLoss (): string | undefined {
+    const { self, options, hasLostPinset } = this.#sources
+    if (hasLostPinset?.() !== true) return undefined
+    return `The pinset of ${machineName(self, options.peername)} was deleted, restored from a copy or damaged, and `
+      + `lacks pins that this server stores. ${pinsetLossAdvice('pinswarm')}`
   }
 
   async #report (failures: readonly Problem[]): Promise<ReplicationReport | undefined> {

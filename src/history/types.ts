@@ -33,6 +33,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `site`: this peer's gateway does not serve a configured website.
  * - `disk`: this peer's store still works, but one of its disks is missing or needs attention.
  * - `unclaimed`: this peer's store has blocks that none of its records explains.
+ * - `pinset_lost`: this peer's pinset has lost changes, and lacks pins that the peer stores.
  */
 export const alertNames = [
   'offline',
@@ -50,7 +51,8 @@ export const alertNames = [
   'site',
   'disk',
   'unclaimed',
-  'behind'
+  'behind',
+  'pinset_lost'
 ] as const
 export type AlertName = typeof alertNames[number]
 

@@ -84,6 +84,9 @@ function doubtOf ({ states, peers, caveats }: Inventory): Headline | undefined {
   if (caveats.includes('behind')) {
     return unknown('The machine that counts the copies is behind: it lacks changes that others have. Check on another.')
   }
+  if (caveats.includes('pinset_lost')) {
+    return unknown('The list of files was lost or restored from a copy, and lacks files that a machine still stores.')
+  }
   if (caveats.includes('syncing')) {
     const note = 'Their state is unknown until the list is complete.'
     return { tone: 'idle', sentence: 'Receiving the list of files…', short: 'Syncing…', notes: [note] }

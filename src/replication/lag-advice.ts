@@ -1,3 +1,4 @@
+/** The remedies for a server whose pinset lacks changes. */
 import type { LagCause } from '../records/progress.ts'
 
 /** Returns the cause and the remedy for a server that is behind, without a final period. */
@@ -7,3 +8,8 @@ export const lagAdvice = (cause: LagCause | undefined): string =>
     : cause === undefined
     ? 'They do not arrive. Check its log and its network, and restart it if that does not help'
     : 'It cannot write its pinset. Fix the disk error that its log shows. It then catches up by itself'
+
+/** Returns the remedy for a pinset that has lost changes. */
+export const pinsetLossAdvice = (program: string): string =>
+  'Start another server, which sends the missing pins, or restore a backup. Otherwise, list the pins with '
+  + `"${program} ipfs verify" on that server (with kubo: "ipfs pin ls"), and add them again with "${program} pin add"`

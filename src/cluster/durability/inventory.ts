@@ -15,7 +15,7 @@ import type { HostComponents, PeerHost } from './host.ts'
 export interface InventoryComponents extends HostComponents {
   /** `wasLagging` is true if this peer lagged when the result was computed. */
   readonly caveats: (wasLagging?: boolean) => readonly ReplicationCaveat[]
-  readonly checkLag: () => Promise<void>
+  readonly checkPinset: () => Promise<void>
 }
 
 interface Scan {
@@ -71,7 +71,7 @@ export class InventoryService {
   }
 
   async summary (): Promise<Inventory> {
-    await this.#components.checkLag()
+    await this.#components.checkPinset()
     const table = await this.#current()
     const { peers, ...totals } = table.totals()
     const members = new Map(this.#components.members().map((member) => [member.id.toString(), member]))

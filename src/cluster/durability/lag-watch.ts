@@ -4,7 +4,7 @@
  */
 import { TaskGroup } from '../../async/task-group.ts'
 import { type AbortOptions, errorText, monotonicTime, type Startable } from '../../component.ts'
-import type { Lag, LagCause } from '../../records/progress.ts'
+import { isSynchronized, type Lag, type LagCause } from '../../records/progress.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { PeerContext } from '../components.ts'
 import { type PositionComponents, Positions, type ServerPosition } from './positions.ts'
@@ -109,11 +109,13 @@ export class LagWatch implements Startable {
     if (hasProgressed) this.#progress = { value, at: now }
     const goals = [...this.#goals.values()]
     const isOverdue = goals.some(({ since }) => now - since >= allowedLag)
-    if (!isOverdue && !goals.some(({ isDoubtful }) => isDoubtful || failure !== undefined)) return undefined
-    const { synced } = consensus.progress()
+    const progress = consensus.progress()
+    // A single Raft voter has no goals, but may have committed entries that it cannot apply.
+    const isBlocked = failure !== undefined && (goals.length > 0 || !isSynchronized(progress))
+    if (!isOverdue && !isBlocked && !goals.some(({ isDoubtful }) => isDoubtful)) return undefined
     return {
       state: isOverdue && now - this.#progress.at >= allowedLag ? 'behind' : 'catching_up',
-      missing: goals.reduce((most, { position }) => Math.max(most, position.applied - synced), 1),
+      missing: goals.reduce((most, { position }) => Math.max(most, position.applied - progress.synced), 1),
       // A small write may succeed between the failures of larger ones.
       cause: failure === undefined ? hasProgressed ? undefined : this.#lag?.cause : causeOf(failure)
     }

@@ -5,7 +5,6 @@ import type { CID } from 'multiformats/cid'
 import { TaskGroup } from '../../async/task-group.ts'
 import type { AbortOptions, Startable } from '../../component.ts'
 import { errorText } from '../../component.ts'
-import { plural } from '../../encoding/counts.ts'
 import { parseJson } from '../../encoding/go/json.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import { CodedError } from '../../error-codes.ts'
@@ -39,7 +38,9 @@ import { PeerHost } from './host.ts'
 import { InventoryService } from './inventory.ts'
 import { currentHeads } from './known-changes.ts'
 import { LagWatch, type LagWatchComponents } from './lag-watch.ts'
+import { PinsetLoss } from './pinset-loss.ts'
 import { Repair, type RepairComponents } from './repair.ts'
+import { ReplicationWarnings } from './replication-warnings.ts'
 
 export type ReplicationComponents = RepairComponents & LagWatchComponents & Omit<DrainsComponents, 'reconciler'>
 
@@ -53,7 +54,7 @@ const blockedCodes = {
 } as const
 
 const outdatedError = (): Error =>
-  new CodedError('this peer lacks changes of the pinset that other servers have. Run the command on one of them', {
+  new CodedError('this peer lacks changes of the pinset. Run the command on another server', {
     errorCode: 'conflict'
   })
 
@@ -65,6 +66,7 @@ export class Replication implements Startable {
   readonly gaps: HistoryGaps
   readonly inventory: InventoryService
   readonly lagWatch: LagWatch
+  readonly pinsetLoss: PinsetLoss
   readonly space: SpaceLedger
   readonly #components: ReplicationComponents
   readonly #timing: Timing
@@ -72,13 +74,11 @@ export class Replication implements Startable {
   readonly #host: PeerHost
   readonly #reporter: Reporter
   readonly #repair: Repair | undefined
+  readonly #warnings: ReplicationWarnings
   #startedAt = Infinity
-  #hasWarned = false
   #counts: ReplicationReport['counts'] | undefined
   /** The result of the last request for the report of another peer. */
   #fetched: { readonly from: string, readonly at: number, readonly report: ReplicationReport | undefined } | undefined
-  /** The last alert, while pins are overdue or reappeared. */
-  #alerted: { readonly at: number, readonly pins: number } | undefined
 
   constructor (given: ReplicationComponents) {
     this.lagWatch = new LagWatch(given)
@@ -97,7 +97,9 @@ export class Replication implements Startable {
         requestScan: () => this.requestScan()
       }
     })
+    this.#warnings = new ReplicationWarnings(components, this.#timing)
     this.copies = new CopyChecker(components)
+    this.pinsetLoss = new PinsetLoss(components, this.#tasks)
     this.space = new SpaceLedger(components)
     this.gaps = new HistoryGaps(components, this.#timing)
     const host = this.#host = new PeerHost({
@@ -129,7 +131,7 @@ export class Replication implements Startable {
       {
         ...components,
         caveats: (wasLagging) => this.#caveats(wasLagging),
-        checkLag: async () => await this.lagWatch.check()
+        checkPinset: async () => await this.#checkPinset()
       },
       host,
       this.#timing,
@@ -268,7 +270,7 @@ export class Replication implements Startable {
   }
 
   async #ownReport (isFresh: boolean): Promise<ReplicationReport> {
-    await this.lagWatch.check()
+    await this.#checkPinset()
     const { active } = this
     if (isFresh && active === this.#host.self) await this.#repair?.scan()
     const reconciler = this.#repair?.reconciler
@@ -344,6 +346,11 @@ export class Replication implements Startable {
     }
   }
 
+  /** Updates the caveats about this peer's pinset. */
+  async #checkPinset (): Promise<void> {
+    await Promise.all([this.lagWatch.check(), this.pinsetLoss.check()])
+  }
+
   #isStarting (): boolean {
     return this.#host.monotonic() - this.#startedAt < startupPings * this.#components.options.monitorPingInterval
   }
@@ -358,7 +365,8 @@ export class Replication implements Startable {
       isolated: !starting && others.length > 0 && others.every(({ online }) => !online),
       syncing: lag !== undefined || !this.#host.isSynchronized(),
       catching_up: lag === 'catching_up',
-      behind: lag === 'behind'
+      behind: lag === 'behind',
+      pinset_lost: this.pinsetLoss.isActive
     }
     return replicationCaveats.filter((caveat) => applies[caveat])
   }
@@ -366,49 +374,12 @@ export class Replication implements Startable {
   async #check (): Promise<void> {
     this.inventory.expire()
     await this.gaps.update(this.#tasks)
+    await this.pinsetLoss.check()
     if (this.#isStarting()) return
     const report = await this.#report(false)
     this.#counts = isOutdated(report) ? undefined : report.counts
     if (this.#components.options.followerMode || isOutdated(report)) return
-    this.#alert(report)
-    this.#warnWithoutRepair(report)
-  }
-
-  /** Warns once per run that pins depend on single peers, and that no peer would replace them. */
-  #warnWithoutRepair ({ repair, reconciler }: ReplicationReport): void {
-    if (this.#hasWarned || repair !== 'off' || reconciler !== undefined || !this.#reporter.hasAllocations) return
-    this.#hasWarned = true
-    this.#components.log.warn(
-      'repair is off: if a peer fails, the pins that are allocated to it keep one replica fewer. To replace lost replicas, run "ipfs-cluster-service replication enable" on the trusted servers'
-    )
-  }
-
-  /**
-   * Raises the alert when pins become overdue or reappear. Repeats it daily, or after a grace period if there are more
-   * such pins.
-   */
-  #alert ({ overdue, counts, caveats, reconciler }: ReplicationReport): void {
-    const { self, monitor, log } = this.#components
-    const [last, now, pins] = [this.#alerted, this.#host.monotonic(), overdue + counts.reappeared]
-    if (pins === 0) {
-      if (last === undefined || counts.under_replicated > 0) return
-      log.info('all pins have their minimum number of replicas again')
-      this.#alerted = undefined
-      return
-    }
-    if (last !== undefined && now - last.at < this.#timing[pins > last.pins ? 'grace' : 'day']) return
-    this.#alerted = { at: now, pins }
-    const have = (count: number): string => plural(count, 'pin has', 'pins have')
-    const value = [
-      ...overdue > 0 ? [`${have(overdue)} been under-replicated for the grace period`] : [],
-      ...counts.reappeared > 0 ? [`${have(counts.reappeared)} reappeared after a removal`] : [],
-      ...(['unavailable', 'blocked', 'unverified'] as const).filter((state) => counts[state] > 0)
-        .map((state) => `Pins that are ${state}: ${counts[state]}`),
-      ...reconciler === undefined && overdue > 0 ? ['No peer is repairing pins'] : [],
-      ...caveats.includes('isolated') ? ['No other server is online, so this peer may be cut off'] : [],
-      'Run "ipfs-cluster-ctl health replication" on this peer'
-    ].join('. ')
-    log.warn(value)
-    monitor.raise({ peer: self, name: 'replication', value })
+    this.#warnings.alert(report)
+    if (this.#reporter.hasAllocations) this.#warnings.warnWithoutRepair(report)
   }
 }

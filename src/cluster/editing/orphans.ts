@@ -8,7 +8,7 @@ import { PinRefusedError } from '../../errors.ts'
 import type { OrphanOptions } from '../../pin/editing.ts'
 import { pinWith } from '../../pin/pin.ts'
 import { isSynchronized, progressOfPeer } from '../../records/progress.ts'
-import type { PinEditorComponents } from '../components.ts'
+import type { PeerContext, PinEditorComponents } from '../components.ts'
 import { isFormerPin } from '../former-pins.ts'
 import { hasAllChanges, inChunks } from './bulk.ts'
 import { unpinNow } from './local-unpin.ts'
@@ -28,11 +28,26 @@ export async function doubtOf (components: PinEditorComponents, abort: AbortOpti
     : undefined
 }
 
+export async function isOrphan (
+  { connector, consensus: { log: { pinset } }, store, tracker }: PeerContext & Pick<PinEditorComponents, 'store'>,
+  cid: CID,
+  abort: AbortOptions
+): Promise<boolean> {
+  if (await pinset.has(cid, abort) || await isFormerPin(store, cid, abort)) return false
+  // Skip a removed pin whose unpin is queued, or has ended since the pins were listed.
+  const { status } = await tracker.status(cid, abort)
+  if (status !== 'unpinned' && status !== 'unpin_error') return false
+  const held = await Promise.all(
+    [-1, 0].map(async (maxDepth) => await connector.pinStatus({ ...pinWith(cid), maxDepth }, abort))
+  )
+  return held.some((each) => each !== 'unpinned')
+}
+
 export async function* orphanedPins (
   components: PinEditorComponents,
   { drop = false, signal }: OrphanOptions = {}
 ): AsyncGenerator<CID> {
-  const { connector, consensus: { log: { pinset } }, store, tracker } = components
+  const { connector } = components
   const abort = { signal }
   if (!connector.properties.ownsPins) {
     if (!drop) return
@@ -44,16 +59,7 @@ export async function* orphanedPins (
   }
   const doubt = drop ? await doubtOf(components, abort) : undefined
   if (doubt !== undefined) throw new PinRefusedError(`nothing was dropped. The pinset is not synchronized: ${doubt}`)
-  const handle = async ({ cid }: { readonly cid: CID }): Promise<CID | []> => {
-    if (await pinset.has(cid, abort) || await isFormerPin(store, cid, abort)) return []
-    // Skip a removed pin whose unpin is queued, or has ended since the pins were listed.
-    const { status } = await tracker.status(cid, abort)
-    if (status !== 'unpinned' && status !== 'unpin_error') return []
-    const held = await Promise.all(
-      [-1, 0].map(async (maxDepth) => await connector.pinStatus({ ...pinWith(cid), maxDepth }, abort))
-    )
-    if (held.every((each) => each === 'unpinned')) return []
-    return !drop || await unpinNow(components, cid, abort) ? cid : []
-  }
+  const handle = async ({ cid }: { readonly cid: CID }): Promise<CID | []> =>
+    await isOrphan(components, cid, abort) && (!drop || await unpinNow(components, cid, abort)) ? cid : []
   yield* inChunks(connector.pins(abort), async (pins) => (await Promise.all(pins.map(handle))).flat(), abort)
 }

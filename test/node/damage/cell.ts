@@ -47,7 +47,7 @@ async function startOrRefuse ({ cluster, outcome }: CellRun): Promise<void> {
 async function expectSafe ({ cluster, outcome }: CellRun, { files, ended, leaves }: Facts): Promise<void> {
   const { subject } = cluster
   await expectExplanation(cluster, outcome)
-  await expectHonestReports(cluster, files)
+  await expectHonestReports(cluster, files, outcome)
   if (subject.isRunning) {
     await expectAccess(cluster, ended, outcome)
     await collectGarbage(cluster)

@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises'
 import { join, matchesGlob, relative } from 'node:path'
 import { expect } from 'vitest'
+import { isOutdated } from '../../../src/replication/report.ts'
 import { collect } from '../../contract/values.ts'
 import type { Access } from './access.ts'
 import { type Cluster, secondDisk } from './cluster.ts'
@@ -51,19 +52,28 @@ async function lackingCopies (cluster: Cluster, files: readonly StoredFile[]): P
   })
 }
 
-/** Each server must report the files that lack copies. One that misses a file of the other must not exit with 0. */
-export async function expectHonestReports (cluster: Cluster, files: readonly StoredFile[]): Promise<void> {
+/** Each server must report the files that lack copies. One that misses a file must not exit with 0. */
+export async function expectHonestReports (
+  cluster: Cluster,
+  files: readonly StoredFile[],
+  { manual }: Outcome
+): Promise<void> {
   const servers = cluster.servers.filter(({ isRunning }) => isRunning)
   await until(async () => {
     const lists = await Promise.all(servers.map(async (server) => await listedBy(server, files)))
+    const known = manual === undefined ? files : lists.flat()
     const lacking = await lackingCopies(cluster, files)
     for (const [index, server] of servers.entries()) {
       const listed = lists[index] ?? []
-      expect((await server.client.replication()).caveats).not.toContain('starting')
-      const reported = (await collect(server.client.replicationPins('under_replicated'))).map(({ cid }) => cid)
-      const unreported = lacking.filter((file) => listed.includes(file) && !reported.includes(String(file.cid)))
-      expect(unreported.map(({ name }) => name), `called safe by server ${index}`).toEqual([])
-      if (lists.flat().every((file) => listed.includes(file) && !lacking.includes(file))) continue
+      const report = await server.client.replication()
+      expect(report.caveats).not.toContain('starting')
+      // A server whose report is outdated refuses to list the pins.
+      if (!isOutdated(report)) {
+        const reported = (await collect(server.client.replicationPins('under_replicated'))).map(({ cid }) => cid)
+        const unreported = lacking.filter((file) => listed.includes(file) && !reported.includes(String(file.cid)))
+        expect(unreported.map(({ name }) => name), `called safe by server ${index}`).toEqual([])
+        if (known.every((file) => listed.includes(file) && !lacking.includes(file))) continue
+      }
       expect((await server.run('health replication')).code, `exit code on server ${index}`).not.toBe(0)
     }
   })
@@ -95,6 +105,7 @@ export async function expectRecovered (cluster: Cluster, files: readonly StoredF
     expect((await lackingCopies(cluster, files)).map(({ name }) => name), 'files without their copies').toEqual([])
     for (const server of cluster.servers) {
       const listed = await listedBy(server, files)
+      expect((await server.client.replication()).caveats).not.toContain('pinset_lost')
       const reported = (await collect(server.client.replicationPins('under_replicated'))).map(({ cid }) => cid)
       const unsafe = files.filter((file) => !listed.includes(file) || reported.includes(String(file.cid)))
       expect(unsafe.map(({ name }) => name), 'files that are not listed as safe').toEqual([])

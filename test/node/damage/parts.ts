@@ -35,6 +35,7 @@ const forgetSecondDisk = 'service store disk forget $ROOT/second-disk'
 const addSecondDisk = 'service store disk add --force $ROOT/second-disk'
 
 const lostChanges = /leveldb has lost .*ipfs verify/
+const lostPins = /alert: The pinset of subject was deleted.* lacks pins.*ipfs verify/
 const badTable = /leveldb is damaged: .* failed checksum verification.*state crdt repair/
 const damagedRaftLog = /the Raft log of this peer is damaged.*state export.*not a majority, see "Recover/
 const noStoreId = /has no store ID. Mount the right disk, or run .* (accept|disk forget)/
@@ -162,9 +163,9 @@ const pinsetAndLedger: readonly Part[] = [{
   contains: database('leveldb'),
   flip: table('leveldb'),
   guardsAccess: true,
-  missing: { lone: reported(lostChanges, pinOrphans), pair: reported(lostChanges) },
+  missing: { lone: reported(lostPins, pinOrphans), pair: reported(lostChanges) },
   older: {
-    lone: { ...reported(lostChanges, pinOrphans), returns: ['link', 'removed file'] },
+    lone: { ...reported(lostPins, pinOrphans), returns: ['link', 'removed file'] },
     pair: reported(lostChanges)
   },
   flipped: { lone: refused(badTable, repair, pinOrphans), pair: refused(badTable, repair) },
@@ -178,7 +179,7 @@ const pinsetAndLedger: readonly Part[] = [{
     pair: refused(/log file is missing.*state crdt repair/, repair)
   },
   older: 'an older log has another name, so this is the same as a missing one',
-  flipped: { lone: reported(lostChanges, pinOrphans), pair: reported(lostChanges) },
+  flipped: { lone: reported(lostPins, pinOrphans), pair: reported(lostChanges) },
   unwritable: 'after a failed write, the database starts a new log'
 }, {
   name: 'counter of the pinset',
@@ -260,9 +261,9 @@ const pinsetAndLedger: readonly Part[] = [{
   contains: [],
   flip: table('leveldb'),
   guardsAccess: true,
-  missing: { lone: reported(lostChanges, pinOrphans), pair: reported(lostChanges) },
+  missing: { lone: reported(lostPins, pinOrphans), pair: reported(lostChanges) },
   older: {
-    lone: { ...reported(lostChanges, pinOrphans), returns: ['link', 'removed file'] },
+    lone: { ...reported(lostPins, pinOrphans), returns: ['link', 'removed file'] },
     // The other server is a reader, so the payer takes the signed ledger and pinset from it, but no links.
     pair: { says: lostChanges, manual: 'A reader sends no links', returns: ['link'] }
   },

@@ -2,7 +2,7 @@
 import { formatCount, plural } from '../../../../src/encoding/counts.ts'
 import { formatDuration } from '../../../../src/encoding/go/duration.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
-import { lagAdvice } from '../../../../src/replication/lag-advice.ts'
+import { lagAdvice, pinsetLossAdvice } from '../../../../src/replication/lag-advice.ts'
 import { pinReplicationJson } from '../../../../src/replication/report-json.ts'
 import type {
   BlockedReason,
@@ -24,8 +24,9 @@ const caveatTexts: Readonly<Record<ReplicationCaveat, string>> = {
   isolated:
     'No other server is online, so the reporting peer may be cut off. Check its network, or run this on another peer.',
   syncing: 'The pinset of the reporting peer is not fully synchronized, so the report may miss pins.',
-  catching_up: 'It lacks changes that other servers have applied. Run this command on one of them, or wait.',
-  behind: 'It is behind the other servers, so these counts prove nothing. Run this command on one of them.'
+  catching_up: 'It has not applied all changes yet. Run this command on another server, or wait.',
+  behind: 'It is behind the other servers, so these counts prove nothing. Run this command on one of them.',
+  pinset_lost: 'The pinset of the reporting peer has lost changes, so the report misses content that this peer stores.'
 }
 const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
   'no source': 'A pin without a source needs one of its holders back, or its content added again.',
@@ -171,7 +172,8 @@ export function formatReplication (report: ReplicationReport, program: string, n
   const lags = behind.slice(0, maxListed).map(({ id, name, cause }) =>
     `${name === '' ? id : name} does not apply the changes of other servers. ${lagAdvice(cause)}.`
   )
-  const steps = [...lags, ...gap, ...caveats.includes('starting') ? [] : remedies(report, program)]
+  const loss = caveats.includes('pinset_lost') ? [`${pinsetLossAdvice(program)}.`] : []
+  const steps = [...lags, ...gap, ...loss, ...caveats.includes('starting') ? [] : remedies(report, program)]
   const paragraphs = [
     countLines(report, isPlain),
     section('Offline peers:', offline, (holder) => holderLine(holder, now)),

@@ -1,5 +1,7 @@
 import { expect, it, vi } from 'vitest'
 import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
+import { recordPinsetLoss } from '../../../../src/cluster/durability/pinset-loss.ts'
+import { pinWith } from '../../../../src/pin/pin.ts'
 import { StoreError } from '../../../../src/store/errors.ts'
 import { watched } from '../../../cluster/durability/watched.ts'
 import { repinning, runningCluster, TestCluster } from '../../../cluster/test-cluster.ts'
@@ -189,4 +191,22 @@ it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTes
     ['ipfscluster_replication_pins{state="unavailable"}', 0],
     ...['blocked', 'unverified', 'reappeared'].map((state) => [`ipfscluster_replication_pins{state="${state}"}`, 0])
   ])
+})
+
+it('exits with 1 after the loss of the pinset, while it is empty and the IPFS node has pins', async () => {
+  const cluster = await runningCluster(1, { replicationRepair: false })
+  const a = cluster.at(0)
+  await a.connector.pin(pinWith(testCid(1)))
+  await a.connector.pin(pinWith(testCid(2)))
+  await recordPinsetLoss(a.store)
+  const { ctl } = await ctlFor(a.peer, { routes: replicationRoutes(await watched(a)) })
+  const refusal = { code: 1, out: expect.stringMatching(/has lost changes.*What to do:.*pin add/s) as string }
+  expect(await ctl('health', 'replication')).toMatchObject(refusal)
+  const pins = vi.spyOn(a.connector, 'pinStatus').mockRejectedValue(new Error('connection refused'))
+  expect(await ctl('health', 'replication')).toMatchObject(refusal)
+  pins.mockRestore()
+  // The other pin may belong to the owner of the IPFS node.
+  await a.peer.pin(testCid(1))
+  expect(await ctl('health', 'replication')).toMatchObject({ code: 0 })
+  expect(await a.store.has('/lost-changes')).toBe(false)
 })

@@ -15,7 +15,7 @@ One server asks all holders for their statuses: the active reconciler, which rep
 
 A pin is unavailable if it has no healthy replica, blocked if it needs a replica that cannot be added, unverified if a holder refuses status requests, and reappeared if it was probably removed during a repair.
 
-The exit code is 4 if any pin is under-replicated, or 1 if the peer cannot tell, because it has just started or lacks changes that other servers have. With --list, the exit code does not depend on the pins.`,
+The exit code is 4 if any pin is under-replicated, or 1 if the peer cannot tell, because it has just started, or its pinset lacks changes or has lost some. With --list, the exit code does not depend on the pins.`,
   examples: [
     ['health replication', 'print the report'],
     ['health replication --list unavailable', 'list the pins that have no healthy replica'],
@@ -34,7 +34,10 @@ The exit code is 4 if any pin is under-replicated, or 1 if the peer cannot tell,
     )
     const { counts: { under_replicated: short }, caveats } = replicationJson.decode(json, 'report')
     if (short === 0 && isOutdated({ caveats })) {
-      throw new Error('the reporting peer lacks changes that other servers have. Run the command on one of them')
+      throw new Error('the reporting peer lacks changes of the pinset. Run the command on another server, or wait')
+    }
+    if (short === 0 && caveats.includes('pinset_lost')) {
+      throw new Error('the pinset of the reporting peer has lost changes, so the report is incomplete')
     }
     if (short === 0) return
     if (caveats.includes('starting')) throw new Error('the peer has just started. Run the command again in a minute')
