@@ -95,8 +95,8 @@ export type { FetchOptions } from './ipfs/block-exchange.ts'
 export type { FileMetadata } from './ipfs/dag/unixfs-node.ts'
 export type { BlockInfo, BlockStorage, DamageHandler } from './ipfs/embedded/block-storage.ts'
 export type { HeliaComponents, HeliaOptions } from './ipfs/embedded/helia.ts'
-export type { IncompletePinListener, IncompletePinSource } from './ipfs/embedded/pin-check.ts'
-export type { ContentNetwork, MemberBlocks, NetworkFetchOptions } from './ipfs/embedded/remote-blocks.ts'
+export type { IncompletePinListener, IncompletePinSource } from './ipfs/embedded/pins/pin-check.ts'
+export type { ContentNetwork, MemberBlocks, NetworkFetchOptions } from './ipfs/embedded/fetch/remote-blocks.ts'
 export type {
   Block,
   BlockPutOptions,

@@ -8,7 +8,7 @@ import type { UnclaimedRoot } from '../pin/editing.ts'
 import { cidKey } from '../pin/keys.ts'
 import { cautiousProperties, type StatedProperties, statedProperties } from './connector-properties.ts'
 import { checkDag, hashingReader } from './dag/check-dag.ts'
-import type { IncompletePinSource } from './embedded/pin-check.ts'
+import type { IncompletePinSource } from './embedded/pins/pin-check.ts'
 import type { IpfsConnector } from './ipfs.ts'
 
 /** The stated properties, and those that `IpfsConnector` documents as the meaning of an optional method. @internal */

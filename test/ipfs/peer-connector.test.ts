@@ -8,7 +8,7 @@ import {
   type StatedProperties,
   statedProperties
 } from '../../src/ipfs/connector-properties.ts'
-import type { MemberBlocks } from '../../src/ipfs/embedded/remote-blocks.ts'
+import type { MemberBlocks } from '../../src/ipfs/embedded/fetch/remote-blocks.ts'
 import { KuboConnector } from '../../src/ipfs/kubo/kubo.ts'
 import { withMembers } from '../../src/ipfs/kubo/member-fetch.ts'
 import { peerConnector } from '../../src/ipfs/peer-connector.ts'

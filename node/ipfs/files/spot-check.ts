@@ -1,7 +1,7 @@
 /** Tests quickly whether a block folder has the files that the pin records refer to. */
 import type { CID } from 'multiformats/cid'
 import { blockKey, inlineBlock, linksOf } from '../../../src/ipfs/block.ts'
-import { PinRecords } from '../../../src/ipfs/embedded/pin-records.ts'
+import { PinRecords } from '../../../src/ipfs/embedded/pins/pin-records.ts'
 import type { Store } from '../../../src/store/store.ts'
 import { blockFile } from './block-names.ts'
 import { stat } from './file-io.ts'

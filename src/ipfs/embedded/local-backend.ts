@@ -9,11 +9,11 @@ import { isStorageFull, UnsupportedCodecError } from '../errors.ts'
 import type { Block, RepoGcKey } from '../ipfs.ts'
 import { ProgressWatch } from '../progress-watch.ts'
 import type { AppPin, HeliaBackend } from './backend.ts'
-import type { BlockFetcher } from './block-fetcher.ts'
 import { beginWrites, localBlock } from './block-storage.ts'
-import type { GcComponents } from './gc-components.ts'
-import { collectGarbage, deleteUnpinned } from './gc.ts'
-import { visitStored } from './visit-stored.ts'
+import type { BlockFetcher } from './fetch/block-fetcher.ts'
+import type { GcComponents } from './gc/gc-components.ts'
+import { collectGarbage, deleteUnpinned } from './gc/gc.ts'
+import { visitStored } from './gc/visit-stored.ts'
 
 export interface LocalBackendComponents extends GcComponents {
   readonly fetcher: BlockFetcher

@@ -13,7 +13,7 @@ import { limitedLog } from '../../observations/rate-limited-log.ts'
 import { type Pin, pinWith } from '../../pin/pin.ts'
 import type { FetchOptions } from '../block-exchange.ts'
 import { walkDag } from '../dag/dag-walk.ts'
-import type { MemberBlocks } from '../embedded/remote-blocks.ts'
+import type { MemberBlocks } from '../embedded/fetch/remote-blocks.ts'
 import { BlockNotFoundError, PinTimeoutError } from '../errors.ts'
 import type { Block, IpfsConnector, PinProgressOptions, ResolveOptions } from '../ipfs.ts'
 

@@ -11,7 +11,7 @@ import { CID } from 'multiformats/cid'
 import { type Clock, monotonicTime } from '../../component.ts'
 import { checksum } from '../../encoding/checksum.ts'
 import { prefixRange, type Store, type StoreOperation } from '../../store/store.ts'
-import type { Root } from '../embedded/gc-components.ts'
+import type { Root } from '../embedded/gc/gc-components.ts'
 
 export const day = 86_400_000
 /** How long removed content stays in the bin, in ms. */

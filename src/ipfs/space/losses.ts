@@ -9,8 +9,8 @@ import type { AbortOptions } from '../../component.ts'
 import { prefixRange, type Store } from '../../store/store.ts'
 import { blockKey } from '../block.ts'
 import { damageWait, storedSize } from '../embedded/block-storage.ts'
-import type { GcComponents, Root } from '../embedded/gc-components.ts'
-import { findLosses, type LostBlock, pathsOf } from '../embedded/lost-blocks.ts'
+import type { GcComponents, Root } from '../embedded/gc/gc-components.ts'
+import { findLosses, type LostBlock, pathsOf } from '../embedded/gc/lost-blocks.ts'
 
 const prefix = 'lost/'
 const prefixOf = (root: CID): string => `${prefix}${blockKey(root)}/`

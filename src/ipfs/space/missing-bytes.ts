@@ -8,7 +8,7 @@ import { blockKey, inlineBlock, linksOf, mayHaveLinks } from '../block.ts'
 import { walkDag } from '../dag/dag-walk.ts'
 import { unixFsNode } from '../dag/unixfs-node.ts'
 import { type BlockStorage, localBlock } from '../embedded/block-storage.ts'
-import type { Root } from '../embedded/gc-components.ts'
+import type { Root } from '../embedded/gc/gc-components.ts'
 
 export interface MeasureOptions extends AbortOptions {
   /** Fetches a block without storing it. */

@@ -10,10 +10,10 @@ import { blockKey } from '../block.ts'
 import { embeddedProperties, statedProperties } from '../connector-properties.ts'
 import { freeSpaceOf } from '../disk-space.ts'
 import { linksOnly } from '../embedded/block-storage.ts'
-import type { GcComponents, Root } from '../embedded/gc-components.ts'
+import type { GcComponents, Root } from '../embedded/gc/gc-components.ts'
+import { visitStored } from '../embedded/gc/visit-stored.ts'
 import { type HeliaComponents, HeliaConnector, type HeliaOptions } from '../embedded/helia.ts'
-import { pinSingleBlocks } from '../embedded/single-block-pins.ts'
-import { visitStored } from '../embedded/visit-stored.ts'
+import { pinSingleBlocks } from '../embedded/pins/single-block-pins.ts'
 import { StorageFullError } from '../errors.ts'
 import type {
   Block,

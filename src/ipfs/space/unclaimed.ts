@@ -11,9 +11,9 @@ import { cidOfKey, isBlockKey } from '../block-key.ts'
 import { blockKey, inlineBlock, linksOf, versionsOf } from '../block.ts'
 import { unixFsNode } from '../dag/unixfs-node.ts'
 import { type BlockStorage, linksOnly, storedSize } from '../embedded/block-storage.ts'
-import type { Root } from '../embedded/gc-components.ts'
-import type { Sweep } from '../embedded/gc-guard.ts'
-import { visitStored } from '../embedded/visit-stored.ts'
+import type { Root } from '../embedded/gc/gc-components.ts'
+import type { Sweep } from '../embedded/gc/gc-guard.ts'
+import { visitStored } from '../embedded/gc/visit-stored.ts'
 import { unclaimedPrefix } from './unclaimed-records.ts'
 
 interface Unclaimed {

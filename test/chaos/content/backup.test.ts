@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { collect } from '../../contract/values.ts'
-import { SimBackup } from './backup.ts'
-import { createFile } from './files.ts'
 import { factor, minute, scripted } from './scripted.ts'
+import { SimBackup } from './workloads/backup.ts'
+import { createFile } from './workloads/files.ts'
 
 const kinds = ['recursive', 'sharded'] as const
 

@@ -6,11 +6,11 @@ import type { PingValue } from '../../../src/monitor/metric.ts'
 import { headlineOf } from '../../../src/overview/headline.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { collect, testCid } from '../../contract/values.ts'
-import { editorOf, type Member, pinOf } from './actions.ts'
 import { gracePeriod } from './embedded-ipfs.ts'
-import { createFile, uniqueFile } from './files.ts'
 import { factor, hasCopy, minute, type Script, scripted } from './scripted.ts'
 import { simulateContent } from './simulation.ts'
+import { editorOf, type Member, pinOf } from './workloads/actions.ts'
+import { createFile, uniqueFile } from './workloads/files.ts'
 
 const [file, later] = [await createFile(1, 'recursive'), await uniqueFile('later', 2)]
 

@@ -8,9 +8,9 @@ import { each } from '../../contract/ipfs-connector.ts'
 import { collect } from '../../contract/values.ts'
 import { untilAborted } from '../../contract/waiting.ts'
 import { FragileStore } from '../simulation/fragile-store.ts'
-import { editorOf, type Member } from './actions.ts'
-import { addArguments, createFile, type SimFile, uniqueFile } from './files.ts'
 import { factor, hasCopy, minute, type Script, scripted } from './scripted.ts'
+import { editorOf, type Member } from './workloads/actions.ts'
+import { addArguments, createFile, type SimFile, uniqueFile } from './workloads/files.ts'
 
 /** Returns the outcome, followed by the reason of each peer on which the content may remain. */
 const erase = async (script: Script, { peer }: Member, ...files: readonly SimFile[]): Promise<readonly string[]> =>

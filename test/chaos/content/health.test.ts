@@ -2,10 +2,10 @@
 import type { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
 import { collect, testCid } from '../../contract/values.ts'
-import type { Member } from './actions.ts'
 import { gracePeriod } from './embedded-ipfs.ts'
-import { createFile } from './files.ts'
 import { factor, hasCopy, minute, type Script, scripted } from './scripted.ts'
+import type { Member } from './workloads/actions.ts'
+import { createFile } from './workloads/files.ts'
 
 const file = await createFile(1, 'recursive')
 const [leaf = ''] = file.blocks

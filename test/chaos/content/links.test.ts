@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { shortId } from '../../../src/private-links/token.ts'
 import { collect } from '../../contract/values.ts'
-import { editorOf } from './actions.ts'
-import { createFile } from './files.ts'
-import { createLink, serves } from './links.ts'
 import { minute, type Script, scripted } from './scripted.ts'
 import { simulateContent } from './simulation.ts'
+import { editorOf } from './workloads/actions.ts'
+import { createFile } from './workloads/files.ts'
+import { createLink, serves } from './workloads/links.ts'
 
 const file = await createFile(1, 'recursive')
 const servedBy = async (script: Script, token: string): Promise<readonly boolean[]> =>

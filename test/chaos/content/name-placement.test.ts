@@ -5,10 +5,10 @@ import type { AddEntry } from '../../../src/adder/adder.ts'
 import { isAllocatedTo } from '../../../src/pin/pin.ts'
 import { each } from '../../contract/ipfs-connector.ts'
 import { collect } from '../../contract/values.ts'
-import type { Member } from './actions.ts'
-import { SimBackup } from './backup.ts'
-import type { SimFile } from './files.ts'
 import { minute, type Script, scripted } from './scripted.ts'
+import type { Member } from './workloads/actions.ts'
+import { SimBackup } from './workloads/backup.ts'
+import type { SimFile } from './workloads/files.ts'
 
 const folderSize = 100_000
 const copies = (count: number) => ({ replicationFactorMin: count, replicationFactorMax: count })

@@ -11,11 +11,11 @@ import type { NameVersion, PublishOptions } from '../../../src/names/names.ts'
 import { each } from '../../contract/ipfs-connector.ts'
 import { collect, testCid } from '../../contract/values.ts'
 import { added, edit, entriesOf, folder, versionPin } from '../../names/versions.ts'
-import { editorOf, type Member } from './actions.ts'
 import { gracePeriod, scrubInterval } from './embedded-ipfs.ts'
-import { namesOf, versionFile } from './names.ts'
 import { minute, type Script, scripted } from './scripted.ts'
 import { simulateContent } from './simulation.ts'
+import { editorOf, type Member } from './workloads/actions.ts'
+import { namesOf, versionFile } from './workloads/names.ts'
 
 type Source = Parameters<NameCalls['publish']>[1]
 type Token = Omit<Grant, 'owner'>

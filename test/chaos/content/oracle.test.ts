@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { localAdder } from '../../adder/local-adder.ts'
 import { collect, testPeer } from '../../contract/values.ts'
 import { ProcessState } from '../simulation/process-state.ts'
-import { BlockDisk } from './block-disk.ts'
-import { addArguments, createFile } from './files.ts'
-import { Oracle } from './oracle.ts'
+import { BlockDisk } from './disks/block-disk.ts'
+import { Oracle } from './oracles/oracle.ts'
+import { addArguments, createFile } from './workloads/files.ts'
 
 /** Returns an acknowledged file with a copy on each of the disks `a` and `b`. The copies are not synced. */
 async function twoCopies () {

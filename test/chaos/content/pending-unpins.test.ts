@@ -2,9 +2,9 @@ import { expect, it } from 'vitest'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { editorOf, removedNames } from '../../cluster/editing/editing-cluster.ts'
 import { collect } from '../../contract/values.ts'
-import type { Member } from './actions.ts'
-import { createFile } from './files.ts'
 import { factor, minute, type Script, scripted } from './scripted.ts'
+import type { Member } from './workloads/actions.ts'
+import { createFile } from './workloads/files.ts'
 
 const files = await Promise.all([1, 2, 3, 4, 5].map(async (number) => await createFile(number, 'recursive')))
 const file = await createFile(0, 'recursive')

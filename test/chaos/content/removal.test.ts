@@ -1,10 +1,10 @@
 /** No copy is deleted unless the bytes of another one have been checked. */
 import { describe, expect, it } from 'vitest'
 import { collect } from '../../contract/values.ts'
-import { editorOf } from './actions.ts'
 import { gracePeriod } from './embedded-ipfs.ts'
-import { addArguments, createFile } from './files.ts'
 import { factor, hasCopy, minute, scripted } from './scripted.ts'
+import { editorOf } from './workloads/actions.ts'
+import { addArguments, createFile } from './workloads/files.ts'
 
 const file = await createFile(1, 'recursive')
 const [leaf = ''] = file.blocks

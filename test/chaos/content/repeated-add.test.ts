@@ -2,9 +2,9 @@
 import { expect, it } from 'vitest'
 import { blockKey } from '../../../src/ipfs/block.ts'
 import { collect } from '../../contract/values.ts'
-import type { Member } from './actions.ts'
-import { createFile, type SimFile } from './files.ts'
 import { factor, hasCopy, minute, scripted } from './scripted.ts'
+import type { Member } from './workloads/actions.ts'
+import { createFile, type SimFile } from './workloads/files.ts'
 
 const [file, sharded] = [await createFile(1, 'recursive'), await createFile(2, 'sharded')]
 const unsharded: SimFile = { ...sharded, kind: 'recursive' }

@@ -1,11 +1,11 @@
 import { afterEach, expect, it, vi } from 'vitest'
 import { ChangeHold } from '../../../src/membership/change-hold.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
-import { createFile, uniqueFile } from './files.ts'
-import { createLink } from './links.ts'
-import { writeAnyway } from './revocation.ts'
 import { factor, hasCopy, minute, scripted } from './scripted.ts'
 import { simulateContent } from './simulation.ts'
+import { createFile, uniqueFile } from './workloads/files.ts'
+import { createLink } from './workloads/links.ts'
+import { writeAnyway } from './workloads/revocation.ts'
 
 const [file, other] = [await createFile(1, 'recursive'), await uniqueFile('other', 1)]
 const listed = { memberList: true }

@@ -7,11 +7,11 @@ import { collect } from '../../contract/values.ts'
 import { seededRandom } from '../../doubles/random.ts'
 import { RandomSource } from '../simulation/scenario.ts'
 import { SimCluster } from '../simulation/sim-cluster.ts'
-import type { Member } from './actions.ts'
 import { EmbeddedIpfs } from './embedded-ipfs.ts'
-import { addArguments, type SimFile } from './files.ts'
 import { withSimulatedGlobals } from './globals.ts'
-import { inviteAll, useMemberList } from './revocation.ts'
+import type { Member } from './workloads/actions.ts'
+import { addArguments, type SimFile } from './workloads/files.ts'
+import { inviteAll, useMemberList } from './workloads/revocation.ts'
 
 export const minute = 60_000
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { PinRecords } from '../../../src/ipfs/embedded/pin-records.ts'
-import { decodePinValue } from '../../../src/ipfs/embedded/pin-value.ts'
+import { PinRecords } from '../../../src/ipfs/embedded/pins/pin-records.ts'
+import { decodePinValue } from '../../../src/ipfs/embedded/pins/pin-value.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { collect, testCid } from '../../contract/values.ts'
 

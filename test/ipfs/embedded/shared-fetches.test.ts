@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { expect, it, vi } from 'vitest'
-import type { RemoteFetchOptions } from '../../../src/ipfs/embedded/remote-blocks.ts'
-import { SharedFetches } from '../../../src/ipfs/embedded/shared-fetches.ts'
+import type { RemoteFetchOptions } from '../../../src/ipfs/embedded/fetch/remote-blocks.ts'
+import { SharedFetches } from '../../../src/ipfs/embedded/fetch/shared-fetches.ts'
 import { versionPrefix } from '../../../src/names/syntax.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 

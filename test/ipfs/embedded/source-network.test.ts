@@ -1,7 +1,7 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, vi } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
-import { SourceNetwork } from '../../../src/ipfs/embedded/source-network.ts'
+import { SourceNetwork } from '../../../src/ipfs/embedded/fetch/source-network.ts'
 import { ManualClock, testCid, testPeer } from '../../contract/values.ts'
 
 it('dials the only source again before a download times out, even if the clock is set back', async () => {

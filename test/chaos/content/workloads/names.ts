@@ -1,0 +1,153 @@
+/** Publishes, edits, removes and restores the versions of one name, and checks what retention removes. */
+import { CID } from 'multiformats/cid'
+import type { Peer } from '../../../../src/cluster/peer.ts'
+import { blockKey } from '../../../../src/ipfs/block.ts'
+import { headsOf, replaces } from '../../../../src/names/history.ts'
+import type { Names, NameSource, NameVersion } from '../../../../src/names/names.ts'
+import { encodeRecord, versionBlocks, versionOf } from '../../../../src/names/record.ts'
+import { collect } from '../../../contract/values.ts'
+import { added, edit, type Files, folder } from '../../../names/versions.ts'
+import type { SimCluster } from '../../simulation/sim-cluster.ts'
+import { type EmbeddedIpfs, gracePeriod } from '../embedded-ipfs.ts'
+import type { Oracle, Violate } from '../oracles/oracle.ts'
+import { type Actions, editorOf, type Member } from './actions.ts'
+import type { SimFile } from './files.ts'
+
+const name = 'folder'
+const keep = 2
+
+export function namesOf ({ names }: Pick<Peer, 'names'>): Names {
+  if (names === undefined) throw new Error('the peer has no pin editor')
+  return names
+}
+
+/** Describes a version with these files, so that its copies can be counted. */
+export async function versionFile (version: NameVersion, files: Files): Promise<SimFile> {
+  const blocks = [...(await added(files)).blocks, ...Object.values(versionBlocks(encodeRecord(version), version))]
+  return {
+    name: `version ${version.request}`,
+    kind: 'recursive',
+    bytes: new Uint8Array(),
+    root: CID.parse(version.cid),
+    blocks: blocks.map(({ cid }) => blockKey(cid)),
+    size: blocks.reduce((sum, { bytes }) => sum + bytes.length, 0)
+  }
+}
+
+export class NameActions {
+  readonly #cluster: SimCluster<EmbeddedIpfs>
+  readonly #oracle: Oracle
+  readonly #actions: Actions
+  readonly #violate: Violate
+  /** The files of each content that was requested, by CID. */
+  readonly #contents = new Map<string, Files>()
+  /** Each version that has been in a pinset, with the real time at which it first was, by CID. */
+  readonly #versions = new Map<string, NameVersion & { readonly writtenAt: number }>()
+  readonly #acknowledged = new Map<string, SimFile>()
+  readonly #removed = new Set<string>()
+  #requests = 0
+
+  constructor (cluster: SimCluster<EmbeddedIpfs>, oracle: Oracle, actions: Actions, violate: Violate) {
+    this.#cluster = cluster
+    this.#oracle = oracle
+    this.#actions = actions
+    this.#violate = violate
+    for (const { ipfs } of cluster.members) ipfs.onCreated = (peer) => this.#observe(peer)
+  }
+
+  publish (member: Member): void {
+    const { dice, clock } = this.#cluster
+    const [request, style, pick] = [
+      `${++this.#requests}`,
+      dice.of(['upload', 'edit', 'edit', 'rollback']),
+      dice.number()
+    ]
+    const change = { [`docs/${dice.below(3)}`]: `text ${request}` }
+    const copies = dice.of([-1, 1, 2, 2])
+    this.#actions.run(member, `publish version ${request} (${style})`, async ({ peer, life }) => {
+      const [names, begun] = [namesOf(peer), clock.now()]
+      const state = await names.get(name)
+      const base = style === 'rollback' ? state?.versions[Math.floor(pick * state.versions.length)] : state?.current
+      const isUpload = base === undefined || style === 'upload'
+      const before = this.#contents.get(base?.content ?? '')
+      const [files, source]: [Files, NameSource] = isUpload
+        ? [{ index: 'same', ...change }, folder({ index: 'same', ...change })]
+        : style === 'edit'
+        ? [{ ...before, ...change }, edit(change)]
+        : [{ ...before }, { kind: 'path', path: base.content }]
+      const content = (await added(files)).cid.toString()
+      this.#contents.set(content, files)
+      const { version, changed } = await names.publish(name, source, {
+        request,
+        keep,
+        ...isUpload
+          ? { replicationFactorMin: copies, replicationFactorMax: copies }
+          : { replaces: headsOf(state).map(({ cid }) => cid) }
+      })
+      life.check()
+      if (version.content !== content) this.#violate('names', `version ${request} has the wrong content`)
+      if (!changed || this.#removed.has(version.cid)) return
+      const file = await versionFile(version, files)
+      this.#acknowledged.set(version.cid, file)
+      // A version that builds on stored blocks cannot know of damage that no holder has found yet.
+      this.#oracle.acknowledge(file, isUpload ? begun : 1)
+    })
+  }
+
+  removeCurrent (member: Member): void {
+    this.#actions.run(member, 'remove the current version', async ({ peer }) => {
+      const version = (await namesOf(peer).get(name))?.current.cid
+      if (version === undefined) return
+      this.#release(version)
+      await namesOf(peer).remove(name, { version })
+    })
+  }
+
+  restore (member: Member): void {
+    const cids = Array.from(this.#removed, (cid) => CID.parse(cid))
+    this.#actions.run(member, 'restore versions', async ({ peer }) => await collect(editorOf(peer).pinRestore(cids)))
+  }
+
+  /** After the faults, fails unless every peer has each version that must be kept. */
+  async expectKept (): Promise<void> {
+    const kept = this.#oracle.kept().filter(({ root }) => this.#acknowledged.has(root.toString()))
+    for (const member of this.#actions.members) {
+      const { versions = [] } = await namesOf(member.peer).get(name) ?? {}
+      const lacking = kept.find(({ root }) => !versions.some(({ cid }) => cid === root.toString()))
+      if (lacking !== undefined) this.#violate('names', `${member.name} lacks ${lacking.name}`)
+    }
+  }
+
+  #observe (peer: Peer): void {
+    peer.addEventListener('pin:added', ({ detail }) => {
+      const version = versionOf(detail)
+      if (version === undefined || this.#versions.has(version.cid)) return
+      this.#versions.set(version.cid, { ...version, writtenAt: this.#cluster.clock.now() })
+    })
+    peer.addEventListener('pin:removed', ({ detail }) => {
+      const version = this.#versions.get(detail.toString())
+      if (version !== undefined && !this.#removed.has(version.cid)) this.#pruned(version)
+    })
+  }
+
+  #pruned (version: NameVersion): void {
+    const text = `retention removed version ${version.request}`
+    this.#cluster.note(text)
+    const newer = [...this.#versions.values()].filter(({ cid, number }) =>
+      cid !== version.cid && number >= version.number
+    )
+    const contents = new Set(newer.map(({ content }) => content))
+    if (!newer.some((each) => replaces(each, version) && each.writtenAt + gracePeriod <= this.#cluster.clock.now())) {
+      this.#violate('names', `${text}, which was a head within the grace period`)
+    } else if (contents.size < keep && !contents.has(version.content)) {
+      this.#violate('names', `${text}, which had one of the newest contents`)
+    }
+    this.#release(version.cid)
+  }
+
+  #release (cid: string): void {
+    this.#removed.add(cid)
+    const file = this.#acknowledged.get(cid)
+    if (file !== undefined) this.#oracle.beginRemoval(file)()
+  }
+}
