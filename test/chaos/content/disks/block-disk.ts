@@ -61,6 +61,11 @@ export class BlockDisk {
     return [...this.#blocks.values()].reduce((sum, { bytes }) => sum + bytes.length, 0)
   }
 
+  /** Like `size`, but always includes the damaged blocks that the store keeps. */
+  get used (): number {
+    return this.size
+  }
+
   /** Returns true if the stored bytes of a block match its hash. */
   isIntact (key: string): boolean {
     const block = this.#blocks.get(key)

@@ -2,6 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import type { FileSystem } from '../../../../node/ipfs/disks/file-system.ts'
 import type { DiskSettings } from '../../../../node/ipfs/packs/disk.ts'
+import { decodeEntry, type Entry, entryPrefix } from '../../../../node/ipfs/packs/index-values.ts'
 import { PackBlocks } from '../../../../node/ipfs/packs/pack-blocks.ts'
 import { type Clock, every, silentLogger } from '../../../../src/component.ts'
 import { blockKey } from '../../../../src/ipfs/block.ts'
@@ -68,6 +69,11 @@ export class PackDisks extends BlockDisk {
 
   get hasBothDisks (): boolean {
     return this.#disks[1].isAttached
+  }
+
+  override get used (): number {
+    const damaged = [...this.#known.keys()].filter((key) => this.isDamaged(key) && !this.isIntact(key))
+    return damaged.reduce((sum, key) => sum + (this.#entryOf(key)?.size ?? 0), this.size)
   }
 
   /** Only the first disk is backed up, so the index and the second disk are newer after `restore`. */
@@ -293,7 +299,22 @@ export class PackDisks extends BlockDisk {
   /** Searches the disks for every block. */
   #review (cause: LossCause): void {
     for (const [key, block] of this.#known) {
-      this.replace(key, this.#copies(key).some(({ id }) => !this.#deleted.has(id)) ? block : undefined, cause)
+      const isLive = (): boolean => this.#copies(key).some(({ id }) => !this.#deleted.has(id))
+      if (cause === 'destroyed' && this.isIntact(key) && !isLive()) this.#reviveIndexed(key)
+      this.replace(key, isLive() ? block : undefined, cause)
+    }
+  }
+
+  #entryOf (key: string): Entry | undefined {
+    return decodeEntry(entryPrefix + key, this.index.peek(entryPrefix + key))
+  }
+
+  /** A rebuilt or restored index can name a deleted copy. The newer copy is then only a duplicate. */
+  #reviveIndexed (key: string): void {
+    const entry = this.#entryOf(key)
+    if (entry === undefined) return
+    for (const { id } of this.#copies(key)) {
+      if (id.endsWith(`/${entry.pack}.car ${entry.offset + entry.length}`)) this.#deleted.delete(id)
     }
   }
 

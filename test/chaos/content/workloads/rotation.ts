@@ -36,7 +36,7 @@ export class Rotation {
   async run (): Promise<void> {
     const [first, second] = this.#holders
     if (first === undefined || second === undefined) return
-    for (const { ipfs: { blocks } } of this.#holders) blocks.capacity = blocks.size + room
+    for (const { ipfs: { blocks } } of this.#holders) blocks.capacity = blocks.used + room
     for (let round = 1; round <= 12; round++) await this.#rotate(round)
     await this.#oversize(first, second)
   }
@@ -63,12 +63,12 @@ export class Rotation {
 
   /** Fails unless the peer has lost only its oldest removals, and needed the space of each. */
   #checkBin (holder: Member, before: readonly SimFile[]): void {
-    const { name, ipfs: { blocks: { size, capacity } } } = holder
+    const { name, ipfs: { blocks: { used, capacity } } } = holder
     const lost = before.filter((file) => !hasCopy(holder, file))
     const last = lost.at(-1)
     if (lost.some((file, index) => file !== before[index])) {
       this.#violate('bin', `${name} deleted ${last?.name} before an older removal`)
-    } else if (last !== undefined && size + last.size <= (1 - writeSlack) * capacity) {
+    } else if (last !== undefined && used + last.size <= (1 - writeSlack) * capacity) {
       this.#violate('bin', `${name} deleted ${last.name}, which would have fitted`)
     }
   }

@@ -21,6 +21,12 @@ export class SimIndex {
     this.#random = random
   }
 
+  /** Reads a value without a system call. */
+  peek (key: string): Uint8Array | undefined {
+    const last = this.#log.flat().findLast((operation) => operation.key === key)
+    return last?.type === 'put' ? last.value : undefined
+  }
+
   backUp (): Batches {
     return [...this.#log]
   }
