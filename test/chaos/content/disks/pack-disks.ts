@@ -1,8 +1,9 @@
 /** The real pack store on two simulated disks. The oracle's list of intact blocks is derived from their bytes. */
 import type { CID } from 'multiformats/cid'
+import { basename } from 'node:path'
 import type { FileSystem } from '../../../../node/ipfs/disks/file-system.ts'
 import type { DiskSettings } from '../../../../node/ipfs/packs/disk.ts'
-import { decodeEntry, type Entry, entryPrefix } from '../../../../node/ipfs/packs/index-values.ts'
+import { decodeEntry, type Entry, entryPrefix, markKey } from '../../../../node/ipfs/packs/index-values.ts'
 import { PackBlocks } from '../../../../node/ipfs/packs/pack-blocks.ts'
 import { type Clock, every, silentLogger } from '../../../../src/component.ts'
 import { blockKey } from '../../../../src/ipfs/block.ts'
@@ -25,6 +26,7 @@ const pollInterval = 20_000
 /** The multihash and the bytes of a block in a pack. */
 interface Copy {
   readonly id: string
+  readonly pack: string
   readonly file: SimFile
   readonly end: number
 }
@@ -129,6 +131,7 @@ export class PackDisks extends BlockDisk {
 
   loseDisk (): void {
     const intact = [...this.#known.keys()].filter((key) => this.isIntact(key))
+    for (const key of intact) this.#deleteReplaced(key)
     this.#disks[1].detach()
     this.#review('damaged')
     // The peer must notice this loss without reading a block.
@@ -309,12 +312,22 @@ export class PackDisks extends BlockDisk {
     return decodeEntry(entryPrefix + key, this.index.peek(entryPrefix + key))
   }
 
+  /** The store has given up a marked record, as after a wrong read, so it does not stand in for its replacement. */
+  #deleteReplaced (key: string): void {
+    const entry = this.#entryOf(key)
+    if (entry === undefined) return
+    for (const { id, pack, end } of this.#copies(key)) {
+      const mark = markKey({ pack, offset: end - entry.length, length: entry.length })
+      if (this.index.peek(mark) !== undefined) this.#deleted.add(id)
+    }
+  }
+
   /** A rebuilt or restored index can name a deleted copy. The newer copy is then only a duplicate. */
   #reviveIndexed (key: string): void {
     const entry = this.#entryOf(key)
     if (entry === undefined) return
-    for (const { id } of this.#copies(key)) {
-      if (id.endsWith(`/${entry.pack}.car ${entry.offset + entry.length}`)) this.#deleted.delete(id)
+    for (const { id, pack, end } of this.#copies(key)) {
+      if (pack === entry.pack && end === entry.offset + entry.length) this.#deleted.delete(id)
     }
   }
 
@@ -324,7 +337,8 @@ export class PackDisks extends BlockDisk {
     const copies: Copy[] = []
     for (const { files } of disks) {
       for (const [path, file] of files) {
-        for (const end of endsOf(block, file.bytes)) copies.push({ id: `${path} ${end}`, file, end })
+        const pack = basename(path, '.car')
+        for (const end of endsOf(block, file.bytes)) copies.push({ id: `${path} ${end}`, pack, file, end })
       }
     }
     return copies

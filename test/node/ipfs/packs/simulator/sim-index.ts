@@ -23,7 +23,8 @@ export class SimIndex {
 
   /** Reads a value without a system call. */
   peek (key: string): Uint8Array | undefined {
-    const last = this.#log.flat().findLast((operation) => operation.key === key)
+    const hasKey = (operation: StoreOperation): boolean => operation.key === key
+    const last = this.#log.findLast((batch) => batch.some(hasKey))?.findLast(hasKey)
     return last?.type === 'put' ? last.value : undefined
   }
 
