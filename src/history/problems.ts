@@ -58,7 +58,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   site: (peer) => `${peer} serves all of its configured websites again`,
   disk: (peer) => `The disks of ${peer} no longer need attention`,
   unclaimed: (peer) => `${peer} has no unclaimed content any longer`,
-  pinset_lost: (peer) => `The pinset of ${peer} is no longer known to lack pins`
+  pinset_lost: (peer) => `${peer} no longer reports that its pinset lacks pins`
 }
 
 const spaceRemedies = {

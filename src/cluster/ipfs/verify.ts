@@ -21,6 +21,7 @@ import { reportDamage } from './report-damage.ts'
 
 type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
 
+/** Replacing a block makes kubo scan its whole repository, which only the operator may start. */
 const unattended = {
   replaceBlocks: async () => await Promise.reject(new Error('this IPFS node cannot replace corrupt blocks'))
 }
