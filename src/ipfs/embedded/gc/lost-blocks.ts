@@ -3,6 +3,7 @@ import * as dagPb from '@ipld/dag-pb'
 import { varint } from 'multiformats'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../../component.ts'
+import { printable } from '../../../encoding/printable.ts'
 import type { Pin } from '../../../pin/pin.ts'
 import { inlineBlock, linksOf, mayHaveLinks } from '../../block.ts'
 import { nodeOf, walkDag, type WalkOptions } from '../../dag/dag-walk.ts'
@@ -90,3 +91,13 @@ export async function findLosses (
 /** Returns the distinct paths of lost blocks, sorted. */
 export const pathsOf = (blocks: readonly LostBlock[]): readonly string[] =>
   [...new Set(blocks.map(({ path }) => path))].sort()
+
+/** The number of paths that an error names. */
+const shownPaths = 5
+
+/** Lists the paths of lost blocks for an error message. */
+export function pathsText (blocks: readonly LostBlock[]): string {
+  const paths = pathsOf(blocks)
+  const more = paths.length > shownPaths ? ` and ${paths.length - shownPaths} more` : ''
+  return printable(paths.slice(0, shownPaths).join(', ')) + more
+}

@@ -1,13 +1,12 @@
 /** Marks the blocks of a recorded pin, and decides whether its damage stops the collection. */
 import type { CID } from 'multiformats/cid'
 import { type AbortOptions, errorText } from '../../../component.ts'
-import { printable } from '../../../encoding/printable.ts'
 import { mayHaveLinks } from '../../block.ts'
 import { walkDag } from '../../dag/dag-walk.ts'
 import { BlockNotFoundError, UnreadablePinError } from '../../errors.ts'
 import { localBlock } from '../block-storage.ts'
 import type { GcComponents, Root } from './gc-components.ts'
-import { findLosses, type LostBlock, pathsOf } from './lost-blocks.ts'
+import { findLosses, type LostBlock, pathsText } from './lost-blocks.ts'
 import { lossRemedy } from './visit-stored.ts'
 
 /** The cluster or the application, which have separate pins. */
@@ -15,9 +14,6 @@ export interface PinOwner extends Partial<Pick<GcComponents, 'markIncomplete'>> 
   readonly has: (cid: CID) => Promise<boolean>
   readonly keep: (key: string) => void
 }
-
-/** The number of paths that an error names. */
-const shownPaths = 5
 
 interface MarkOptions extends AbortOptions {
   /** True if the collection is already refused, so that nothing needs to be fetched. */
@@ -54,10 +50,8 @@ export async function markPin (
   }
   const [first, ...others] = await markDamagedPin(components, owner, pin, options)
   if (first === undefined || !await owner.has(root)) return undefined
-  const paths = pathsOf([first, ...others])
-  const more = paths.length > shownPaths ? ` and ${paths.length - shownPaths} more` : ''
   const fault = first.decodeError === undefined ? `block ${first.cid} is lost` : errorText(first.decodeError)
-  const cause = `${fault}, which affects ${printable(paths.slice(0, shownPaths).join(', '))}${more}`
+  const cause = `${fault}, which affects ${pathsText([first, ...others])}`
   return new UnreadablePinError(root, cause, recovery && lossRemedy(root))
 }
 

@@ -11,6 +11,7 @@ import { UnreadablePinError } from '../../errors.ts'
 import { type BlockStorage, existenceReader, localBlock, storedSize } from '../block-storage.ts'
 import type { GcComponents, Root } from './gc-components.ts'
 import type { Sweep } from './gc-guard.ts'
+import { findLosses, pathsText } from './lost-blocks.ts'
 
 const waitRemedy = 'try again in ten minutes, if the block is not readable before'
 
@@ -47,9 +48,11 @@ function withDamaged (
       if (attempts > 1) return await get(cid, attempts - 1)
     } else if (damaged.isLeaf && cid.code === dagPb.code) return new Uint8Array()
     else if (!isPin && !recovery.isAwaited(cid)) return undefined
-    return await fetch(cid, options).catch(() => {
+    return await fetch(cid, options).catch(async () => {
       options.signal?.throwIfAborted()
-      throw new UnreadablePinError(root, `block ${cid} is damaged`, isPin ? lossRemedy(root) : waitRemedy)
+      if (!isPin) throw new UnreadablePinError(root, `block ${cid} is damaged`, waitRemedy)
+      const paths = await pathsBelow(storage, root, cid, options)
+      throw new UnreadablePinError(root, `block ${cid} is damaged${paths}`, lossRemedy(root))
     })
   }
   // The first test is repeated, because the block may have been found intact in between.
@@ -58,8 +61,15 @@ function withDamaged (
   return replacing(storage, { get, has })
 }
 
+/** Returns the clause that names the paths of a damaged block, unless the block has become readable meanwhile. */
+async function pathsBelow (storage: BlockStorage, root: CID, block: CID, { signal }: AbortOptions): Promise<string> {
+  const lost = await findLosses(storage, { cid: root, maxDepth: -1 }, { signal, replace: async () => undefined })
+  const found = lost.filter(({ cid }) => blockKey(cid) === blockKey(block))
+  return found.length === 0 ? '' : `, which affects ${pathsText(found)}`
+}
+
 export const lossRemedy = (root: CID): string =>
-  `add its content again, start a peer that has it, or keep the rest with "pinswarm pin accept-loss ${root}"`
+  `add its content again, start a peer that has it, or give up those paths with "pinswarm pin accept-loss ${root}"`
 
 /** Like `visitStored`, for content that is kept without a pin record. `isPin` is true if the pinset lists it. */
 export async function visitKept (

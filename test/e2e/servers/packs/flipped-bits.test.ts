@@ -112,9 +112,12 @@ it('names the path below a lost block, and keeps the rest once that loss is acce
   const [root = '', lost = ''] = ['', 'lost.bin'].map((name) => added.find((each) => each.name === name)?.cid)
   await settled(server)
   await flipBit(server, await (await fetch(`${server.base}/ipfs/${lost}?format=raw`)).bytes())
-  const refused = await server.ctl('ipfs', 'gc')
-  expect([refused.code, String(refused.stdout)])
-    .toEqual([1, expect.stringMatching(`affects /lost.bin;.*"pinswarm pin accept-loss ${root}"`)])
+  // The first collection finds the damage. The second one meets a pin that is being fetched again.
+  for (let attempt = 0; attempt < 2; attempt++) {
+    const refused = await server.ctl('ipfs', 'gc')
+    expect([refused.code, String(refused.stdout)])
+      .toEqual([1, expect.stringMatching(`affects /lost.bin;.*"pinswarm pin accept-loss ${root}"`)])
+  }
 
   expect(await ctl(server, 'pin', 'accept-loss', root)).toContain('server | lost | /lost.bin\n')
   await expectCollections(server)

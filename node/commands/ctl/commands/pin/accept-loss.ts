@@ -5,19 +5,23 @@ import { machineName } from '../../../../../src/history/machines.ts'
 import { command, toggle, UsageError } from '../../command.ts'
 import { supported } from '../../editing.ts'
 import { wrapped } from '../../format/table.ts'
+import { resolveCids } from '../../names/resolve.ts'
 
 export const pinAcceptLoss = command({
-  usage: '<CID>',
+  usage: '<NAME|CID>',
   description:
     `Gives up the blocks of a pin that no peer can supply, and lists the affected paths. The rest of the pin is kept, and
 garbage collection and erasure work again. The pin stays in the status pin_error until its content is added again.
 
 The next collection deletes the blocks that only the lost ones linked to. This cannot be undone. The command applies to
-the embedded store of every online server, and is refused while a server that should store the pin is offline.`,
+the embedded store of every online server, and is refused while a server that should store the pin is offline. Only
+pinswarm accepts a NAME, which selects the current version, or NAME@VERSION.`,
   examples: [['pin accept-loss QmT78z…', 'accept the loss that "ipfs gc" has named']],
   flags: { force: toggle('accept the loss although an offline server may still have the blocks') },
-  run: async ({ client, args: [cid, ...others], flags: { force }, out, err, signal }) => {
-    if (cid === undefined || others.length > 0) throw new UsageError('give the CID of one pin')
+  run: async (context) => {
+    const { client, args, flags: { force }, out, err, signal } = context
+    const [cid] = args.length === 1 ? await resolveCids(context, args, ({ current }) => [current]) : []
+    if (cid === undefined) throw new UsageError('give the CID of one pin')
     const [accepted, failed] = [new Set<string>(), new Set<string>()]
     for await (const line of supported(client.acceptLoss(cid, { force, signal }), 'accept a loss')) {
       const { peer, name, paths, error } = editingApi.acceptLoss.lines.decode(line, 'result')
@@ -34,7 +38,7 @@ the embedded store of every online server, and is refused while a server that sh
     await out.text(wrapped(
       accepted.size === 0
         ? 'Nothing to accept: no block of this pin is damaged, or stops garbage collection.'
-        : 'Accepted the loss. The rest of the pin is kept.'
+        : 'Accepted the loss of these paths, with everything below them. The rest of the pin is kept.'
     ))
   }
 })
