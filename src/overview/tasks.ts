@@ -129,6 +129,13 @@ const alertRemedies: Partial<Record<ActiveAlert['name'], string>> = {
   identity: 'A copied configuration folder causes this. Join the second machine with a new folder.'
 }
 
+/** The first sentence of an alert is the title. The others give the cause and the remedy. */
+function alertTask ({ name, text }: ActiveAlert): Task {
+  const [title = '', ...others] = text.split(/\. (?=[A-Z])/)
+  const rest = others.length > 0 ? `${others.join('. ')}.` : 'To list all alerts, run “pinswarm health problems”.'
+  return { tone: 'busy', title, text: alertRemedies[name] ?? rest }
+}
+
 /** Returns the tasks, the most urgent first. */
 export const tasksOf = (sources: TaskSources): readonly Task[] =>
   [
@@ -136,9 +143,6 @@ export const tasksOf = (sources: TaskSources): readonly Task[] =>
       ? [{ tone: 'bad', title: 'Files cannot be added or removed', text: raftSummary(sources.raft) } as const]
       : [],
     ...sources.machines.flatMap((machine) => machine.isTab ? [] : machineTasks(machine, sources.alerts)),
-    ...clusterTasks(sources),
-    ...sources.alerts.flatMap(({ name, text: title }): readonly Task[] => {
-      const text = alertRemedies[name] ?? 'To list all alerts, run “pinswarm health problems”.'
-      return coveredAlerts.has(name) ? [] : [{ tone: 'busy', title, text }]
-    })
+    ...sources.alerts.filter(({ name }) => !coveredAlerts.has(name)).map(alertTask),
+    ...clusterTasks(sources)
   ].toSorted((one, other) => Number(other.tone === 'bad') - Number(one.tone === 'bad'))

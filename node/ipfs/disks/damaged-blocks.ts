@@ -15,7 +15,9 @@ const prefix = 'damaged/'
 export const rereadDelay = (attempts: number): number => backoffTime(attempts, 5000, 86_400_000)
 
 export const damageProblem = (count: number, folder: string): string =>
-  `${plural(count, 'block')} in ${folder} cannot be read correctly. The peer keeps reading, and asks other peers for `
+  `${
+    plural(count, 'block')
+  } in ${folder} cannot be read correctly. The peer retries the reads, and asks other peers for `
   + 'copies. Check the disk, and run "pinswarm ipfs verify" to list the affected files'
 
 export interface DamagedBlocksComponents {

@@ -37,8 +37,9 @@ export const unclaimedProblem = (machine: string, bytes: number): string | undef
     ? undefined
     : `${machine} has ${
       formatBytes(bytes)
-    } of unclaimed content, because a disk was newer than its records. It is never `
-      + 'deleted automatically. On that machine, list it with "pinswarm ipfs unclaimed", and pin what you need'
+    } of unclaimed content. A disk is newer than the pin database, as after a restore. The content is never `
+      + 'deleted automatically. On that machine, list it with "pinswarm ipfs unclaimed", pin what you need, and delete '
+      + 'the rest with "pinswarm ipfs gc --local --unclaimed"'
 
 const noted = new WeakSet<Error>()
 
