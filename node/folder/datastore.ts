@@ -5,6 +5,7 @@
 import { basename } from 'node:path'
 import { recordPinsetLoss } from '../../src/cluster/durability/pinset-loss.ts'
 import { errorText, type Logger } from '../../src/component.ts'
+import { checksum } from '../../src/encoding/checksum.ts'
 import type { Store } from '../../src/store/store.ts'
 import { hasDropped } from '../store/level-folder.ts'
 import { type LevelStoreOptions, openLevelStore } from '../store/level-store.ts'
@@ -13,8 +14,13 @@ import type { Folder } from './folder.ts'
 
 const counterKey = '/counter'
 
-/** Returns 0 for a missing or invalid counter. */
-const counterIn = (text = ''): number => Number(/^\d{1,15}$/.exec(text.trim())?.[0] ?? 0)
+const counterText = (counter: number): string => `${counter} #${checksum(String(counter))}\n`
+
+/** Returns 0 for a missing or damaged counter. */
+function counterIn (text = ''): number {
+  const counter = Number(/^\d{1,15}/.exec(text)?.[0] ?? 0)
+  return text === counterText(counter) ? counter : 0
+}
 
 export interface Datastore {
   readonly store: Store
@@ -34,7 +40,7 @@ export async function openDatastore (
   const stored = async (): Promise<number> => counterIn(new TextDecoder().decode(await store.get(counterKey)))
   // The database comes first, so that a crash cannot leave the file ahead.
   const count = async (): Promise<void> => {
-    const next = `${await stored() + 1}\n`
+    const next = counterText(await stored() + 1)
     await store.batch([{ type: 'put', key: counterKey, value: new TextEncoder().encode(next) }], { sync: true })
     await writeAtomic(file, next, 0o644)
   }
@@ -42,8 +48,8 @@ export async function openDatastore (
     if (counterIn(await readIfExists(file)) > await stored() || await hasDropped(path)) {
       log.warn(
         `${path} has lost changes: it was deleted, restored from a copy, or damaged. Other servers send them again. `
-          + 'If there is none, `pinswarm ipfs verify` lists the files that the pinset lacks, and `pinswarm share` the '
-          + 'private links, of which revoked ones may work again'
+          + 'If there is none, list the missing files with `pinswarm ipfs verify`. Also check the private links with '
+          + '`pinswarm share`, because revoked ones may work again'
       )
       await recordPinsetLoss(store)
     }

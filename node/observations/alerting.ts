@@ -45,7 +45,6 @@ export const serverAlerting = (
       const { self, options, connector } = peer.context
       return unclaimedProblem(machineName(self, options.peername), connector.unclaimedBytes())
     },
-    hasLostPinset: () => peer.replication?.pinsetLoss.isActive === true,
     members: () => peer.members(),
     ignoredChanges: () => peer.ignoredChanges,
     unservedSites: async (options) => await gateway.unservedSites(options),

@@ -280,6 +280,8 @@ export interface PeerContext {
   readonly identity: () => PingValue
   /** Returns how this peer lacks changes that another server has applied, if it does and can tell. */
   readonly lag?: (() => Lag | undefined) | undefined
+  /** Returns true while the pinset is known to have lost changes that no other server has supplied. */
+  readonly hasLostChanges?: (() => boolean) | undefined
   readonly admission?: PeerComponents['admission']
   readonly isExternal?: PeerComponents['isExternal']
 }

@@ -19,7 +19,7 @@ import { type AnnouncedSpace, StorageReadings } from './storage-readings.ts'
 import type { AlertName } from './types.ts'
 
 export interface ProblemSources
-  extends Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'rpc' | 'clock'>
+  extends Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'hasLostChanges'>
 {
   readonly members: () => readonly Member[]
   /** Returns a text while no trusted peer takes this peer's changes. */
@@ -32,8 +32,6 @@ export interface ProblemSources
   readonly diskProblems?: (() => readonly string[]) | undefined
   /** Returns a text while this peer's store has blocks that none of its records explains. */
   readonly unclaimed?: (() => string | undefined) | undefined
-  /** Returns true while this peer's pinset has lost changes, and lacks pins that the peer stores. */
-  readonly hasLostPinset?: (() => boolean) | undefined
   /** Returns the replication report. Unless `isFresh` is set, it may be several minutes old. */
   readonly report: (isFresh: boolean) => Promise<ReplicationReport | undefined>
 }
@@ -58,7 +56,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   site: (peer) => `${peer} serves all of its configured websites again`,
   disk: (peer) => `The disks of ${peer} no longer need attention`,
   unclaimed: (peer) => `${peer} has no unclaimed content any longer`,
-  pinset_lost: (peer) => `${peer} no longer reports that its pinset lacks pins`
+  pinset_lost: (peer) => `The lost changes of ${peer} were received again, or given up`
 }
 
 const spaceRemedies = {
@@ -232,10 +230,12 @@ export class ProblemFinder {
   }
 
   #pinsetLoss (): string | undefined {
-    const { self, options, hasLostPinset } = this.#sources
-    if (hasLostPinset?.() !== true) return undefined
-    return `The pinset of ${machineName(self, options.peername)} was deleted, restored from a copy or damaged, and `
-      + `lacks pins that this server stores. ${pinsetLossAdvice('pinswarm')}`
+    const { self, options, hasLostChanges } = this.#sources
+    if (hasLostChanges?.() !== true) return undefined
+    return `The pinset of ${
+      machineName(self, options.peername)
+    } has lost changes. It was deleted, restored from a copy `
+      + `or damaged. Expiry and retention are paused on that machine. ${pinsetLossAdvice('pinswarm')}`
   }
 
   async #report (failures: readonly Problem[]): Promise<ReplicationReport | undefined> {

@@ -33,7 +33,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `site`: this peer's gateway does not serve a configured website.
  * - `disk`: this peer's store still works, but one of its disks is missing or needs attention.
  * - `unclaimed`: this peer's store has blocks that none of its records explains.
- * - `pinset_lost`: this peer's pinset has lost changes, and lacks pins that the peer stores.
+ * - `pinset_lost`: this peer's pinset has lost changes that no other server has supplied.
  */
 export const alertNames = [
   'offline',

@@ -82,10 +82,10 @@ function dangerOf ({ states, peers, caveats }: Inventory): Headline | undefined 
 
 function doubtOf ({ states, peers, caveats }: Inventory): Headline | undefined {
   if (caveats.includes('behind')) {
-    return unknown('The machine that counts the copies is behind: it lacks changes that others have. Check on another.')
+    return unknown('This report comes from a machine that lacks recent changes. Check another machine.')
   }
   if (caveats.includes('pinset_lost')) {
-    return unknown('The list of files was lost or restored from a copy, and lacks files that a machine still stores.')
+    return unknown('The list of files has lost changes, so it may lack files that are still stored.')
   }
   if (caveats.includes('syncing')) {
     const note = 'Their state is unknown until the list is complete.'

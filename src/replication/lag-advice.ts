@@ -11,5 +11,5 @@ export const lagAdvice = (cause: LagCause | undefined): string =>
 
 /** Returns the remedy for a pinset that has lost changes. */
 export const pinsetLossAdvice = (program: string): string =>
-  'Start another server, which sends the missing pins, or restore a backup. Otherwise, list the pins with '
-  + `"${program} ipfs verify" on that server (with kubo: "ipfs pin ls"), and add them again with "${program} pin add"`
+  'Start a server that was in the cluster before, which sends the changes. If there is none, restore a backup, or pin '
+  + `the files again that "${program} ipfs verify" lists. Check expiry and retention, and run "${program} health sync --give-up"`

@@ -23,7 +23,7 @@ export type BlockedReason = typeof blockedReasons[number]
  * - `syncing`: the peer's pinset may be incomplete.
  * - `catching_up`: it lacks changes that another server has applied. This implies `syncing`.
  * - `behind`: it has applied none of those changes for a minute. This implies `syncing`.
- * - `pinset_lost`: its pinset has lost changes, and lacks pins that the peer stores.
+ * - `pinset_lost`: its pinset, or that of the contacted peer, has lost changes that no other server has supplied.
  */
 export const replicationCaveats = ['starting', 'isolated', 'syncing', 'catching_up', 'behind', 'pinset_lost'] as const
 export type ReplicationCaveat = typeof replicationCaveats[number]

@@ -11,6 +11,7 @@ import {
   int64,
   integer,
   listOf,
+  mark,
   object,
   optional,
   peerId,
@@ -25,7 +26,8 @@ import { define, flag, isTrue, route } from './definition.ts'
 export const syncJson: Codec<SyncState> = struct({
   ...fieldsOf(['heads', 'height', 'synced', 'known', 'queue', 'wanted'], integer),
   dirty: boolean,
-  ...fieldsOf(['pins', 'pinQueued', 'pinning', 'pinError'], integer)
+  ...fieldsOf(['pins', 'pinQueued', 'pinning', 'pinError'], integer),
+  lostChanges: mark.about('true if the pinset has lost changes that no other server has supplied')
 }).about({ title: 'SyncState' })
 
 export const readinessConditions = ['consensus', 'ipfs', 'sync'] as const

@@ -9,6 +9,7 @@ import {
   integer,
   listOf,
   mapOf,
+  mark,
   nullable,
   object,
   optional,
@@ -106,7 +107,10 @@ export const replicationApi = define({
     failures: { 404: 'the CID is not a reappeared pin', 500: 'failed to change the pinset' }
   }),
   giveUpMissing: route('DELETE', '/sync/missing', ['admin'], {
-    response: object({ changes: integer.about('number of missing changes that were given up') })
+    response: object({
+      changes: integer.about('number of missing changes that were given up'),
+      lost: mark.about('true if the changes that the pinset had lost were given up too')
+    })
       .about({ title: 'GivenUp' })
   }).about({
     summary: 'Give up the changes of the pinset that no peer supplies, so that repair and drains can complete',

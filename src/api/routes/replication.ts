@@ -8,12 +8,15 @@ import { inventoryRoutes } from './inventory.ts'
 import type { RestRoute } from './route.ts'
 
 export const replicationRoutes = (
-  health: Pick<Replication, 'report' | 'list' | 'removeReappeared' | 'inventory' | 'gaps'>
+  health: Pick<Replication, 'report' | 'list' | 'removeReappeared' | 'inventory' | 'gaps' | 'pinsetLoss'>
 ): readonly RestRoute[] => [
   ...inventoryRoutes(health.inventory),
   handle(replicationApi.replication, async () => await health.report()),
   handle(replicationApi.replicationPins, ({ request }, { state = 'under_replicated' }) => health.list(state, request)),
-  handle(replicationApi.giveUpMissing, async () => ({ changes: await health.gaps.giveUp() })),
+  handle(replicationApi.giveUpMissing, async () => ({
+    changes: await health.gaps.giveUp(),
+    lost: await health.pinsetLoss.end()
+  })),
   handle(replicationApi.removeReappeared, async ({ request }, { cid }) => {
     const pin = await health.removeReappeared(cid, request)
     if (pin === undefined) throw new ApiError(404, `${cid.toString()} is not a reappeared pin`)

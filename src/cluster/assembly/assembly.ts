@@ -92,7 +92,8 @@ export function assemblePeer (
     }
   }
   const handlers: RpcHandlers = {}
-  const { context, metrics, holders } = createContext(components, resolveOptions(chosen), hooks, handlers)
+  const { context: base, metrics, holders } = createContext(components, resolveOptions(chosen), hooks, handlers)
+  const context: PeerContext = { ...base, hasLostChanges: (): boolean => replication?.pinsetLoss.isActive === true }
   const { connector, consensus, monitor, options, tracker } = context
   if (!options.followerMode) consensus.attach?.(context)
 
@@ -190,7 +191,7 @@ export function assemblePeer (
       monitor,
       // The drain records are needed from the first request until the consensus has left the cluster.
       ...drains === undefined ? [] : [drains],
-      ...replication === undefined ? [] : [replication.copies],
+      ...replication === undefined ? [] : [replication.copies, replication.pinsetLoss],
       rpcService({ context, handlers, logger, tracer: tracing?.tracer }),
       connector,
       // Only register the tracker's shutdown here. The tracker is started elsewhere, once the IPFS node has responded.

@@ -52,6 +52,11 @@ export class LagWatch implements Startable {
     return this.#lag
   }
 
+  /** True if this peer has reached the position of another server, and does not lag. */
+  get hasCaughtUp (): boolean {
+    return this.#hasReachedAny && this.#lag === undefined
+  }
+
   async start (): Promise<void> {
     const { clock, options } = this.#components
     const startedAt = monotonicTime(clock)

@@ -1,15 +1,19 @@
 /**
- * Remembers that the database with the pinset has lost changes, until the pinset lists all content of this peer again.
- * Without another server, nothing else would show that the report misses files.
+ * Remembers that the database with the pinset has lost changes. They may have added pins, or extended an expiry or a
+ * retention. The loss ends when another server has supplied them, or when the operator gives them up.
  */
 import type { CID } from 'multiformats/cid'
-import type { TaskGroup } from '../../async/task-group.ts'
-import { type AbortOptions, errorText } from '../../component.ts'
+import { TaskGroup } from '../../async/task-group.ts'
+import { type AbortOptions, errorText, type Startable } from '../../component.ts'
 import type { Store } from '../../store/store.ts'
 import type { PeerContext } from '../components.ts'
 import { isOrphan } from '../editing/orphans.ts'
 
-type LossComponents = PeerContext & { readonly store?: Store | undefined }
+interface LossComponents extends PeerContext {
+  readonly store?: Store | undefined
+  /** Returns true if this peer has applied all changes of another server. */
+  readonly hasCaughtUp: () => boolean
+}
 
 const key = '/lost-changes'
 
@@ -18,41 +22,53 @@ export async function recordPinsetLoss (store: Store): Promise<void> {
   await store.batch([{ type: 'put', key, value: new Uint8Array() }], { sync: true })
 }
 
-export class PinsetLoss {
+export class PinsetLoss implements Startable {
   readonly #components: LossComponents
-  readonly #tasks: TaskGroup
-  /** Undefined until the record has been read. */
-  #isActive: boolean | undefined
+  readonly #tasks = new TaskGroup()
+  #isActive = false
   /** A stored pin that the pinset lacks. While that is true, the other pins need not be listed. */
   #orphan: CID | undefined
 
-  constructor (components: LossComponents, tasks: TaskGroup) {
+  constructor (components: LossComponents) {
     this.#components = components
-    this.#tasks = tasks
   }
 
-  /** The result of the last check. */
   get isActive (): boolean {
-    return this.#isActive === true
+    return this.#isActive
   }
 
-  /** Updates `isActive`. If the stored pins cannot be listed, it stays set. */
+  async start (): Promise<void> {
+    const { store, consensus } = this.#components
+    // Raft keeps its pinset in another database.
+    this.#isActive = consensus.name !== 'raft' && await store?.has(key) === true
+  }
+
+  async stop (): Promise<void> {
+    await this.#tasks.stop()
+  }
+
+  /** Ends the loss if another server has made up for it. Never rejects. */
   async check (): Promise<void> {
-    const { store, log } = this.#components
-    if (this.#isActive === false || store === undefined) return
-    await this.#tasks.singleFlight('pinset loss', async (options) => {
-      this.#isActive ??= await store.has(key, options)
-      if (!this.#isActive || await this.#lacksPins(store, options)) return
-      this.#isActive = false
-      await store.batch([{ type: 'del', key }])
+    const { store, hasCaughtUp, log } = this.#components
+    if (!this.#isActive || store === undefined || !hasCaughtUp()) return
+    await this.#tasks.singleFlight('check', async (options) => {
+      if (!await this.#hasOrphans(store, options)) await this.end()
     }).catch((error: unknown) => log.debug('failed to compare the pinset with the stored pins:', errorText(error)))
   }
 
-  async #lacksPins (store: Store, options: AbortOptions): Promise<boolean> {
+  /** Accepts the pinset as it is. Returns false if there was no loss. */
+  async end (): Promise<boolean> {
+    if (!this.#isActive) return false
+    await this.#components.store?.batch([{ type: 'del', key }], { sync: true })
+    this.#isActive = false
+    return true
+  }
+
+  /** The other server may be new, or may never have received the lost changes. */
+  async #hasOrphans (store: Store, options: AbortOptions): Promise<boolean> {
     const components = { ...this.#components, store }
-    const { connector, consensus } = components
-    // kubo may have pins of its own, so they are evidence only against a pinset without any history.
-    if (!connector.properties.ownsPins && consensus.progress().height > 0) return false
+    const { connector } = components
+    if (!connector.properties.ownsPins) return false
     if (this.#orphan !== undefined && await isOrphan(components, this.#orphan, options)) return true
     for await (const { cid } of connector.pins(options)) {
       if (!await isOrphan(components, cid, options)) continue

@@ -66,6 +66,7 @@ export class Replication implements Startable {
   readonly gaps: HistoryGaps
   readonly inventory: InventoryService
   readonly lagWatch: LagWatch
+  /** The peer starts it before it serves requests. */
   readonly pinsetLoss: PinsetLoss
   readonly space: SpaceLedger
   readonly #components: ReplicationComponents
@@ -99,7 +100,7 @@ export class Replication implements Startable {
     })
     this.#warnings = new ReplicationWarnings(components, this.#timing)
     this.copies = new CopyChecker(components)
-    this.pinsetLoss = new PinsetLoss(components, this.#tasks)
+    this.pinsetLoss = new PinsetLoss({ ...components, hasCaughtUp: () => this.lagWatch.hasCaughtUp })
     this.space = new SpaceLedger(components)
     this.gaps = new HistoryGaps(components, this.#timing)
     const host = this.#host = new PeerHost({
@@ -261,11 +262,11 @@ export class Replication implements Startable {
     return fetched === undefined ? await this.#ownReport(isFresh) : this.#adopt(fetched)
   }
 
-  /** Without a reconciler, the advice on repair and the caveats must be those of this peer. */
+  /** Without a reconciler, the advice on repair and the caveats must be those of this peer. A loss always counts. */
   #adopt (report: ReplicationReport): ReplicationReport {
-    if (report.reconciler !== undefined) return report
-    const own = this.#caveats()
+    const own = this.#caveats().filter((caveat) => report.reconciler === undefined || caveat === 'pinset_lost')
     const caveats = replicationCaveats.filter((caveat) => own.includes(caveat) || report.caveats.includes(caveat))
+    if (report.reconciler !== undefined) return { ...report, caveats }
     return { ...report, caveats, repair: this.#repairMode(), missingChanges: this.gaps.overdue }
   }
 
@@ -348,7 +349,8 @@ export class Replication implements Startable {
 
   /** Updates the caveats about this peer's pinset. */
   async #checkPinset (): Promise<void> {
-    await Promise.all([this.lagWatch.check(), this.pinsetLoss.check()])
+    await this.lagWatch.check()
+    await this.pinsetLoss.check()
   }
 
   #isStarting (): boolean {

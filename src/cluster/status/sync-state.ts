@@ -3,8 +3,9 @@ import { progressOfPeer } from '../../records/progress.ts'
 import type { PeerContext } from '../components.ts'
 import type { SyncState } from '../types.ts'
 
-export const syncState = ({ consensus, lag, tracker }: PeerContext): SyncState => ({
+export const syncState = ({ consensus, lag, hasLostChanges, tracker }: PeerContext): SyncState => ({
   ...progressOfPeer({ consensus, lag }),
+  ...hasLostChanges?.() === true && { lostChanges: true },
   pins: consensus.log.pinset.count(),
   ...tracker.counts(),
   oldestQueued: tracker.oldestQueued()

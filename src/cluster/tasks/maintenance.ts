@@ -11,7 +11,8 @@ import { closestFor } from '../pins/closest-peer.ts'
 import type { PinPipeline } from '../pins/pin-pipeline.ts'
 
 type Components =
-  & Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'clock' | 'log' | 'lag'>
+  & Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'clock' | 'log'>
+  & Pick<PeerContext, 'lag' | 'hasLostChanges'>
   & {
     readonly pipeline: PinPipeline,
     readonly members: Pick<Members, 'isClockReliable'>,
@@ -114,8 +115,8 @@ export class Maintenance {
         try {
           // Read the pin again, because its expiry may have been extended while earlier pins were being unpinned.
           const pin = await pinset.get(cid, options)
-          // So may a change that this peer lacks.
-          if (this.#components.lag?.() !== undefined) return
+          // So may a change that this peer lacks, or has lost.
+          if (this.#components.lag?.() !== undefined || this.#components.hasLostChanges?.() === true) return
           if (pin?.expireAt === undefined || pin.expireAt > Math.min(now, clock.now())) continue
           // Parts leave with their last root.
           if (pin.type === 'shard-pin' || pin.type === 'clusterdag-pin') continue

@@ -1,11 +1,12 @@
 /** The report, the inventory and the alerts show what the disks hold, and repair acts on it. */
 import type { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
+import { recordPinsetLoss } from '../../../src/cluster/durability/pinset-loss.ts'
 import { collect, testCid } from '../../contract/values.ts'
 import { gracePeriod } from './embedded-ipfs.ts'
 import { factor, hasCopy, minute, type Script, scripted } from './scripted.ts'
 import type { Member } from './workloads/actions.ts'
-import { createFile } from './workloads/files.ts'
+import { createFile, uniqueFile } from './workloads/files.ts'
 
 const file = await createFile(1, 'recursive')
 const [leaf = ''] = file.blocks
@@ -223,5 +224,26 @@ it('replaces a holder that never received a pin, after the reporting server rest
     await script.run(a.start())
     await script.wait(5 * minute)
     expect(script.copies(file)).toBe(2)
+  })
+})
+
+it.for([0, 1])('peer %i reports a lost pinset while it stores a pin that no other server knows', async (index) => {
+  await scripted({ peers: 2 }, async (script, first, second) => {
+    const [a, b] = index === 0 ? [first, second] : [second, first]
+    await script.run(b.stop())
+    await script.wait(minute)
+    const file = await uniqueFile('only copy', 2)
+    await script.add(a, file, factor(1, a))
+    await script.wait(minute)
+    await script.restart(a, () => {
+      a.disk.erase()
+      void recordPinsetLoss(a.disk.content)
+    })
+    await script.run(b.start())
+    await script.wait(5 * minute)
+    expect((await script.report(a)).caveats).toContain('pinset_lost')
+    await script.run(a.peer.pin(file.root))
+    await script.wait(2 * minute)
+    expect([(await script.report(a)).caveats, await script.problems(a)]).toEqual([[], []])
   })
 })

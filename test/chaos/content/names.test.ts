@@ -7,6 +7,7 @@ import type { Grant } from '../../../src/api/auth/tokens.ts'
 import { JsonClient, localTransport } from '../../../src/api/client.ts'
 import { type NameCalls, nameCalls } from '../../../src/api/client/names.ts'
 import { nameRoutes } from '../../../src/api/routes/names.ts'
+import { recordPinsetLoss } from '../../../src/cluster/durability/pinset-loss.ts'
 import type { NameVersion, PublishOptions } from '../../../src/names/names.ts'
 import { each } from '../../contract/ipfs-connector.ts'
 import { collect, testCid } from '../../contract/values.ts'
@@ -94,6 +95,21 @@ it.for(['current', 'duplicate'])('keeps a version while the %s version is damage
     for (const { ipfs } of [a, b]) ipfs.blocks.corrupt(blocks.at(-2) ?? '')
     await script.wait(5 * minute)
     expect(await versionsOn(a)).toContainEqual(first)
+  })
+})
+
+it('keeps old versions after a loss of changes, until another server has confirmed the pinset', async () => {
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    await script.run(b.stop())
+    await script.wait(minute)
+    await publisher(script, a)(page(1), { keep: 1, ...copies(1) })
+    await publisher(script, a)(page(2))
+    await script.restart(a, () => void recordPinsetLoss(a.disk.content))
+    await script.wait(2 * retention)
+    expect([await versionsOn(a), await script.problems(a)]).toMatchObject([{ length: 2 }, ['offline', 'pinset_lost']])
+    await script.run(b.start())
+    await script.wait(retention)
+    expect([await versionsOn(a), await script.problems(a)]).toMatchObject([{ length: 1 }, []])
   })
 })
 

@@ -11,7 +11,6 @@ export async function watched (member: Member): Promise<Replication> {
   if (peer.replication !== undefined) return peer.replication
   const replication = new Replication({
     ...peer.context,
-    store: member.store,
     holders: new Holders(peer.context),
     acceptance: new Acceptance(peer.context),
     members: () => peer.members(),

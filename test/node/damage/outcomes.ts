@@ -93,3 +93,9 @@ export const pinListedBy = (command: string): Step => async ({ cluster: { subjec
     await until(async () => await subject.client.pin(cid, optionsOf(subject, name, isOnlyCopy)))
   }
 }
+
+/** A nightly backup may run before the operator acts. It must not pass for a complete one. */
+export const expectBackupFails: Step = async ({ cluster: { subject, root } }) => {
+  const { code, stderr } = await subject.run(`backup ${root}/nightly`)
+  if (code === 0) throw new Error(`the backup of an incomplete pinset succeeded: ${stderr}`)
+}

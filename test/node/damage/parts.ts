@@ -3,7 +3,17 @@
  * every cell. docs/backup.md has the same table for operators.
  */
 import { leavesOf, type StoredFile } from './files.ts'
-import { addAgain, type Outcome, type Part, pinListedBy, recoverRaft, remove, restore, type Step } from './outcomes.ts'
+import {
+  addAgain,
+  expectBackupFails,
+  type Outcome,
+  type Part,
+  pinListedBy,
+  recoverRaft,
+  remove,
+  restore,
+  type Step
+} from './outcomes.ts'
 
 const database = (folder: string): readonly string[] => [
   `${folder}/{CURRENT,LOCK,LOG,LOG.old,RUNNING,MANIFEST-*,*.log,*.ldb,*.dbtmp}`,
@@ -30,12 +40,13 @@ const notWritableAtStart = (name: string): Outcome => ({ ...notWritable(name), r
 const accept = 'service store accept'
 const repair = 'state crdt repair'
 const pinOrphans = pinListedBy('ipfs verify')
+const giveUp = 'health sync --give-up'
 const pinUnclaimed = pinListedBy('ipfs unclaimed')
 const forgetSecondDisk = 'service store disk forget $ROOT/second-disk'
 const addSecondDisk = 'service store disk add --force $ROOT/second-disk'
 
 const lostChanges = /leveldb has lost .*ipfs verify/
-const lostPins = /alert: The pinset of subject was deleted.* lacks pins.*ipfs verify/
+const lostPins = /alert: The pinset of subject has lost changes.*ipfs verify.*health sync --give-up/
 const badTable = /leveldb is damaged: .* failed checksum verification.*state crdt repair/
 const damagedRaftLog = /the Raft log of this peer is damaged.*state export.*not a majority, see "Recover/
 const noStoreId = /has no store ID. Mount the right disk, or run .* (accept|disk forget)/
@@ -163,23 +174,23 @@ const pinsetAndLedger: readonly Part[] = [{
   contains: database('leveldb'),
   flip: table('leveldb'),
   guardsAccess: true,
-  missing: { lone: reported(lostPins, pinOrphans), pair: reported(lostChanges) },
+  missing: { lone: reported(lostPins, expectBackupFails, pinOrphans, giveUp), pair: reported(lostChanges) },
   older: {
-    lone: { ...reported(lostPins, pinOrphans), returns: ['link', 'removed file'] },
+    lone: { ...reported(lostPins, expectBackupFails, pinOrphans, giveUp), returns: ['link', 'removed file'] },
     pair: reported(lostChanges)
   },
-  flipped: { lone: refused(badTable, repair, pinOrphans), pair: refused(badTable, repair) },
+  flipped: { lone: refused(badTable, repair, pinOrphans, giveUp), pair: refused(badTable, repair) },
   unwritable: notWritableAtStart('leveldb')
 }, {
   name: 'latest changes of the pinset',
   paths: ['leveldb/*.log'],
   flip: ([...files]) => ({ at: Buffer.from(files.at(-1)?.cid.multihash.digest ?? []) }),
   missing: {
-    lone: refused(/log file is missing.*state crdt repair/, repair, pinOrphans),
+    lone: refused(/log file is missing.*state crdt repair/, repair, pinOrphans, giveUp),
     pair: refused(/log file is missing.*state crdt repair/, repair)
   },
   older: 'an older log has another name, so this is the same as a missing one',
-  flipped: { lone: reported(lostPins, pinOrphans), pair: reported(lostChanges) },
+  flipped: { lone: reported(lostPins, expectBackupFails, pinOrphans, giveUp), pair: reported(lostChanges) },
   unwritable: 'after a failed write, the database starts a new log'
 }, {
   name: 'counter of the pinset',
@@ -261,9 +272,9 @@ const pinsetAndLedger: readonly Part[] = [{
   contains: [],
   flip: table('leveldb'),
   guardsAccess: true,
-  missing: { lone: reported(lostPins, pinOrphans), pair: reported(lostChanges) },
+  missing: { lone: reported(lostPins, expectBackupFails, pinOrphans, giveUp), pair: reported(lostChanges) },
   older: {
-    lone: { ...reported(lostPins, pinOrphans), returns: ['link', 'removed file'] },
+    lone: { ...reported(lostPins, expectBackupFails, pinOrphans, giveUp), returns: ['link', 'removed file'] },
     // The other server is a reader, so the payer takes the signed ledger and pinset from it, but no links.
     pair: { says: lostChanges, manual: 'A reader sends no links', returns: ['link'] }
   },

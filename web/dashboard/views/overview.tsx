@@ -56,7 +56,7 @@ export function OverviewView (
   const close = (): void => setDialog(undefined)
   const chosen = machines.find(({ id }) => id === dialog?.machine)
   const tasks = tasksOf({ machines, inventory, report, alerts, raft })
-  const isEmpty = inventory?.files === 0
+  const isEmpty = inventory?.files === 0 && !inventory.caveats.includes('pinset_lost')
   return (
     <div class="view overview">
       <Summary headline={headline} isEmpty={isEmpty && mayChange(session)} />

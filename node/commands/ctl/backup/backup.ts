@@ -35,16 +35,21 @@ async function* selectedPins ({ client, flags, signal }: Context, cids: readonly
   if (cids.length === 0) yield* client.allocations({ ...filterOf(flags), filter: 'pin,meta-pin', signal })
 }
 
-/** Returns true if the peer knows of changes to the pinset that it does not receive within a few seconds. */
-async function isBehind ({ client, signal }: Context): Promise<boolean> {
+/** Returns the cause and the remedy if the pinset has lost changes, or does not receive some within a few seconds. */
+async function whyIncomplete ({ client, signal, program }: Context): Promise<string | undefined> {
   const read = async () => await clientOf(healthApi, client, { signal }).sync().catch(rethrow)
-  return !await catchesUp(read, systemClock, { signal })
+  if (!await catchesUp(read, systemClock, { signal })) {
+    return `this machine is still receiving the file list. Follow it with "${program} health sync"`
+  }
+  return (await read()).lostChanges === true
+    ? `the file list of this machine has lost changes. Follow the advice of "${program} health replication"`
+    : undefined
 }
 
 async function write (context: Context, folder: string, names: readonly string[]): Promise<void> {
   const { client, flags, out, program } = context
   const connect = (signal: AbortSignal) => remoteCluster(client, signal, timeoutOf(flags))
-  const [mayLackFiles, cids] = [await isBehind(context), await resolveCids(context, names)]
+  const [doubt, cids] = [await whyIncomplete(context), await resolveCids(context, names)]
   const scope = names.length > 0 || filterOf(flags) !== undefined ? 'selection' : 'all'
   let listed = 0
   async function* files (): AsyncGenerator<BackupFile> {
@@ -61,7 +66,7 @@ async function write (context: Context, folder: string, names: readonly string[]
     const list = await withStatus(
       context,
       () => `listing ${plural(listed, 'file')}`,
-      async () => await saveList(lists, files(), mayLackFiles ? 'selection' : scope)
+      async () => await saveList(lists, files(), doubt === undefined ? scope : 'selection')
     )
     if (list === undefined) {
       throw new UsageError(
@@ -99,11 +104,7 @@ async function write (context: Context, folder: string, names: readonly string[]
       } incomplete. Check "${program} status", and run the backup again`
     )
   }
-  if (mayLackFiles) {
-    throw new Error(
-      `files may be missing, because this machine is still receiving the file list. Follow it with "${program} health sync", and run the backup again`
-    )
-  }
+  if (doubt !== undefined) throw new Error(`files may be missing, because ${doubt}, and run the backup again`)
 }
 
 async function verify (context: Context, folder: string): Promise<void> {

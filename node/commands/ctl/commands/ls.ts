@@ -1,6 +1,7 @@
 /** `pinswarm ls`. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { nodeOf } from '../../../../src/api/client/content.ts'
+import { healthApi } from '../../../../src/api/definitions/health.ts'
 import { replicationApi } from '../../../../src/api/definitions/replication.ts'
 import { toArray } from '../../../../src/async/to-array.ts'
 import { errorText } from '../../../../src/component.ts'
@@ -61,6 +62,13 @@ function rowOf ({ name, kind, size, stored, time, conflicts = 0 }: Item): readon
     (state === 'safe' && copies === 1 ? 'one copy' : stateTexts[state]) + (conflicts > 0 ? ', conflict' : ''),
     formatDate(time)
   ]
+}
+
+async function noFilesText ({ client, signal, program }: Context): Promise<string> {
+  const sync = await unlessUnsupported(clientOf(healthApi, client, { signal }).sync())
+  return sync?.lostChanges === true
+    ? `The list of files is empty, but it has lost changes. For the remedy, run: ${program} health replication\n`
+    : `No files yet. To add one, run: ${program} add FILE\n`
 }
 
 /** Adds the sizes and copies, which Go peers do not report, and sorts by name with the newest version first. */
@@ -236,7 +244,7 @@ A published name has one row, which reads /name/NAME if a file has that name too
   ],
   flags,
   run: async (context) => {
-    const { args: [argument], flags: { search, recursive }, err, program } = context
+    const { args: [argument], flags: { search, recursive }, err } = context
     const listing = new Listing(context)
     const count = await print(context, listing.of(argument))
     if (listing.failures > 0) {
@@ -245,6 +253,6 @@ A published name has one row, which reads /name/NAME if a file has that name too
     if (count > 0) return
     const hint = argument === undefined && !recursive ? ' To search inside folders too, add -r.' : ''
     if (search !== '') err(`No name contains ${JSON.stringify(search)}.${hint}\n`)
-    else if (argument === undefined) err(`No files yet. To add one, run: ${program} add FILE\n`)
+    else if (argument === undefined) err(await noFilesText(context))
   }
 })

@@ -26,7 +26,7 @@ const caveatTexts: Readonly<Record<ReplicationCaveat, string>> = {
   syncing: 'The pinset of the reporting peer is not fully synchronized, so the report may miss pins.',
   catching_up: 'It has not applied all changes yet. Run this command on another server, or wait.',
   behind: 'It is behind the other servers, so these counts prove nothing. Run this command on one of them.',
-  pinset_lost: 'The pinset of the reporting peer has lost changes, so the report misses content that this peer stores.'
+  pinset_lost: 'The pinset of this peer or of the reporting peer has lost changes, so the report may miss pins.'
 }
 const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
   'no source': 'A pin without a source needs one of its holders back, or its content added again.',

@@ -31,8 +31,8 @@ export class VersionPruner {
   }
 
   async run (abort: AbortOptions): Promise<void> {
-    const { options, consensus, log } = this.#components
-    if (options.followerMode || consensus.trust.includesSelf?.() === false) return
+    const { options, consensus, hasLostChanges, log } = this.#components
+    if (options.followerMode || consensus.trust.includesSelf?.() === false || hasLostChanges?.() === true) return
     const due: string[] = []
     for await (const state of readNames(consensus.log.pinset, abort)) {
       if (this.#expendable(state).length > 0) due.push(state.name)

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest'
 import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
 import { recordPinsetLoss } from '../../../../src/cluster/durability/pinset-loss.ts'
-import { pinWith } from '../../../../src/pin/pin.ts'
 import { StoreError } from '../../../../src/store/errors.ts'
+import { MemoryStore } from '../../../../src/store/memory.ts'
 import { watched } from '../../../cluster/durability/watched.ts'
 import { repinning, runningCluster, TestCluster } from '../../../cluster/test-cluster.ts'
 import { testCid } from '../../../contract/values.ts'
@@ -193,20 +193,20 @@ it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTes
   ])
 })
 
-it('exits with 1 after the loss of the pinset, while it is empty and the IPFS node has pins', async () => {
-  const cluster = await runningCluster(1, { replicationRepair: false })
-  const a = cluster.at(0)
-  await a.connector.pin(pinWith(testCid(1)))
-  await a.connector.pin(pinWith(testCid(2)))
-  await recordPinsetLoss(a.store)
+it('neither expires a pin nor exits with 0 after a loss of changes, until they are given up', async () => {
+  const cluster = new TestCluster()
+  const store = new MemoryStore()
+  const a = cluster.create({ replicationRepair: true, store, components: { store } })
+  await recordPinsetLoss(store)
+  await cluster.start()
   const { ctl } = await ctlFor(a.peer, { routes: replicationRoutes(await watched(a)) })
-  const refusal = { code: 1, out: expect.stringMatching(/has lost changes.*What to do:.*pin add/s) as string }
-  expect(await ctl('health', 'replication')).toMatchObject(refusal)
-  const pins = vi.spyOn(a.connector, 'pinStatus').mockRejectedValue(new Error('connection refused'))
-  expect(await ctl('health', 'replication')).toMatchObject(refusal)
-  pins.mockRestore()
-  // The other pin may belong to the owner of the IPFS node.
-  await a.peer.pin(testCid(1))
-  expect(await ctl('health', 'replication')).toMatchObject({ code: 0 })
-  expect(await a.store.has('/lost-changes')).toBe(false)
+  await a.peer.pin(testCid(1), { expireAt: cluster.clock.now() + 1000 })
+  await cluster.clock.advance(900_000)
+  expect(a.peer.pinCount()).toBe(1)
+  expect(await ctl('health', 'replication'))
+    .toMatchObject({ code: 1, out: expect.stringMatching(/has lost changes.*What to do:.*--give-up/s) as string })
+  expect(await ctl('health', 'sync', '--give-up')).toMatchObject({ code: 0 })
+  await cluster.clock.advance(900_000)
+  expect([a.peer.pinCount(), (await ctl('health', 'replication')).code]).toEqual([0, 0])
+  expect((await ctl('health', 'sync', '--give-up')).code).not.toBe(0)
 })

@@ -37,7 +37,7 @@ The exit code is 4 if any pin is under-replicated, or 1 if the peer cannot tell,
       throw new Error('the reporting peer lacks changes of the pinset. Run the command on another server, or wait')
     }
     if (short === 0 && caveats.includes('pinset_lost')) {
-      throw new Error('the pinset of the reporting peer has lost changes, so the report is incomplete')
+      throw new Error('the pinset has lost changes, so the report may be incomplete')
     }
     if (short === 0) return
     if (caveats.includes('starting')) throw new Error('the peer has just started. Run the command again in a minute')

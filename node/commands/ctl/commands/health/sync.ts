@@ -10,7 +10,10 @@ how many are being fetched, how many ancestors of merged changes are missing, an
 
 If a peer died before the others had fetched its last changes, those stay missing. Repair then only adds replicas, and no
 drain completes. Use --give-up if that peer will not return. The other servers follow within minutes. Pins that the
-missing changes added or removed keep their earlier state.`,
+missing changes added or removed keep their earlier state.
+
+--give-up also ends the alert pinset_lost of the contacted peer. Pins then expire, and old versions are removed, as its
+pinset says.`,
   examples: [
     ['health sync', 'check whether the peer is up to date'],
     ['--enc json health sync', 'print JSON'],
@@ -19,9 +22,13 @@ missing changes added or removed keep their earlier state.`,
   flags: { giveUp: toggle('stop waiting for the changes that no peer supplies') },
   run: async ({ client, flags, out, err, signal }) => {
     if (flags.giveUp) {
-      const changes = Number((await client.giveUpMissing({ signal }))['changes'])
-      if (changes === 0) throw new Error('nothing was given up, because no change has been missing for half a minute')
-      err(`Gave up ${plural(changes, 'missing change')}.\n`)
+      const result = await client.giveUpMissing({ signal })
+      const [changes, wasLost] = [Number(result['changes']), result['lost'] === true]
+      if (changes > 0) err(`Gave up ${plural(changes, 'missing change')}.\n`)
+      if (wasLost) err('Gave up the changes that the pinset had lost. Expiry and retention apply again.\n')
+      if (changes === 0 && !wasLost) {
+        throw new Error('nothing was given up, because no change has been missing for half a minute')
+      }
     }
     await out.value(await client.sync({ signal }), formatSync)
   }
