@@ -3,29 +3,26 @@
  * pinset, so that the new cluster cannot unpin or move what may be the only copy of their content. The content stays
  * pinned in the local IPFS node until the user runs `join --keep-pins` or `join --drop-pins`.
  */
-import type { CID } from 'multiformats/cid'
 import { backoffTime } from '../async/backoff.ts'
 import { forEachConcurrently } from '../async/concurrently.ts'
 import { replacing } from '../collections/override-methods.ts'
-import type { AbortOptions, Clock, Logger, Startable } from '../component.ts'
+import type { Clock, Logger, Startable } from '../component.ts'
 import { errorText, timeSince } from '../component.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
-import { cidKey } from '../pin/keys.ts'
-import { decodePin, encodePin } from '../pin/pin-proto.ts'
 import type { Pin } from '../pin/pin.ts'
 import { isAllocatedTo, isEverywhere } from '../pin/pin.ts'
-import type { Store, StoreOperation } from '../store/store.ts'
-import { prefixRange } from '../store/store.ts'
+import type { Store } from '../store/store.ts'
+import {
+  deleteFormerPin,
+  type FormerChoice,
+  formerChoice,
+  formerPins,
+  hasFormerPins,
+  isFormerPin
+} from './former-pin-records.ts'
 import type { Peer } from './peer.ts'
 
-/** `keep` adds the former pins to the new cluster. `drop` unpins them locally. */
-export type FormerChoice = 'keep' | 'drop'
-
-const prefix = '/former/pin'
-const choiceKey = '/former/choice'
-const keyOf = (cid: CID): string => `${prefix}${cidKey(cid)}`
-/** `batchSize` is the number of records per write batch. `concurrency` is the number of pins processed at a time. */
-const batchSize = 1000
+/** The number of pins processed at a time. */
 const concurrency = 32
 /** Interval in ms between checks for whether the new cluster's pinset has synced. */
 const pollInterval = 1000
@@ -38,42 +35,6 @@ const headsTimeout = 70_000
 const firstRetry = 30_000
 const longestRetry = 3_600_000
 
-/** Stores the pins as former pins, and returns their count. */
-export async function addFormerPins (store: Store, pins: AsyncIterable<Pin>): Promise<number> {
-  let count = 0
-  let batch: StoreOperation[] = []
-  const write = async (): Promise<void> => {
-    await store.batch(batch, { sync: true })
-    batch = []
-  }
-  for await (const pin of pins) {
-    count++
-    batch.push({ type: 'put', key: keyOf(pin.cid), value: encodePin(pin) })
-    if (batch.length >= batchSize) await write()
-  }
-  await write()
-  return count
-}
-
-export async function* formerPins (store: Store, options: AbortOptions = {}): AsyncGenerator<Pin> {
-  for await (const values of store.values({ ...prefixRange(prefix), ...options })) {
-    for (const value of values) yield decodePin(value)
-  }
-}
-
-/** Stores whether to keep or drop the former pins. The choice is applied at the next start. */
-export async function chooseForFormer (store: Store, choice: FormerChoice): Promise<void> {
-  await store.batch([{ type: 'put', key: choiceKey, value: new TextEncoder().encode(choice) }], { sync: true })
-}
-
-export const isFormerPin = async (store: Store, cid: CID, options?: AbortOptions): Promise<boolean> =>
-  await store.has(keyOf(cid), options)
-
-const hasAny = async (store: Store): Promise<boolean> => {
-  for await (const keys of store.keys({ ...prefixRange(prefix), limit: 1 })) return keys.length > 0
-  return false
-}
-
 export interface FormerPinsComponents {
   readonly store: Store
   readonly connector: IpfsConnector
@@ -83,10 +44,8 @@ export interface FormerPinsComponents {
 
 /** Returns the former pins, or undefined if there are none. */
 export async function openFormerPins (components: FormerPinsComponents): Promise<FormerPins | undefined> {
-  if (!await hasAny(components.store)) return undefined
-  const choice = await components.store.get(choiceKey)
-  const text = choice === undefined ? undefined : new TextDecoder().decode(choice)
-  return new FormerPins(components, text === 'keep' || text === 'drop' ? text : undefined)
+  const { store } = components
+  return await hasFormerPins(store) ? new FormerPins(components, await formerChoice(store)) : undefined
 }
 
 export class FormerPins {
@@ -149,7 +108,7 @@ export class FormerPins {
     const settle = async (pin: Pin): Promise<void> => {
       try {
         await (choice === 'keep' ? this.#keep(peer, pin, signal) : this.#drop(peer, pin, signal))
-        await store.batch([{ type: 'del', key: keyOf(pin.cid) }])
+        await deleteFormerPin(store, pin.cid)
         settled++
       } catch (error) {
         signal.throwIfAborted()

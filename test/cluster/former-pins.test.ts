@@ -1,7 +1,8 @@
 /** Tests what happens to the pins of a peer's previous cluster ("former pins") after the peer joins a new cluster. */
 import { describe, expect, onTestFinished, test } from 'vitest'
-import type { FormerChoice } from '../../src/cluster/former-pins.ts'
-import { addFormerPins, chooseForFormer, formerPins, openFormerPins } from '../../src/cluster/former-pins.ts'
+import type { FormerChoice } from '../../src/cluster/former-pin-records.ts'
+import { addFormerPins, chooseForFormer, formerPins } from '../../src/cluster/former-pin-records.ts'
+import { openFormerPins } from '../../src/cluster/former-pins.ts'
 import { silentLogger } from '../../src/component.ts'
 import type { Pin } from '../../src/pin/pin.ts'
 import { pinWith } from '../../src/pin/pin.ts'

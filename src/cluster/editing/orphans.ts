@@ -9,7 +9,7 @@ import type { OrphanOptions } from '../../pin/editing.ts'
 import { pinWith } from '../../pin/pin.ts'
 import { isSynchronized, progressOfPeer } from '../../records/progress.ts'
 import type { PeerContext, PinEditorComponents } from '../components.ts'
-import { isFormerPin } from '../former-pins.ts'
+import { isFormerPin } from '../former-pin-records.ts'
 import { hasAllChanges, inChunks } from './bulk.ts'
 import { unpinNow } from './local-unpin.ts'
 

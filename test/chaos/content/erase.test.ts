@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest'
-import { addFormerPins } from '../../../src/cluster/former-pins.ts'
+import { addFormerPins } from '../../../src/cluster/former-pin-records.ts'
 import { cidKey } from '../../../src/pin/keys.ts'
 import { pinWith } from '../../../src/pin/pin.ts'
 import { prefixRange } from '../../../src/store/store.ts'

@@ -3,8 +3,8 @@
  * pinned until the user chooses to keep or drop it.
  */
 import { join } from 'node:path'
-import type { FormerChoice } from '../../../../src/cluster/former-pins.ts'
-import { addFormerPins, chooseForFormer, formerPins } from '../../../../src/cluster/former-pins.ts'
+import type { FormerChoice } from '../../../../src/cluster/former-pin-records.ts'
+import { addFormerPins, chooseForFormer, formerPins } from '../../../../src/cluster/former-pin-records.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import type { ServiceContext } from '../context.ts'
 import { doing } from '../context.ts'

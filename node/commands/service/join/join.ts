@@ -1,8 +1,8 @@
 /** `ipfs-cluster-service join`: permanently configures a peer to join another cluster. */
 import { copyFile, mkdir } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
-import type { FormerChoice } from '../../../../src/cluster/former-pins.ts'
-import { chooseForFormer, formerPins } from '../../../../src/cluster/former-pins.ts'
+import type { FormerChoice } from '../../../../src/cluster/former-pin-records.ts'
+import { chooseForFormer, formerPins } from '../../../../src/cluster/former-pin-records.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import { configText } from '../../../../src/config/encode.ts'
 import { applyEnvironment } from '../../../../src/config/environment.ts'

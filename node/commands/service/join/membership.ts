@@ -1,5 +1,5 @@
 /** Computes and describes the configuration changes that `join` makes. Writes nothing. */
-import type { FormerChoice } from '../../../../src/cluster/former-pins.ts'
+import type { FormerChoice } from '../../../../src/cluster/former-pin-records.ts'
 import type { Config, Environment } from '../../../../src/config/config.ts'
 import { decodeConfig } from '../../../../src/config/decode.ts'
 import { applyEnvironment } from '../../../../src/config/environment.ts'
