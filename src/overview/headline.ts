@@ -85,7 +85,9 @@ function doubtOf ({ states, peers, caveats }: Inventory): Headline | undefined {
     return unknown('This report comes from a machine that lacks recent changes. Check another machine.')
   }
   if (caveats.includes('pinset_lost')) {
-    return unknown('The list of files has lost changes, so it may lack files that are still stored.')
+    return unknown(
+      'The list of files has lost changes, so it may lack stored files. For the remedy, run “pinswarm health replication”.'
+    )
   }
   if (caveats.includes('syncing')) {
     const note = 'Their state is unknown until the list is complete.'

@@ -60,7 +60,7 @@ export function formatSync (sync: JsonObject): string {
       count('wanted')
     } | dirty: ${asBoolean(sync['dirty'], 'dirty') ? 'yes' : 'no'}\n`
     + `pin_queued: ${count('pin_queued')} | pinning: ${count('pinning')} | pin_error: ${count('pin_error')}\n`
-    + (sync['lost_changes'] === true ? 'The pinset has also lost changes. See "health problems".\n' : '')
+    + (sync['lost_changes'] === true ? 'The pinset has lost changes. For the remedy, see "health replication".\n' : '')
 }
 
 const gcLine = (key: JsonObject): string => {

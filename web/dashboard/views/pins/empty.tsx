@@ -20,7 +20,11 @@ export function NoPins ({ session, list }: { readonly session: Session, readonly
     return <Loading text="Receiving the list of files from the cluster…" />
   }
   if (state.kind === 'loaded' && state.inventory.caveats.includes('pinset_lost')) {
-    return <Empty icon="warning" title="The list of files has lost changes">The overview says what to do.</Empty>
+    return (
+      <Empty icon="warning" title="The list of files has lost changes">
+        For the remedy, run “pinswarm health replication”.
+      </Empty>
+    )
   }
   const isCertain = hasReceived || session.mode !== 'tab' || state.kind === 'loaded'
   const add = mayChange(session) && <LinkButton tone="primary" icon="add" href={hrefOf('add')}>Add files</LinkButton>
