@@ -61,10 +61,11 @@ export async function expectHonestReports (
   const servers = cluster.servers.filter(({ isRunning }) => isRunning)
   await until(async () => {
     const lists = await Promise.all(servers.map(async (server) => await listedBy(server, files)))
-    const known = manual === undefined ? files : lists.flat()
     const lacking = await lackingCopies(cluster, files)
     for (const [index, server] of servers.entries()) {
       const listed = lists[index] ?? []
+      // Only the server with the fault can know of files that no server lists.
+      const known = server === cluster.subject && manual === undefined ? files : lists.flat()
       const report = await server.client.replication()
       expect(report.caveats).not.toContain('starting')
       // A server whose report is outdated refuses to list the pins.

@@ -143,7 +143,7 @@ const keysAndLists: readonly Part[] = [{
 }, {
   name: 'peerstore',
   paths: ['peerstore'],
-  flip: { at: /(?<=12D3KooW.{10}[^a-h]*)[a-h]/ },
+  flip: { at: /(?<=12D3KooW.{10})[1-9A-HJ-NP-Za-km-z]{10}/ },
   missing: harmless,
   older: harmless,
   flipped: { lone: 'it is empty', pair: harmless },
