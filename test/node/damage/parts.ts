@@ -134,7 +134,7 @@ const keysAndLists: readonly Part[] = [{
 }, {
   name: 'invitations',
   paths: ['invitations.json'],
-  flip: { at: /(?<="joined": \[\s*"12D3KooW.{10}[^a-h]*)[a-h]/ },
+  flip: { at: /(?<="joined": \[\s*"12D3KooW.{10})[1-9A-HJ-NP-Za-km-z]{10}/ },
   guardsAccess: true,
   missing: { manual: 'Its invitations stop working' },
   older: reported(/invitations.json is older than the member list.*Create new ones/),
