@@ -7,7 +7,7 @@ import { TaskGroup } from '../../async/task-group.ts'
 import { type AbortOptions, errorText, type Startable } from '../../component.ts'
 import type { Store } from '../../store/store.ts'
 import type { PeerContext } from '../components.ts'
-import { isOrphan } from '../editing/orphans.ts'
+import { isOrphan } from '../is-orphan.ts'
 
 interface LossComponents extends PeerContext {
   readonly store?: Store | undefined

@@ -6,10 +6,9 @@ import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../component.ts'
 import { PinRefusedError } from '../../errors.ts'
 import type { OrphanOptions } from '../../pin/editing.ts'
-import { pinWith } from '../../pin/pin.ts'
 import { isSynchronized, progressOfPeer } from '../../records/progress.ts'
-import type { PeerContext, PinEditorComponents } from '../components.ts'
-import { isFormerPin } from '../former-pin-records.ts'
+import type { PinEditorComponents } from '../components.ts'
+import { isOrphan } from '../is-orphan.ts'
 import { hasAllChanges, inChunks } from './bulk.ts'
 import { unpinNow } from './local-unpin.ts'
 
@@ -26,21 +25,6 @@ export async function doubtOf (components: PinEditorComponents, abort: AbortOpti
   return consensus.name === 'crdt' && hasOthers === true && consensus.heardAt() === -Infinity
     ? 'no other server has announced its state yet. Start one, and try again in a minute'
     : undefined
-}
-
-export async function isOrphan (
-  { connector, consensus: { log: { pinset } }, store, tracker }: PeerContext & Pick<PinEditorComponents, 'store'>,
-  cid: CID,
-  abort: AbortOptions
-): Promise<boolean> {
-  if (await pinset.has(cid, abort) || await isFormerPin(store, cid, abort)) return false
-  // Skip a removed pin whose unpin is queued, or has ended since the pins were listed.
-  const { status } = await tracker.status(cid, abort)
-  if (status !== 'unpinned' && status !== 'unpin_error') return false
-  const held = await Promise.all(
-    [-1, 0].map(async (maxDepth) => await connector.pinStatus({ ...pinWith(cid), maxDepth }, abort))
-  )
-  return held.some((each) => each !== 'unpinned')
 }
 
 export async function* orphanedPins (

@@ -60,7 +60,9 @@ describe.for([true, false])('with repair set to %s, a server that cannot write i
         })
       }
       expect((await inventoryOf(script, c)).states.at_risk.files).toBe(1)
-      expect(headlineOf({ kind: 'loaded', inventory: await inventoryOf(script, full) }).notes[0]).toContain('is behind')
+      expect(headlineOf({ kind: 'loaded', inventory: await inventoryOf(script, full) }).notes[0]).toContain(
+        'lacks recent changes'
+      )
       expect(full.peer.lacking()).toEqual(['sync'])
 
       full.disk.full = false

@@ -8,7 +8,7 @@ import { BlockNotFoundError, StorageFullError } from '../../errors.ts'
 import type { Block, ResolveOptions } from '../../ipfs.ts'
 import type { BlockStorage } from '../block-storage.ts'
 import { localBlock } from '../block-storage.ts'
-import type { GcGuard } from '../gc/gc-guard.ts'
+import type { GcGuard } from '../gc-guard.ts'
 import type { RemoteFetchOptions } from './remote-blocks.ts'
 
 interface Components {

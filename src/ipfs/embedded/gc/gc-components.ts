@@ -4,8 +4,8 @@ import type { FingerprintSet } from '../../../collections/fingerprint-set.ts'
 import type { AbortOptions } from '../../../component.ts'
 import type { AppRecords } from '../app-records.ts'
 import type { BlockStorage } from '../block-storage.ts'
+import type { GcGuard, Sweep } from '../gc-guard.ts'
 import type { PinRecord, PinRecords } from '../pins/pin-records.ts'
-import type { GcGuard, Sweep } from './gc-guard.ts'
 
 export interface GcComponents {
   readonly storage: BlockStorage

@@ -3,7 +3,7 @@
  * collection run concurrently. Blocks are remembered by fingerprint, so an unneeded block may rarely be kept until a
  * restart. A needed block is always kept.
  */
-import { FingerprintSet } from '../../../collections/fingerprint-set.ts'
+import { FingerprintSet } from '../../collections/fingerprint-set.ts'
 
 export interface Protection {
   /** Protects a block from garbage collection until `done` is called. */

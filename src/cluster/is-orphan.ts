@@ -1,0 +1,21 @@
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../component.ts'
+import { pinWith } from '../pin/pin.ts'
+import type { PeerContext, PinEditorComponents } from './components.ts'
+import { isFormerPin } from './former-pin-records.ts'
+
+/** Returns true if the IPFS node pins a CID that is not in the pinset, and that nothing is about to unpin. */
+export async function isOrphan (
+  { connector, consensus: { log: { pinset } }, store, tracker }: PeerContext & Pick<PinEditorComponents, 'store'>,
+  cid: CID,
+  abort: AbortOptions
+): Promise<boolean> {
+  if (await pinset.has(cid, abort) || await isFormerPin(store, cid, abort)) return false
+  // Skip a removed pin whose unpin is queued, or has ended since the pins were listed.
+  const { status } = await tracker.status(cid, abort)
+  if (status !== 'unpinned' && status !== 'unpin_error') return false
+  const held = await Promise.all(
+    [-1, 0].map(async (maxDepth) => await connector.pinStatus({ ...pinWith(cid), maxDepth }, abort))
+  )
+  return held.some((each) => each !== 'unpinned')
+}
