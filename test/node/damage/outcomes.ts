@@ -57,6 +57,7 @@ export function outcomeOf (cell: Cell, topology: Topology): Outcome | string {
 }
 
 export const restore: Step = async (context) => await context.restore()
+export const start: Step = async ({ cluster }) => await cluster.subject.start()
 export const remove: Step = async (context) => await context.remove()
 
 /** Follows "Recover from a lost majority" in docs/raft.md. One voter of two is not a majority. */

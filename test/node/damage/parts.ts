@@ -12,6 +12,7 @@ import {
   recoverRaft,
   remove,
   restore,
+  start,
   type Step
 } from './outcomes.ts'
 
@@ -272,13 +273,14 @@ const pinsetAndLedger: readonly Part[] = [{
   contains: [],
   flip: table('leveldb'),
   guardsAccess: true,
-  missing: { lone: reported(lostPins, expectBackupFails, pinOrphans, giveUp), pair: reported(lostChanges) },
+  // A reader is not trusted, so it cannot confirm that the pinset is complete.
+  missing: { lone: reported(lostPins, expectBackupFails, pinOrphans, giveUp), pair: reported(lostPins, giveUp) },
   older: {
     lone: { ...reported(lostPins, expectBackupFails, pinOrphans, giveUp), returns: ['link', 'removed file'] },
     // The other server is a reader, so the payer takes the signed ledger and pinset from it, but no links.
-    pair: { says: lostChanges, manual: 'A reader sends no links', returns: ['link'] }
+    pair: { says: lostPins, manual: 'A reader sends no links', returns: ['link'], remedy: [giveUp] }
   },
-  flipped: { lone: refused(badTable, repair, pinOrphans), pair: refused(badTable, repair) },
+  flipped: { lone: refused(badTable, repair, pinOrphans, giveUp), pair: refused(badTable, repair, start, giveUp) },
   unwritable: notWritableAtStart('leveldb')
 }, {
   name: 'terms of the rewards',
