@@ -156,9 +156,10 @@ export async function prepare (folder: string, setup: Setup, topology: Topology)
     await found(cluster)
     const early = await addToEachDisk(cluster, 'early')
     const removed = await addFile(cluster.subject, 'removed')
+    // A lone payer closes no epoch while it has an admitted owner, because it takes itself to be offline.
+    await nextEpoch(cluster)
     const accesses = [...await grantAccess(cluster, early[0] as StoredFile), removal(removed)]
     await settle(cluster, { files: [...early, removed], accesses, works: true })
-    await nextEpoch(cluster)
     const older = { ...await cluster.save(join(folder, 'older')), files: early }
 
     await restart(cluster)
