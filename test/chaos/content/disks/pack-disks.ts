@@ -60,6 +60,8 @@ export class PackDisks extends BlockDisk {
   readonly #known = new Map<string, Block>()
   /** The copies that existed when their block was deleted. They count again only if the store revives the block. */
   readonly #deleted = new Set<string>()
+  /** The keys of the deleted blocks. A compaction that read one before its deletion may still write a copy. */
+  readonly #deletedKeys = new Set<string>()
   readonly #backups = new WeakMap<object, ReadonlyMap<string, Uint8Array>>()
 
   constructor (clock: Clock, random: () => number) {
@@ -274,6 +276,7 @@ export class PackDisks extends BlockDisk {
 
   async #put (store: PackBlocks, { cid, bytes }: Block): Promise<void> {
     if (!this.#known.has(blockKey(cid))) this.#known.set(blockKey(cid), { cid, bytes: bytes.slice() })
+    this.#deletedKeys.delete(blockKey(cid))
     await store.put({ cid, bytes }).catch((error: unknown) => {
       if (error instanceof StorageFullError) this.onFull()
       throw error
@@ -283,10 +286,15 @@ export class PackDisks extends BlockDisk {
 
   async #delete (store: PackBlocks, cid: CID): Promise<boolean> {
     if (!await store.delete(cid)) return false
-    for (const { id } of this.#copies(blockKey(cid))) this.#deleted.add(id)
+    this.#deletedKeys.add(blockKey(cid))
+    this.#deleteCopies(blockKey(cid))
     this.replace(blockKey(cid), undefined, 'deleted')
     this.changes++
     return true
+  }
+
+  #deleteCopies (key: string): void {
+    for (const { id } of this.#copies(key)) this.#deleted.add(id)
   }
 
   /** The store claims to have a block. That counts only if its bytes exist. */
@@ -294,6 +302,7 @@ export class PackDisks extends BlockDisk {
     if (this.isIntact(key)) return
     const copies = this.#copies(key)
     if (copies.length === 0) return
+    this.#deletedKeys.delete(key)
     if (copies.every(({ id }) => this.#deleted.has(id))) { for (const { id } of copies) this.#deleted.delete(id) }
     this.replace(key, this.#known.get(key), 'damaged')
     this.damaged.delete(key)
@@ -302,6 +311,7 @@ export class PackDisks extends BlockDisk {
   /** Searches the disks for every block. */
   #review (cause: LossCause): void {
     for (const [key, block] of this.#known) {
+      if (this.#deletedKeys.has(key)) this.#deleteCopies(key)
       const isLive = (): boolean => this.#copies(key).some(({ id }) => !this.#deleted.has(id))
       if (cause === 'destroyed' && this.isIntact(key) && !isLive()) this.#reviveIndexed(key)
       this.replace(key, isLive() ? block : undefined, cause)
