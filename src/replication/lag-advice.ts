@@ -11,5 +11,5 @@ export const lagAdvice = (cause: LagCause | undefined): string =>
 
 /** Returns the remedy for a pinset that has lost changes. */
 export const pinsetLossAdvice = (program: string): string =>
-  'Start a server that was in the cluster before, which sends the changes. If there is none, restore a backup, or pin '
-  + `the files again that "${program} ipfs verify" lists. Check expiry and retention, and run "${program} health sync --give-up"`
+  'Start a trusted server that was in the cluster before, which sends the changes. If there is none, restore a backup, '
+  + `or pin the files again that "${program} ipfs verify" lists. Check expiry and retention, and run "${program} health sync --give-up"`

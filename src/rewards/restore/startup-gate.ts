@@ -22,8 +22,6 @@ const emptyLedgerWait = 90_000
 /** The wait is logged as a warning after `first` ms, and then every `again` ms. */
 const warnAfter = { first: 30_000, again: 3_600_000 }
 
-/** The start of the reasons that prove that a newer state exists. The wait must not be overridden then. */
-
 /** The heads of a peer's ledger, or the reason why it has not sent them. */
 type Response = readonly CID[] | 'unsupported' | 'failed'
 
