@@ -189,6 +189,24 @@ test('parallel uploads with several tokens share the quota of their owner', asyn
   expect(await collect(ana.list())).toHaveLength(10)
 })
 
+test('a stalled upload gives up its share of the quota after a minute', async () => {
+  const { ana, cluster } = await setUp()
+  const stalled = Promise.withResolvers<void>()
+  async function* content (): AsyncGenerator<Uint8Array> {
+    yield new Uint8Array(100_000)
+    stalled.resolve()
+    await new Promise(() => {})
+  }
+  const first = ana.publish('users/ana/file', fileOf(content()), { size: 900_000 }).catch((error: unknown) => error)
+  await stalled.promise
+  const retry = async () => await ana.publish('users/ana/file', new Uint8Array(900_000))
+  await cluster.clock.advance(50_000)
+  await expect(retry()).rejects.toMatchObject(quotaError('Other uploads of this user hold the rest'))
+  await cluster.clock.advance(10_000)
+  expect(await first).toMatchObject({ code: 400, message: expect.stringContaining('sent nothing') as string })
+  await expect(retry()).resolves.toMatchObject({ changed: true })
+})
+
 test('refused uploads count against the daily bytes, also after a restart, unless they announce their size', async () => {
   const store = new MemoryStore()
   const before = await setUp(store)

@@ -1,7 +1,7 @@
 /** The names of a server: publishes, removes and unshares versions, with one change of each name at a time. */
 import { CID } from 'multiformats/cid'
 import { KeyedLock } from '../../../async/keyed-lock.ts'
-import { abortWith } from '../../../async/signals.ts'
+import { abortWith, startTimer } from '../../../async/signals.ts'
 import type { AbortOptions } from '../../../component.ts'
 import { PinRefusedError } from '../../../errors.ts'
 import type {
@@ -19,8 +19,9 @@ import { unshared } from '../../../pin/sharing.ts'
 import { catchUp, requireSynced } from '../bulk.ts'
 import { Publication, type PublicationComponents } from './publication.ts'
 import { validateOptions } from './publish-rules.ts'
+import { invalidRequest, timedEntries } from './sources.ts'
 import { type Attempt, UpdateTurns, type View } from './turns.ts'
-import { type Meter, UploadQuotas } from './upload-quota.ts'
+import { type Meter, stallTimeout, UploadQuotas } from './upload-quota.ts'
 
 /** Returns the result of an earlier request with the same ID. */
 function earlierResult (state: NameState | undefined, request: string): PublishResult | undefined {
@@ -72,7 +73,16 @@ export function nameService (components: PublicationComponents): Names {
       const pin = state && await log.pinset.get(CID.parse(state.current.cid), { signal })
       const base = state && pin && { state, pin }
       const started = publication = new Publication(components, { ...options, signal, onBlock: meter?.count }, base)
-      const content = await started.store(source)
+      const onStall = (): void =>
+        ended.abort(invalidRequest('upload', 'sent nothing for a minute. Check the connection, and try again'))
+      const content = await started.store(
+        meter === undefined || source.kind === 'path'
+          ? source
+          : {
+            ...source,
+            entries: timedEntries(source.entries, () => startTimer(components.clock, stallTimeout, onStall))
+          }
+      )
       const write = async (): Promise<PublishResult> =>
         await locked(
           name,

@@ -106,6 +106,27 @@ export async function* abortableEntries (entries: Entries | Iterable<AddEntry>, 
   }
 }
 
+/** Yields the items of `source`, and calls `watch` around each wait for one. */
+async function* watched<T> (source: AsyncIterable<T> | Iterable<T>, watch: () => () => void): AsyncGenerator<T> {
+  let stop = watch()
+  try {
+    for await (const item of source) {
+      stop()
+      yield item
+      stop = watch()
+    }
+  } finally {
+    stop()
+  }
+}
+
+/** Starts a timer whenever an upload waits for its client. `start` returns the function that cancels the timer. */
+export async function* timedEntries (entries: Entries | Iterable<AddEntry>, start: () => () => void): Entries {
+  for await (const entry of watched(entries, start)) {
+    yield entry.kind === 'file' ? { ...entry, content: watched(entry.content, start) } : entry
+  }
+}
+
 export async function importSingleFile (entries: Entries, put: PutBlock): Promise<Linked> {
   const invalid = invalidRequest('upload', 'must hold exactly one file')
   let file: Linked | undefined

@@ -15,6 +15,9 @@ const uploadsPerDay = 1000
 /** Further uploads of an owner wait, so that one owner cannot fill the server's memory. */
 const concurrentUploads = 8
 
+/** An upload that sends nothing for this many ms is ended, so that its share of the quota becomes free. */
+export const stallTimeout = 60_000
+
 /** What an owner has sent on one day, which is counted in UTC from 1970. */
 interface DailyUse {
   readonly day: number
@@ -106,7 +109,10 @@ export class UploadQuotas {
       setReserved(bytes > free ? 0 : Math.max(bytes, reserved))
       if (bytes <= free) return
       const space = `${formatBytes(free)} of ${formatBytes(maxBytes)}`
-      throw exceeded(`the upload exceeds the quota: ${space} is free. Remove files, or upload a smaller one`)
+      const remedy = bytes <= maxBytes - account.stored
+        ? 'Other uploads of this user hold the rest. Try again when they have ended, which takes a minute if they are stalled'
+        : 'Remove files, or upload a smaller one'
+      throw exceeded(`the upload exceeds the quota: ${space} is free. ${remedy}`)
     }
     const checkDaily = (bytes: number): void => {
       if (this.#today(account).bytes + bytes > 2 * maxBytes) throw dailyLimit(formatBytes(2 * maxBytes))
