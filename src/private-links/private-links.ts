@@ -17,7 +17,7 @@ import type { Store } from '../store/store.ts'
 import { LinkSet } from './link-set.ts'
 import type { Delivery, LinkProtocolComponents, Openness } from './protocol.ts'
 import { admit, linksProtocol, maxLinks, receiveLinks, sendLinks } from './protocol.ts'
-import type { Link } from './records.ts'
+import { type Link, maxName } from './records.ts'
 import { idOfToken, newToken, shortId } from './token.ts'
 
 export interface PrivateLinksComponents {
@@ -128,15 +128,16 @@ export class PrivateLinks implements Startable {
   }
 
   /** Stores a new link, and sends it to the other servers. Rejects if a server makes all pins public. */
-  async create (request: Omit<Link, 'createdAt'>): Promise<CreatedLink> {
-    const { options, clock } = this.#peer.context
+  async create (request: Omit<Link, 'createdAt' | 'creator'>, tokenName?: string): Promise<CreatedLink> {
+    const { self, options, clock } = this.#peer.context
     const own = this.#protocol.openness()
     if (options.followerMode) throw new FollowerModeError()
     this.#peer.context.consensus.trust.policy?.requireMember()
     if (own.servesAll) throw servesAllError('this machine')
     this.#makeRoom()
     const token = newToken()
-    const [id, link] = [await idOfToken(token), { ...request, createdAt: Math.floor(clock.now()) }]
+    const creator = { id: self.toString(), name: options.peername.slice(0, maxName), token: tokenName }
+    const [id, link] = [await idOfToken(token), { ...request, creator, createdAt: Math.floor(clock.now()) }]
     try {
       await admit(this.#protocol, { id, link })
       if (this.#links.get(id)?.link === undefined) throw new PinNotFoundError()

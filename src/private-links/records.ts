@@ -9,6 +9,7 @@ import { DecodeError } from '../errors.ts'
 
 export const maxPath = 4096
 export const maxLabel = 200
+export const maxName = 128
 
 const cid = codec<CID>((value, at) => CID.parse(asText(value, at).slice(0, 1024)), String)
 const unixTime = checked(integer, (ms) => ms >= 0 && ms <= maxTime, 'invalid time')
@@ -23,7 +24,9 @@ const link = struct({
   content: cid,
   label: textUpTo(maxLabel),
   createdAt: unixTime,
-  expiresAt: optional(unixTime)
+  expiresAt: optional(unixTime),
+  /** The server that created the link, as it says itself. Releases up to 0.4.0 omit this field, and drop it. */
+  creator: optional(struct({ id: textUpTo(maxName), name: textUpTo(maxName), token: optional(textUpTo(maxName)) }))
 })
 export type Link = Infer<typeof link>
 

@@ -121,7 +121,9 @@ it.for(['crdt', 'raft'] as const)(
       }
     }
     expect(redactUrl(`${first}/a.txt`)).toBe('/s/pwl_hidden/a.txt')
-    expect(await share(other, '--links')).toMatch(/\nphotos\/trip +\w{12} +never +Ana\nphotos\/trip\/a.txt +\w{12} +20/)
+    expect(await share(other, '--links')).toMatch(
+      /\nphotos\/trip +\w{12} +never +Ana +\S+\nphotos\/trip\/a.txt +\w{12} +20/
+    )
 
     expect(await ctl(other, 'unshare', `http://any.example${first}`)).toMatchObject({ code: 0 })
     for (const gateway of gateways) {
@@ -170,6 +172,8 @@ it('changes links only for a token with the scope `share` and a matching prefix'
     return clientOf(linksApi, new JsonClient({ url: apiOf(peer), credentials: { token } }))
   }
   const { id } = await (await callsWith({ scopes: ['read', 'share'], namePrefix: 'pho' })).linkCreate({ body })
+  const creator = { id: peer.peerId.toString(), name: peer.name, token: 'ana' }
+  expect(await collect((await callsWith({ scopes: ['read'] })).links())).toMatchObject([{ id, creator }])
   for (const grant of [{ scopes: ['read', 'pin', 'unpin'] }, { scopes: ['read', 'share'], namePrefix: 'x' }] as const) {
     const calls = await callsWith(grant)
     await expect(calls.linkCreate({ body })).rejects.toMatchObject({ code: 403 })

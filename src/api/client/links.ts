@@ -26,6 +26,8 @@ export interface PrivateLink {
   readonly createdAt: number
   readonly expiresAt?: number | undefined
   readonly expired: boolean
+  /** The server that created the link, and the name of the token that was used. Upload tokens are not told. */
+  readonly creator?: { readonly id: string, readonly name: string, readonly token?: string | undefined } | undefined
 }
 
 /** Manages private links, through which anyone can read one file or folder from a gateway. */

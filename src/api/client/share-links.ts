@@ -3,7 +3,7 @@ import { plural } from '../../encoding/counts.ts'
 import { percentEncode } from '../../encoding/file-names.ts'
 import { fileNameQuery, innerPath, publishedName, type Shareable, titleOf } from '../../sharing/titles.ts'
 import type { GatewayState } from '../definitions/gateway.ts'
-import type { NewLink } from '../definitions/links.ts'
+import type { LinkInfo, NewLink } from '../definitions/links.ts'
 import type { AnnounceInfo, SharingInfo } from '../definitions/sharing.ts'
 
 /** Returns true if sharing a pin on this peer gives the public a way to get it. */
@@ -109,3 +109,9 @@ export const revocationNotes = (unconfirmed: readonly string[]): readonly string
         machines(unconfirmed)
       } yet. Until it does, a gateway there still serves the link.`
     ]
+
+/** Names the token and the machine that created a private link. */
+export const creatorText = ({ creator }: Pick<LinkInfo, 'creator'>): string =>
+  creator === undefined
+    ? 'unknown'
+    : `${creator.token === undefined ? '' : `${creator.token} on `}${creator.name || creator.id}`

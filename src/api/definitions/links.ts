@@ -11,7 +11,12 @@ const linkFields = {
   label: text,
   createdAt: time,
   expiresAt: optional(time),
-  expired: boolean
+  expired: boolean,
+  creator: optional(struct({
+    id: text.about('the peer ID of the server'),
+    name: text.about('the name that it had then'),
+    token: optional(text).about('the name of the token that was used')
+  })).about('omitted for upload tokens, and for links from releases up to 0.4.0')
 }
 const target = { cid: cid.about('a pin'), path: optional(text).about('a file or folder inside it') }
 const unconfirmed = listOf(text).about('the names of the servers that have not confirmed the change')

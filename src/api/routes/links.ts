@@ -41,8 +41,9 @@ const serverNames = (names: readonly string[], grant: Grant | undefined): readon
 const linkNotFound = (): Error => new ApiError(404, 'this machine knows no such link')
 
 export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestRoute[] {
-  const infoOf = (id: string, link: Link, { name }: Pin): LinkInfo => ({
+  const infoOf = (id: string, link: Link, { name }: Pin, grant: Grant | undefined): LinkInfo => ({
     ...link,
+    creator: isUploadToken(grant) ? undefined : link.creator,
     id: shortId(id),
     cid: link.pin.toString(),
     name,
@@ -68,7 +69,7 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
       const listed = (await visibleLinks(context)).filter(({ link }) => wanted?.equals(link.pin) !== false)
       for (const { id, link } of listed.sort((one, other) => one.link.createdAt - other.link.createdAt)) {
         const pin = await log.pinset.get(link.pin)
-        if (pin !== undefined) yield infoOf(id, link, pin)
+        if (pin !== undefined) yield infoOf(id, link, pin, context.grant)
       }
     }),
 
@@ -102,11 +103,12 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
         throw new ApiError(409, message, { errorCode: 'conflict' })
       }
       const expiresAt = expiresIn === undefined ? undefined : Math.floor(clock.now() + expiresIn * 1000)
-      const create = async () => await links.create({ ...target, content, pin: pin.cid, label, expiresAt })
+      const create = async () =>
+        await links.create({ ...target, content, pin: pin.cid, label, expiresAt }, grant?.owner)
       const { id, token, link, kubo, unconfirmed } = grant !== undefined && isUploadToken(grant)
         ? await allowance.spend(grant.owner, clock, async () => (await visibleLinks(context)).length, create)
         : await create()
-      const info = infoOf(id, link, pin)
+      const info = infoOf(id, link, pin, grant)
       const urlPath = `/${linkSegment}/${token}${fileNameQuery(info)}`
       return { ...info, kubo, unconfirmed: serverNames(unconfirmed, grant), unchecked, urlPath }
     }),

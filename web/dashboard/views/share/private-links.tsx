@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
-import { privateLinkNotes, revocationNotes } from '../../../../src/api/client/share-links.ts'
+import { creatorText, privateLinkNotes, revocationNotes } from '../../../../src/api/client/share-links.ts'
 import { type LinkInfo, linksApi, type NewLink } from '../../../../src/api/definitions/links.ts'
 import { versionId } from '../../../../src/names/version-ids.ts'
 import { innerPath, publishedName, type Shareable, titleOf } from '../../../../src/sharing/titles.ts'
@@ -26,7 +26,8 @@ const detailsOf = (link: LinkInfo, item: Shareable): string =>
     ...link.cid === item.cid ? [] : [`Version ${versionId(link)}`],
     link.expiresAt === undefined
       ? 'Never expires'
-      : `${link.expired ? 'Expired' : 'Expires'} ${formatTime(link.expiresAt)}`
+      : `${link.expired ? 'Expired' : 'Expires'} ${formatTime(link.expiresAt)}`,
+    ...link.creator === undefined ? [] : [`By ${creatorText(link)}`]
   ].join(' · ')
 
 export function PrivateLinks (

@@ -5,6 +5,7 @@ import { nameCalls } from '../../../../../src/api/client/names.ts'
 import { makePublic, SharingRefusedError } from '../../../../../src/api/client/public-sharing.ts'
 import {
   canShare,
+  creatorText,
   exposureNotes,
   isLoopbackUrl,
   linkNotes,
@@ -89,9 +90,10 @@ async function listPrivate (context: CtlContext, info: SharingInfo, targets: rea
     titleOf(item),
     id,
     expired ? 'expired' : expiresAt === undefined ? 'never' : formatDate(expiresAt),
-    label
+    label,
+    creatorText(item)
   ])
-  await out.text([...table(['FILE', 'ID', 'EXPIRES', 'LABEL'], rows)].join(''))
+  await out.text([...table(['FILE', 'ID', 'EXPIRES', 'LABEL', 'CREATED BY'], rows)].join(''))
 }
 
 /** Makes a pin public, and prints its link. Returns the notes about it. */
