@@ -8,6 +8,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { errorText, silentLogger } from '../src/component.ts'
 import type { Config } from '../src/config/config.ts'
+import { webPageWarning } from '../src/config/open-apis.ts'
 import type { Findings } from '../src/config/schema/diagnostics.ts'
 import type { HttpApiConfig } from '../src/config/sections/http-api.ts'
 import { InvalidConfigError } from '../src/errors.ts'
@@ -63,6 +64,8 @@ export async function inspectStart (components: StartComponents, { resync = fals
   if (ipfsproxy !== undefined && ipfsConnector.kind === 'ipfshttp') {
     await check('api.ipfsproxy', () => upstreamOf(ipfsproxy.nodeMultiaddress, ipfsproxy.nodeHttps))
   }
+  const openToPages = webPageWarning(config)
+  if (openToPages !== undefined) findings.warn('cluster.allowed_api_hosts', ` is not set. ${openToPages}`)
   for (const file of tokenFiles) {
     await readTokenFile(folder, file).catch((error: unknown) => {
       findings.warn(file, ` cannot be read, so all tokens in it are rejected: ${errorText(error)}`)

@@ -34,13 +34,17 @@ export interface ContentTickets {
   readonly accept: (api: Api) => Api
 }
 
-const withAuthorization = ({ method, url, headers, signal }: ApiRequest, authorization: string | null): ApiRequest => ({
-  method,
-  url,
-  signal,
-  body: null,
-  headers: { get: (name) => name === 'authorization' ? authorization : headers.get(name) }
-})
+/** The ticket shows that the page may use the API, although its request names no origin. */
+function withAuthorization ({ method, url, headers, signal }: ApiRequest, authorization: string | null): ApiRequest {
+  const replaced = new Map([['authorization', authorization], ['sec-fetch-site', 'none']])
+  return {
+    method,
+    url,
+    signal,
+    body: null,
+    headers: { get: (name) => replaced.has(name) ? replaced.get(name) ?? null : headers.get(name) }
+  }
+}
 
 export function contentTickets (clock: Clock = systemClock): ContentTickets {
   const key = randomBytes(32)

@@ -27,6 +27,10 @@ export interface ApiHost {
   readonly credentials: (section: 'restapi' | 'pinsvcapi') => Credentials
   /** Returns true if this peer's gateway may have served pages, which must not be able to use the APIs. */
   readonly closedToGateway?: (() => boolean) | undefined
+  /** `cluster.allowed_api_hosts`. If it is set, the APIs without credentials are closed to the pages of other sites. */
+  readonly allowedHosts?: readonly string[] | undefined
+  /** True if the peer uses kubo, whose gateway serves the pages of strangers from local origins. */
+  readonly usesKubo?: boolean | undefined
   /** Traces requests. Tracing is disabled if omitted. */
   readonly tracer?: Tracer | undefined
 }
@@ -81,6 +85,8 @@ export async function openHttpApi (
   const { folder, logger, tracer, credentials } = host
   const tls = await certificateOf(section, config, folder)
   const accessLog = openAccessLog(config.httpLogFile, `api.${section}.http_log_file`, section, host)
+  const allowedHosts = config.basicAuthCredentials === null ? host.allowedHosts : undefined
+  const isPrivate = allowedHosts !== undefined
   const api = create({
     login: config.basicAuthCredentials === null ? undefined : loginWith(() => credentials(section)),
     tokens: tokenGate(tokensOf(folder, logger.forComponent(section))),
@@ -88,7 +94,8 @@ export async function openHttpApi (
     headers: config.headers,
     cors: {
       allowedOrigins: config.corsAllowedOrigins,
-      exactOriginsOnly: host.closedToGateway,
+      exactOriginsOnly: () => (isPrivate && host.usesKubo === true) || host.closedToGateway?.() === true,
+      isPrivate,
       allowedMethods: config.corsAllowedMethods,
       allowedHeaders: config.corsAllowedHeaders,
       exposedHeaders: config.corsExposedHeaders,
@@ -107,6 +114,7 @@ export async function openHttpApi (
       writeTimeout: config.writeTimeout,
       idleTimeout: config.idleTimeout,
       maxHeaderBytes: config.maxHeaderBytes,
+      allowedHosts,
       problem,
       tls,
       accessLog: accessLog?.write

@@ -87,6 +87,7 @@ export function openIpfsProxy (
       writeTimeout: config.writeTimeout,
       idleTimeout: config.idleTimeout,
       maxHeaderBytes: config.maxHeaderBytes,
+      allowedHosts: host.allowedHosts,
       problem: (status, message, headers = []) => kuboError(message, status).with([...jsonType, ...headers]),
       accessLog: accessLog?.write
     }

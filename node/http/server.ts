@@ -1,15 +1,18 @@
 /** Serves the API with Node's HTTP server: multiple listen addresses, HTTP/1.1, trailers and full duplex. */
+import { multiaddr } from '@multiformats/multiaddr'
 import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'node:http'
 import { createServer } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { Duplex } from 'node:stream'
 import type { SecureContextOptions } from 'node:tls'
 import type { Api } from '../../src/api/api.ts'
+import { whyHostRefused } from '../../src/api/http/hosts.ts'
 import type { Problem } from '../../src/api/http/problem.ts'
-import type { ApiRequest, ApiResponse } from '../../src/api/http/response.ts'
+import { type ApiRequest, type ApiResponse, failureWith } from '../../src/api/http/response.ts'
 import type { ComponentLogger, Logger, Startable } from '../../src/component.ts'
 import { errorText, longestTimer } from '../../src/component.ts'
 import { CodedError } from '../../src/error-codes.ts'
+import { isLoopback } from '../../src/transport/addresses.ts'
 import { accessLine, redactUrl } from './access-log.ts'
 import { compressed } from './compression.ts'
 import { HeadLimits } from './head-limits.ts'
@@ -65,6 +68,8 @@ export interface HttpServerOptions {
   readonly maxHeaderBytes?: number | undefined
   /** Formats the error for a request that exceeds the size limits. @default the REST API's error format is used */
   readonly problem?: Problem | undefined
+  /** The host names that a loopback listener accepts besides `localhost` and IP addresses. @default all */
+  readonly allowedHosts?: readonly string[] | undefined
   /** Enables HTTPS. @default the server uses plain HTTP */
   readonly tls?: TlsOptions | undefined
   /** Accepts WebSockets. Requires `tls`. @default an upgrade is handled as an ordinary request */
@@ -109,6 +114,7 @@ class ApiHttpServer implements HttpServer {
   readonly #options: HttpServerOptions
   readonly #accessLog: (line: string) => void
   readonly #servers: Server[] = []
+  readonly #onLoopback = new WeakSet<Server>()
   /** Serves the connections passed to `accept`. */
   #inner: Server | undefined
   /** TLS connections, tracked because Node does not close connections that are still in the handshake. */
@@ -147,6 +153,8 @@ class ApiHttpServer implements HttpServer {
           this.#log.error('HTTP server on %s: %s', address, errorText(error))
         })
         this.#servers.push(server)
+        const bound = addressOf(server) ?? ''
+        if (bound.startsWith('/ip') && isLoopback(multiaddr(bound))) this.#onLoopback.add(server)
       }
     } catch (error) {
       await this.stop()
@@ -189,7 +197,7 @@ class ApiHttpServer implements HttpServer {
     const onRequest = (incoming: IncomingMessage, outgoing: ServerResponse, sendContinue?: () => void): void => {
       const abort = new AbortController()
       const exchange = this.#pipeline.run(incoming.socket, async () => {
-        await this.#exchange(incoming, outgoing, abort, sendContinue)
+        await this.#exchange(server, incoming, outgoing, abort, sendContinue)
       })
       this.#running.set(abort, exchange)
       void exchange.then(() => {
@@ -240,6 +248,7 @@ class ApiHttpServer implements HttpServer {
 
   /** Handles one request. Never rejects. Aborting `abort` cancels the request. */
   async #exchange (
+    server: Server,
     incoming: IncomingMessage,
     outgoing: ServerResponse,
     abort: AbortController,
@@ -265,7 +274,7 @@ class ApiHttpServer implements HttpServer {
     try {
       const request = new NodeRequest(incoming, abort.signal, sendContinue)
       const response = await whenUploaded(
-        this.#limits.check(incoming, outgoing) ?? await this.#respond(request),
+        this.#limits.check(incoming, outgoing) ?? this.#checkHost(server, request) ?? await this.#respond(request),
         request.body
       )
       // Close the connection if `100 Continue` was never sent, because the server cannot tell whether further bytes
@@ -283,6 +292,14 @@ class ApiHttpServer implements HttpServer {
     await closed
     clearTimeout(deadline)
     this.#accessLog(accessLine(incoming, outgoing, length, Date.now(), remote))
+  }
+
+  #checkHost (server: Server, { headers }: ApiRequest): ApiResponse | undefined {
+    const { allowedHosts, problem = failureWith } = this.#options
+    const reason = allowedHosts && this.#onLoopback.has(server)
+      ? whyHostRefused(headers.get('host'), allowedHosts)
+      : undefined
+    return reason === undefined ? undefined : problem(403, `forbidden: ${reason}`)
   }
 
   async #respond (request: ApiRequest): Promise<ApiResponse> {

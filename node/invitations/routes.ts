@@ -2,9 +2,8 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { InvitationRequest } from '../../src/api/definitions/invitations.ts'
 import { invitationsApi } from '../../src/api/definitions/invitations.ts'
-import { ApiError, badRequest, orBadRequest } from '../../src/api/errors.ts'
+import { ApiError, badRequest, forbidden, orBadRequest } from '../../src/api/errors.ts'
 import { handle } from '../../src/api/routes/handle.ts'
-import { mayHaveSecret } from '../../src/api/routes/invite.ts'
 import type { Invitation, RestRoute, RouteContext } from '../../src/api/routes/route.ts'
 import { parseDuration } from '../../src/encoding/go/duration.ts'
 import { defaultRole, encodeJoinFragment } from '../../src/join/join-link.ts'
@@ -20,32 +19,32 @@ export interface InvitationHost {
 
 const maxLifetime = 365 * 86_400_000
 
-async function requireInviter (context: RouteContext): Promise<void> {
-  if (await mayHaveSecret(context)) return
-  throw new ApiError(403, "forbidden: this needs a token with the scope invite, such as the peer's invite.token")
-}
-
 function termsOf (
   { role, uses, expires, public: isPublic }: InvitationRequest,
   payer: string | undefined,
-  now: number
+  { clock, rights }: RouteContext
 ): Terms {
   if (isPublic === true) {
+    if (rights.expiresAt !== undefined) throw forbidden('a token that expires cannot create a public invitation')
     if (role !== 'member' && uses === undefined && expires === undefined) return { role: 'reader' }
     throw badRequest('a public invitation is for readers, and has neither a use limit nor an expiry')
   }
   const lifetime = orBadRequest(() => parseDuration(expires ?? '7d'), (reason) => `expires: ${reason}`)
   if (lifetime < 1000 || lifetime > maxLifetime) throw badRequest('expires: must be between 1s and 365d')
-  return { role: role ?? defaultRole(payer), uses: uses ?? 1, expiresAt: Math.ceil((now + lifetime) / 1000) * 1000 }
+  const seconds = Math.min(
+    Math.ceil((clock.now() + lifetime) / 1000),
+    Math.floor((rights.expiresAt ?? Infinity) / 1000)
+  )
+  return { role: role ?? defaultRole(payer), uses: uses ?? 1, expiresAt: seconds * 1000 }
 }
 
 export const invitationRoutes = (
   { issuer, settings, serverAddresses, isEnforced }: InvitationHost
 ): readonly RestRoute[] => [
-  handle(invitationsApi.invitations, () => issuer.unrevoked(), requireInviter),
-  handle(invitationsApi.invitationCreate, async ({ clock }, { body }) => {
+  handle(invitationsApi.invitations, () => issuer.unrevoked()),
+  handle(invitationsApi.invitationCreate, async (context, { body }) => {
     const link = await settings()
-    const terms = termsOf(body, link.payer, clock.now())
+    const terms = termsOf(body, link.payer, context)
     const [forServers, forBrowsers] = [serverAddresses(), link.isRaft === true ? [] : link.addresses]
     if (forServers.length + forBrowsers.length === 0) {
       throw new ApiError(
@@ -62,10 +61,10 @@ export const invitationRoutes = (
       fragment: fragmentWith(forBrowsers),
       isEnforced: isEnforced()
     }
-  }, requireInviter),
+  }),
   handle(invitationsApi.invitationCancel, async (_, { id }) => {
     if (!await issuer.cancel(id)) {
       throw new ApiError(404, 'this peer has no such invitation. See `pinswarm invite --list`')
     }
-  }, requireInviter)
+  })
 ]

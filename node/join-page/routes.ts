@@ -1,5 +1,4 @@
 /** The REST routes that show, enable and disable the join page. */
-import { requireAdmin } from '../../src/api/auth/admin.ts'
 import { joinPageApi } from '../../src/api/definitions/join-page.ts'
 import { ApiError } from '../../src/api/errors.ts'
 import { handle } from '../../src/api/routes/handle.ts'
@@ -30,11 +29,11 @@ export function joinPageRoutes (page: JoinPage, file: ConfigFile, config: () => 
       }
       await page.update()
       return page.state()
-    }, requireAdmin),
+    }),
     handle(joinPageApi.joinPageDisable, async () => {
       await save(undefined)
       await page.update()
       return page.state()
-    }, requireAdmin)
+    })
   ]
 }

@@ -9,7 +9,7 @@ import { TaskGroup } from '../../src/async/task-group.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import { systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
-import { whyNoUploadTokens } from '../../src/config/open-apis.ts'
+import { webPageWarning, whyNoUploadTokens } from '../../src/config/open-apis.ts'
 import type { History } from '../../src/history/history.ts'
 import type { Webhook } from '../../src/history/webhook.ts'
 import { namesIn, settingKeys, settingNames, valuesOf, withSettings } from '../../src/settings/settings.ts'
@@ -98,6 +98,7 @@ export const settingsHost = (
       ),
       needs_restart: waiting,
       requires_login: config().api.restapi?.basicAuthCredentials !== null,
+      web_page_warning: webPageWarning(config()),
       cluster_name: config().consensus.raft === undefined ? config().consensus.crdt.clusterName : undefined,
       store: config().ipfsConnector.kind === 'helia' ? 'helia' : 'kubo',
       storage_used: storage && Number(storage.repoSize),

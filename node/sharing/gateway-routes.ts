@@ -1,5 +1,4 @@
 /** The REST routes that describe the gateway, and turn it on and off. */
-import { requireAdmin } from '../../src/api/auth/admin.ts'
 import { gatewayApi } from '../../src/api/definitions/gateway.ts'
 import { ApiError } from '../../src/api/errors.ts'
 import { handle } from '../../src/api/routes/handle.ts'
@@ -59,10 +58,10 @@ export function gatewayRoutes ({ gateway, links, exposure, file, config }: Gatew
       await gateway.update().catch((cause: unknown) => {
         throw new ApiError(409, errorText(cause), { cause })
       })
-    }, requireAdmin),
+    }),
     handle(gatewayApi.gatewayDisable, async () => {
       await save(undefined)
       await gateway.update()
-    }, requireAdmin)
+    })
   ]
 }

@@ -1,8 +1,10 @@
 /** The REST API of a peer. */
 import type { Cluster } from '../cluster/cluster.ts'
 import type { JsonObject } from '../encoding/go/json.ts'
+import { localRights } from './auth/rights.ts'
 import { clusterOf } from './auth/token-gate.ts'
 import { allRoutes, uploadScopes } from './definitions/all.ts'
+import type { Definition } from './definitions/definition.ts'
 import type { Endpoint } from './definitions/operations.ts'
 import { type ApiResponse, failureWith } from './http/response.ts'
 import { createRouter } from './router.ts'
@@ -55,6 +57,12 @@ export const endpoints: readonly Endpoint[] = [
   ['POST', '/token', 'token']
 ]
 
+/** Adds the access rules of its definition to a route. */
+function guarded ([method, path, handler, operation]: RestRoute): Route<RouteContext> {
+  const { scopes, needs }: Pick<Definition, 'scopes' | 'needs'> = allRoutes[operation]
+  return [method, path, handler, scopes, uploadScopes[operation], needs]
+}
+
 export function createApi (cluster: Cluster, { invitation, describe, routes = [], ...options }: ApiOptions = {}): Api {
   let description: JsonObject | undefined
   const openApi = describe === undefined
@@ -63,9 +71,7 @@ export function createApi (cluster: Cluster, { invitation, describe, routes = []
       description ??= describe([...endpoints, ...routes.map(endpointOf)], { isSecured: options.login !== undefined })
   return createService({
     ...options,
-    routes: [...restRoutes, ...routes].map((
-      [method, path, handler, operation]
-    ): Route<RouteContext> => [method, path, handler, allRoutes[operation].scopes, uploadScopes[operation]]),
+    routes: [...restRoutes, ...routes].map(guarded),
     context: (parts) => ({
       ...parts,
       cluster: clusterOf(cluster, options.tokens, parts.grant),
@@ -102,5 +108,6 @@ export function createLocalApi (
     problem: failureWith,
     notFound: (method, path) => notInTabs(404, `${method} ${path}`)
   })
-  return { close, fetch: async (request) => await route(request, { isAuthenticated: false, grant: undefined }) }
+  const access = { isAuthenticated: false, grant: undefined, rights: localRights, isStillAuthorized: async () => true }
+  return { close, fetch: async (request) => await route(request, access) }
 }

@@ -27,7 +27,7 @@ export interface RouterComponents<C> {
 }
 
 /** What the sender of a request may do. */
-export interface Access<C> extends Pick<RequestParts, 'isAuthenticated' | 'grant'> {
+export interface Access<C> extends Pick<RequestParts, 'isAuthenticated' | 'grant' | 'rights' | 'isStillAuthorized'> {
   /** Returns the error response if the sender may not use the route. */
   readonly refusal?: ((route: Route<C>) => ApiResponse | undefined) | undefined
 }
@@ -73,7 +73,7 @@ export function createRouter<C> (
     close: () => {
       closing.abort()
     },
-    route: async (request, { isAuthenticated, grant, refusal }) => {
+    route: async (request, { refusal, ...access }) => {
       const { path, search } = splitUrl(request.url)
       if (path.length > 1 && path.endsWith('/')) {
         const location = path.replaceAll(/\/{2,}/g, '/').replace(/\/$/, '') + search
@@ -98,8 +98,7 @@ export function createRouter<C> (
             clock,
             closing: closing.signal,
             request,
-            isAuthenticated,
-            grant,
+            ...access,
             query: new URLSearchParams(search),
             param: (name) => decodeSegment(params[name] ?? '', name === 'path' && /^\/(?:ipfs|names)\//.test(path))
           })

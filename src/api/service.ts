@@ -5,9 +5,10 @@
 import type { Clock, Logger } from '../component.ts'
 import { systemClock } from '../component.ts'
 import type { Caller, Login } from './auth/auth.ts'
+import { rightsOf, whyRefused } from './auth/rights.ts'
 import { hasScope, isUploadToken } from './auth/scopes.ts'
 import type { TokenGate } from './auth/token-gate.ts'
-import { type Grant, isScopedToken, uploadPrefix } from './auth/tokens.ts'
+import { isScopedToken } from './auth/tokens.ts'
 import { withoutDetails } from './auth/upload-errors.ts'
 import type { CorsOptions } from './http/cors.ts'
 import { createCors } from './http/cors.ts'
@@ -48,6 +49,8 @@ export interface ServiceComponents<C> extends ServiceOptions {
   readonly pages?: Pages | undefined
   /** Formats error responses. Defaults to the REST API's `{"code","message"}`. */
   readonly problem?: Problem | undefined
+  /** The `aud` claim of the JWTs that this API issues. @default none */
+  readonly audience?: string | undefined
 }
 
 export interface Api {
@@ -62,17 +65,8 @@ export interface Api {
   readonly close: () => void
 }
 
-/** Returns the reason why a token may not use a route, or undefined if it may. */
-function whyRefused<C> (grant: Grant, [, , , scopes = ['admin'], uploadScopes]: Route<C>): string | undefined {
-  const needed = isUploadToken(grant) ? uploadScopes : scopes
-  if (needed === undefined) {
-    return `an upload token cannot use this route or read by CID. Publish and read by name, below "${
-      uploadPrefix(grant)
-    }", or use another token`
-  }
-  const missing = needed.filter((scope) => !hasScope(grant, scope))
-  return missing.length > 0 ? `this token lacks the scope ${missing.join(', ')}` : undefined
-}
+const crossOriginRefusal = 'cors_allowed_origins and cors_allowed_methods do not allow this cross-origin request'
+const privateNote = '. This API has no credentials, so add the exact origin of the page there'
 
 export function createService<C> (
   {
@@ -80,6 +74,7 @@ export function createService<C> (
     context,
     pages,
     problem = failureWith,
+    audience,
     cors: corsOptions,
     headers = {},
     login,
@@ -89,7 +84,7 @@ export function createService<C> (
   }: ServiceComponents<C>
 ): Api {
   const cors = createCors(corsOptions)
-  const auth = login?.(problem, { tokens, clock })
+  const auth = login?.(problem, { tokens, clock, audience })
   const extra: HeaderList = Object.entries(headers).flatMap(([name, values]) =>
     values.map((value) => [name, value] as const)
   )
@@ -103,11 +98,14 @@ export function createService<C> (
         extra
       )
     }
+    const rights = await rightsOf(request, { user, grant }, async (text) => await tokens?.check(text, clock.now()))
     const response = await router.route(request, {
       isAuthenticated: user !== undefined || (grant !== undefined && hasScope(grant, 'admin')),
       grant,
-      refusal: (found) => {
-        const reason = grant && whyRefused(grant, found)
+      rights,
+      isStillAuthorized: async () => !(await auth?.check(request, path) instanceof ApiResponse),
+      refusal: ([, , , scopes = ['admin'], uploadScopes, needs]) => {
+        const reason = whyRefused({ scopes, uploadScopes, needs }, grant, rights)
         return reason === undefined ? undefined : problem(403, `forbidden: ${reason}`)
       }
     })
@@ -129,10 +127,9 @@ export function createService<C> (
       const preflight = cors.preflight(request)
       if (preflight !== undefined) return new ApiResponse({ status: 204, headers: preflight })
       const response = cors.isForbidden(request)
-        ? problem(
-          403,
-          'forbidden: cors_allowed_origins and cors_allowed_methods do not allow this cross-origin request'
-        ).with(extra)
+        ? problem(403, `forbidden: ${crossOriginRefusal}${corsOptions?.isPrivate === true ? privateNote : ''}`).with(
+          extra
+        )
         : await route(request, path, checked)
       return response.with(cors.headers(request))
     }

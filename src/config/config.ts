@@ -49,7 +49,7 @@ const defaultsIn = <G extends GroupName>(name: G): GroupValues<G> =>
  * Go implementation's listeners.
  */
 function defaultCluster (ipfs: 'ipfshttp' | 'helia'): ClusterConfig {
-  const defaults = defaultsOf(clusterSchema)
+  const defaults = { ...defaultsOf(clusterSchema), allowedApiHosts: [] }
   return ipfs === 'helia'
     ? { ...defaults, listenMultiaddress: [...defaults.listenMultiaddress, ...browserListen] }
     : defaults

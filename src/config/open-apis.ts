@@ -1,4 +1,4 @@
-/** Warnings about APIs that other machines can use without credentials. */
+/** Warnings about APIs that other machines or web pages can use without credentials. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { isLoopback } from '../transport/addresses.ts'
 import type { Config } from './config.ts'
@@ -39,6 +39,20 @@ export function warnAboutOpenApis (api: Config['api'], findings: Findings): void
     const risk = `anyone who reaches ${exposed.join(' or ')} can pin and unpin`
     findings.warn(key, ` opens the API to other machines without credentials: ${risk}. ${remedy}`)
   }
+}
+
+/** Returns a warning if `cluster.allowed_api_hosts` is missing, and would keep web pages from reading an API. */
+export function webPageWarning ({ cluster, api: { restapi, pinsvcapi, ipfsproxy } }: Config): string | undefined {
+  if (cluster.allowedApiHosts !== undefined) return undefined
+  const isOpen = [restapi, pinsvcapi].some((api) =>
+    api?.basicAuthCredentials === null
+    && api.httpListenMultiaddress.some((address) =>
+      isLoopback(address) || (isExposed(address) && api.corsAllowedOrigins.includes('*'))
+    )
+  )
+  return isOpen || ipfsproxy?.listenMultiaddress.some(isLoopback) === true
+    ? 'An API without credentials lets the web pages that you open see your files. To close it, add "allowed_api_hosts": [] to the section "cluster" of service.json, and restart'
+    : undefined
 }
 
 /** Returns why the users of a web app could avoid the limits of their upload tokens, or undefined if they cannot. */

@@ -56,6 +56,7 @@ export const settingsJson = object({
   needs_restart: listOf(text.about('a key that has changed in service.json, and takes effect after a restart')),
   is_admin: boolean.about('whether the credentials of this request may change settings'),
   requires_login: boolean.about('whether the REST API requires credentials'),
+  web_page_warning: optional(text).about('present if web pages can read an API. It names the remedy'),
   cluster_name: optional(text).about('absent with Raft, and up to pinswarm 0.3.0'),
   store: choice(['helia', 'kubo']).about('`helia` is the embedded store'),
   storage_used: optional(integer).about('in bytes, with the bin and garbage'),

@@ -60,6 +60,7 @@ describe('service.json', () => {
 
   test('writes default sections with the same keys, order and values as the Go implementation', () => {
     const defaults = fresh()
+    const { peer_addresses: addresses, ...first } = goCrdt.cluster
     for (const name of [
       'cluster',
       'consensus',
@@ -71,7 +72,9 @@ describe('service.json', () => {
       'observations',
       'api'
     ]) {
-      const expected = name === 'cluster' ? { ...goCrdt.cluster, peername: 'alpha' } : go[name]
+      const expected = name === 'cluster'
+        ? { ...first, peername: 'alpha', allowed_api_hosts: [], peer_addresses: addresses }
+        : go[name]
       expect(JSON.stringify(defaults[name]), name).toBe(JSON.stringify(expected))
     }
     expect(Object.keys(defaults)).toEqual(Object.keys(goCrdt))

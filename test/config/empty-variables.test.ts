@@ -82,6 +82,7 @@ test('empty list and map variables clear the value and warn that it differs from
 
 test('empty variables turn off the listeners and the third parties of the public IPFS node', () => {
   const { written } = read(withHelia, Object.fromEntries(pinswarmOnly.emptied.map((variable) => [variable, ''])))
+  expect(written['cluster']).toMatchObject({ allowed_api_hosts: [] })
   expect(written['ipfs_connector']).toMatchObject({
     helia: { listen_multiaddress: [], bootstrap: [], delegated_routers: [], fallback_gateways: [] }
   })

@@ -6,6 +6,7 @@ import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { type Folder, folderAt } from '../../node/folder/folder.ts'
+import { readLocalToken } from '../../node/folder/local-tokens.ts'
 import { exists, setUpFolder, type SetupOptions } from '../../node/folder/setup.ts'
 import { createNodePeer, type NodePeer } from '../../node/peer.ts'
 import { clientOf } from '../../src/api/client/client-of.ts'
@@ -34,7 +35,8 @@ async function run (folder: Folder, through: readonly NodePeer[] = []) {
   await peer.start()
   await peer.ready()
   const port = peer.restAddresses()[0]?.split('/')[4] ?? ''
-  const api = clientOf(memberListApi, new JsonClient({ url: `http://127.0.0.1:${port}` }))
+  const credentials = { token: await readLocalToken(folder, 'admin') ?? '' }
+  const api = clientOf(memberListApi, new JsonClient({ url: `http://127.0.0.1:${port}`, credentials }))
   return Object.assign(peer, { folder, api, id: peer.peerId.toString() })
 }
 type Server = Awaited<ReturnType<typeof run>>

@@ -218,10 +218,12 @@ it('starts and stops the gateway while it runs, and closes the API to its pages 
   const configure = (gateway: JsonObject) =>
     peer.reconfigure(readConfig({ ...encodeConfig(peer.config), gateway }, {}, { peername: 'a' }).config)
   const allowedOrigin = async (): Promise<string | null> =>
-    (await fetch(`${apiOf(peer)}/health`, { headers: { origin: 'null' } })).headers.get('access-control-allow-origin')
+    (await fetch(`${apiOf(peer)}/health`, { headers: { origin: 'http://localhost' } })).headers.get(
+      'access-control-allow-origin'
+    )
   expect((await fetch(`${apiOf(peer)}/sharing/gateway`, { method: 'DELETE' })).status).toBe(403)
   expect(configure({ listen_multiaddress: anyPort, serve: 'all' }).waiting).toEqual(['gateway'])
-  expect(await allowedOrigin()).toBe('*')
+  expect(await allowedOrigin()).toBe('http://localhost')
 
   configure({ listen_multiaddress: anyPort })
   expect(await allowedOrigin()).toBeNull()

@@ -63,11 +63,11 @@ it('relays shared content from its holder without storing it, until it is unshar
 
   const allowedOrigin = async (address = ''): Promise<string | null> => {
     const { port } = /(?<port>\d+)$/.exec(multiaddr(address).toString())?.groups ?? {}
-    const response = await fetch(`http://127.0.0.1:${port}/health`, { headers: { origin: 'null' } })
+    const response = await fetch(`http://127.0.0.1:${port}/health`, { headers: { origin: 'http://localhost' } })
     return response.headers.get('access-control-allow-origin')
   }
   const apis = [holder.restAddresses()[0], relay.restAddresses()[0], relay.pinsvcAddresses()[0]]
-  expect(await Promise.all(apis.map(allowedOrigin))).toEqual(['*', null, null])
+  expect(await Promise.all(apis.map(allowedOrigin))).toEqual(['http://localhost', null, null])
 
   await vi.waitFor(async () => expect((await ctl(holder, 'share')).out).toContain(root), 30_000)
   expect((await ctl(holder, 'unshare', root)).out).toBe(`${root} is no longer shared\n`)
@@ -127,7 +127,7 @@ it('lets only a token with the scope `share` set the mark', async () => {
     async () => ana.pinSet?.([one], { metadata: mark })
   ]
   for (const attempt of attempts) await expect(attempt()).rejects.toThrow('needs the scope share')
-  await scopedCluster(peer, { owner: 'bo', scopes: ['pin', 'share'] }).pin(one, { metadata: mark })
+  await scopedCluster(peer, { owner: 'bo', scopes: ['read', 'pin', 'share'] }).pin(one, { metadata: mark })
   // A request that keeps the mark of a shared pin publishes nothing new.
   expect((await ana.pin(one, { name: 'renamed', metadata: mark })).metadata).toMatchObject(mark)
   await peer.pin(one, { metadata: mark })

@@ -1,4 +1,5 @@
 /** `ipfs-cluster-service daemon`: runs the peer of a folder. */
+import { webPageWarning } from '../../../src/config/open-apis.ts'
 import { parsePeers } from '../../folder/setup.ts'
 import type { Values } from '../cli/flags.ts'
 import { invocation } from '../invocation.ts'
@@ -24,6 +25,10 @@ export async function daemon (context: ServiceContext, flags: DaemonFlags): Prom
     leave: flags.leave,
     stats: flags.stats,
     tracing: flags.tracing,
-    resync: flags.resync
+    resync: flags.resync,
+    onReady: ({ config }) => {
+      const warning = webPageWarning(config)
+      if (warning !== undefined) log.warn(warning)
+    }
   })
 }

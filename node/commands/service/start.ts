@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { errorText, systemClock } from '../../../src/component.ts'
 import type { Config } from '../../../src/config/config.ts'
+import { webPageWarning } from '../../../src/config/open-apis.ts'
 import { JoinFailedError } from '../../../src/consensus/raft/errors.ts'
 import { printable } from '../../../src/encoding/printable.ts'
 import { version } from '../../../src/version.ts'
@@ -90,6 +91,7 @@ function readyBlock (
   const isTerminal = columns !== undefined
   const prose = (lines: readonly string[]): readonly string[] =>
     isTerminal ? wrapLine(lines.join(' '), columns - labelWidth - 2) : lines
+  const warning = webPageWarning(peer.config)
   const rows: ReadonlyArray<readonly [string, readonly string[]]> = [
     [isTerminal ? 'Machine' : 'Peer', prose([`${peer.peerId.toString()} (${peer.name})`])],
     ['Cluster', [consensus.crdt.clusterName]],
@@ -105,7 +107,8 @@ function readyBlock (
     ['Storage limit', isTerminal || limit.length === 0 ? limit : [limit.join(' ')]],
     ['Folder', [folder]],
     ['Add a file', peer.config.cluster.followerMode ? [] : [`${pinswarm} add FILE`]],
-    [isTerminal ? 'Add a machine' : 'A second peer', [`${pinswarm} invite`]]
+    [isTerminal ? 'Add a machine' : 'A second peer', [`${pinswarm} invite`]],
+    ['Warning', warning === undefined ? [] : prose([`${warning}.`])]
   ]
   return [
     '',

@@ -11,6 +11,9 @@ import type { Grant } from './tokens.ts'
 /** Maps user names to passwords. */
 export type Credentials = Readonly<Record<string, string>>
 
+/** Marks the JWTs of the Pinning Service API, which other APIs refuse. kubo stores them, so they cannot expire. */
+export const pinsvcAudience = 'pinsvcapi'
+
 const realm = 'realm="Restricted IPFS Cluster API"'
 const algorithms = ['HS256', 'HS384', 'HS512'] as const
 const encoder = new TextEncoder()
@@ -42,78 +45,86 @@ export interface Auth {
 /** Creates the authenticator of an API, which passes in its error format and its scoped tokens. */
 export type Login = (
   problem: Problem,
-  options: { readonly tokens?: TokenGate | undefined, readonly clock: Clock }
+  options: { readonly tokens?: TokenGate | undefined, readonly clock: Clock, readonly audience?: string | undefined }
 ) => Auth
 
 /**
  * Creates an authenticator that accepts the given credentials and the tokens issued for them. If `given` is a function,
  * it is called on each request, so the credentials can change at run time.
  */
-export const loginWith = (given: Credentials | (() => Credentials)): Login => (problem, { tokens, clock }) => {
-  const unauthorized = (message: string, challenges: readonly string[]): ApiResponse =>
-    problem(
-      401,
-      `unauthorized: ${message}`,
-      challenges.map((challenge) => ['Www-Authenticate', challenge] as const) satisfies HeaderList
-    )
+export const loginWith =
+  (given: Credentials | (() => Credentials)): Login => (problem, { tokens, clock, audience }) => {
+    const unauthorized = (message: string, challenges: readonly string[]): ApiResponse =>
+      problem(
+        401,
+        `unauthorized: ${message}`,
+        challenges.map((challenge) => ['Www-Authenticate', challenge] as const) satisfies HeaderList
+      )
 
-  const passwordOf = (user: string): string => {
-    const credentials = typeof given === 'function' ? given() : given
-    return Object.hasOwn(credentials, user) ? credentials[user] ?? '' : ''
-  }
-
-  /**
-   * Checks HTTP Basic credentials. A scoped token is also accepted as the user name or as the password, because some
-   * clients, such as ipfs-cluster-ctl, support only Basic authentication.
-   */
-  const basic = async (encoded: string): Promise<Caller | undefined> => {
-    let text: string
-    try {
-      text = new TextDecoder().decode(base64pad.baseDecode(encoded))
-    } catch {
-      return undefined
+    const passwordOf = (user: string): string => {
+      const credentials = typeof given === 'function' ? given() : given
+      return Object.hasOwn(credentials, user) ? credentials[user] ?? '' : ''
     }
-    const colon = text.indexOf(':')
-    const [user, password] = [text.slice(0, Math.max(0, colon)), text.slice(colon + 1)]
-    const grant = await tokens?.check(password, clock.now()) ?? await tokens?.check(user, clock.now())
-    if (grant !== undefined) return { grant }
-    const known = passwordOf(user)
-    return await timingSafeEqual(password, known) && user !== '' && known !== '' ? { user } : undefined
-  }
 
-  const bearerUser = async (token: string): Promise<string | undefined> => {
-    try {
-      const { header, payload } = decode(token)
-      const algorithm = algorithms.find((known) => known === header.alg)
-      const user = payload.iss
-      if (algorithm === undefined || typeof user !== 'string' || user === '') return undefined
-      // If the user is unknown, still verify the token, using a random key. The response time then does not reveal
-      // which users exist.
-      await verify(token, passwordOf(user) || crypto.randomUUID(), algorithm)
-      return user
-    } catch {
-      return undefined
+    /**
+     * Checks HTTP Basic credentials. A scoped token is also accepted as the user name or as the password, because some
+     * clients, such as ipfs-cluster-ctl, support only Basic authentication.
+     */
+    const basic = async (encoded: string): Promise<Caller | undefined> => {
+      let text: string
+      try {
+        text = new TextDecoder().decode(base64pad.baseDecode(encoded))
+      } catch {
+        return undefined
+      }
+      const colon = text.indexOf(':')
+      const [user, password] = [text.slice(0, Math.max(0, colon)), text.slice(colon + 1)]
+      const grant = await tokens?.check(password, clock.now()) ?? await tokens?.check(user, clock.now())
+      if (grant !== undefined) return { grant }
+      const known = passwordOf(user)
+      return await timingSafeEqual(password, known) && user !== '' && known !== '' ? { user } : undefined
+    }
+
+    const bearerUser = async (token: string): Promise<string | undefined> => {
+      try {
+        const { header, payload } = decode(token)
+        const algorithm = algorithms.find((known) => known === header.alg)
+        const user = payload.iss
+        if (algorithm === undefined || typeof user !== 'string' || user === '') return undefined
+        // Other audiences are ignored, as in Go, so that a program can still sign its own tokens.
+        if (payload.aud === pinsvcAudience && audience !== pinsvcAudience) return undefined
+        // If the user is unknown, still verify the token, using a random key. The response time then does not reveal
+        // which users exist.
+        await verify(token, passwordOf(user) || crypto.randomUUID(), algorithm)
+        return user
+      } catch {
+        return undefined
+      }
+    }
+
+    return {
+      check: async (request, path) => {
+        if (
+          request.method === 'OPTIONS' || (request.method === 'GET' && (path === '/health' || path === '/health/ready'))
+        ) return {}
+        const header = request.headers.get('authorization') ?? ''
+        const [, scheme = '', value = ''] = /^(\S+)\s+(.*)$/.exec(header) ?? []
+        if (scheme.toLowerCase() === 'bearer') {
+          const grant = await tokens?.check(value.trim(), clock.now())
+          if (grant !== undefined) return { grant }
+          const user = await bearerUser(value.trim())
+          return user === undefined
+            ? unauthorized('invalid token', [`Bearer ${realm}, error="invalid_token"`])
+            : { user }
+        }
+        if (scheme.toLowerCase() === 'basic') {
+          return await basic(value.trim()) ?? unauthorized('access denied', [`Basic ${realm}`])
+        }
+        return unauthorized('no auth provided', [`Bearer ${realm}`, `Basic ${realm}`])
+      },
+      token: async (user) =>
+        json({
+          token: await sign({ iss: user, ...audience !== undefined && { aud: audience } }, passwordOf(user), 'HS256')
+        })
     }
   }
-
-  return {
-    check: async (request, path) => {
-      if (
-        request.method === 'OPTIONS' || (request.method === 'GET' && (path === '/health' || path === '/health/ready'))
-      ) return {}
-      const header = request.headers.get('authorization') ?? ''
-      const [, scheme = '', value = ''] = /^(\S+)\s+(.*)$/.exec(header) ?? []
-      if (scheme.toLowerCase() === 'bearer') {
-        const grant = await tokens?.check(value.trim(), clock.now())
-        if (grant !== undefined) return { grant }
-        const user = await bearerUser(value.trim())
-        return user === undefined ? unauthorized('invalid token', [`Bearer ${realm}, error="invalid_token"`]) : { user }
-      }
-      if (scheme.toLowerCase() === 'basic') {
-        return await basic(value.trim()) ?? unauthorized('access denied', [`Basic ${realm}`])
-      }
-      return unauthorized('no auth provided', [`Bearer ${realm}`, `Basic ${realm}`])
-    },
-    token: async (user) => json({ token: await sign({ iss: user }, passwordOf(user), 'HS256') })
-  }
-}

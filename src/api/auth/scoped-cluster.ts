@@ -1,7 +1,4 @@
-/**
- * A view of the cluster restricted by a scoped token. Enforces the name prefix, owner, quota and `share` scope on every pin and unpin,
- * for all APIs.
- */
+/** A view of the cluster that enforces a token's name prefix, owner, quota and right to share, on all APIs. */
 import type { CID } from 'multiformats/cid'
 import type { Added } from '../../adder/adder.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -9,15 +6,69 @@ import { replacing } from '../../collections/override-methods.ts'
 import type { AbortOptions } from '../../component.ts'
 import { recordKey, versionPrefix } from '../../names/syntax.ts'
 import type { EditOptions, PinEdit } from '../../pin/editing.ts'
+import type { PinSummary } from '../../pin/pin-info.ts'
 import type { Pin, PinOptions } from '../../pin/pin.ts'
 import { isShared, shareKey, unshared } from '../../pin/sharing.ts'
 import { forbidden } from '../errors.ts'
 import { quotaOf } from './quota.ts'
 import { scopedNames } from './scoped-names.ts'
 import { hasScope, isUploadToken } from './scopes.ts'
+import { type ContentSource, requireSharing } from './sharing.ts'
 import type { Grant } from './tokens.ts'
 import { ownerKey } from './tokens.ts'
 import { uploadNames } from './upload-names.ts'
+
+/** The members that change nothing. Their routes need the scope `read`, and a name prefix does not apply to reads. */
+type Reads =
+  | 'peerId'
+  | 'id'
+  | 'version'
+  | 'peers'
+  | 'members'
+  | 'draining'
+  | 'removedPins'
+  | 'pinGet'
+  | 'pinLine'
+  | 'pins'
+  | 'pinLines'
+  | 'pinCount'
+  | 'settled'
+  | 'status'
+  | 'statusAll'
+  | 'statusLines'
+  | 'retained'
+  | 'content'
+  | 'block'
+  | 'graph'
+  | 'alerts'
+  | 'sync'
+  | 'lacking'
+  | 'storage'
+  | 'repoStat'
+  | 'peerStorage'
+  | 'bandwidth'
+  | 'metricNames'
+  | 'metrics'
+  | 'addEventListener'
+  | 'removeEventListener'
+
+/** The members whose routes need the scope `admin`, and that a name prefix or a quota does not limit. */
+type Administration =
+  | 'peerAdd'
+  | 'peerRemove'
+  | 'join'
+  | 'pinErase'
+  | 'orphanedPins'
+  | 'recovery'
+  | 'release'
+  | 'repoGc'
+  | 'repoGcParts'
+  | 'verify'
+
+/** Every other member needs a rule here, so a new one does not compile without a decision. */
+type Rules = { readonly [Name in Exclude<keyof Cluster, Reads | Administration>]: Cluster[Name] }
+
+type Described = Pick<PinSummary, 'name' | 'metadata' | 'origins'>
 
 /** Throws a 403 error if a token is limited to pins with other names. */
 export function checkNamePrefix (grant: Grant | undefined, pinName: string): void {
@@ -54,11 +105,26 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     const pin = namePrefix === undefined ? undefined : await existing(cid, signal)
     if (pin !== undefined) checkName(pin.name)
   }
-  const checkMetadata = ({ metadata }: Pick<PinEdit, 'metadata'>): void => {
+  const checkMetadata = ({ metadata }: Pick<PinEdit, 'metadata'>, source: ContentSource = 'stored'): void => {
     if (metadata?.[recordKey] !== undefined) requireAdminForVersions()
-    if (!hasScope(grant, 'share') && typeof metadata?.[shareKey] === 'string') {
-      throw forbidden('sharing a pin needs the scope share')
+    if (typeof metadata?.[shareKey] === 'string') requireSharing(grant, source)
+  }
+  const mayRead = hasScope(grant, 'read')
+  /** Removes what a result has taken from the pin of another owner, unless the token may read that pin. */
+  const hiding = <T extends Described>(result: T, source: Described | undefined): T =>
+    mayRead || source === undefined || source.metadata[ownerKey] === owner ? result : {
+      ...result,
+      name: result.name === source.name ? '' : result.name,
+      metadata: Object.fromEntries(
+        Object.entries(result.metadata).filter(([key, value]) => value !== source.metadata[key])
+      ),
+      origins: []
     }
+  const visible = <T extends Described>(result: T): T => hiding(result, result)
+  /** Runs a request that may copy from the pin of a CID. */
+  const copying = async (cid: CID | undefined, { signal }: AbortOptions, make: () => Promise<Pin>): Promise<Pin> => {
+    const source = mayRead || cid === undefined ? undefined : await existing(cid, signal)
+    return hiding(await make(), source)
   }
   const assertPathsAllowed = (): void => {
     if (namePrefix !== undefined) {
@@ -113,7 +179,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   }
   async function* add (...[entries, options]: Parameters<Cluster['add']>): AsyncGenerator<Added> {
     checkNewName(options.pin.name)
-    checkMetadata(options.pin)
+    checkMetadata(options.pin, options.format === 'car' ? 'stored' : 'uploaded')
     // Reserve quota for one pin now, so that the request fails before the upload if the quota is full. The actual
     // number of pins is known only after the upload.
     const reservation = maxPins === undefined || options.noPin === true
@@ -125,7 +191,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       pinned = cids[0]
     }
     try {
-      const onExisting = hasScope(grant, 'read') ? options.onExisting : undefined
+      const onExisting = mayRead ? options.onExisting : undefined
       yield* cluster.add(entries, { ...options, pin: owned(options.pin), beforePins, restrict, onExisting })
     } finally {
       reservation?.release(pinned)
@@ -141,7 +207,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   })
   const [pinSet, pinRestore] = [cluster.pinSet?.bind(cluster), cluster.pinRestore?.bind(cluster)]
 
-  return replacing(cluster, {
+  const { backup } = cluster
+  const rules: Rules = {
     names: cluster.names
       && (isUploadToken(grant) ? uploadNames(cluster.names, grant) : scopedNames(cluster, cluster.names, grant)),
     pinSet: pinSet && ((pins, edit, options = {}) => {
@@ -168,27 +235,42 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       // copies.
       if (!isUpdate || name !== '') checkNewName(name)
       await checkExisting(cid, abort.signal)
-      // Any token may keep the mark of a pin that is already shared.
+      // Any token may keep the mark of a pin that is already shared, unless it would then cover more blocks.
       const before = isShared({ cid, metadata: options.metadata ?? null }) && await existing(cid, abort.signal)
-      if (!before || !isShared(before)) checkMetadata(options)
+      const keepsMark = before && isShared(before) && (before.mode === 'recursive' || options.mode === 'direct')
+      checkMetadata(keepsMark ? { metadata: unshared(options.metadata ?? {}) } : options)
       const wanted = isUpdate ? await updating(options, abort) : options
-      return await reserved(cid, async () => await cluster.pin(cid, owned(wanted), abort))
+      const make = async (): Promise<Pin> => await cluster.pin(cid, owned(wanted), abort)
+      return await copying(pinUpdate ?? cid, abort, async () => await reserved(cid, make))
     },
     pinPath: async (path, options = {}, abort = {}) => {
       assertPathsAllowed()
       checkNewName(options.name)
       checkMetadata(options)
       const wanted = await updating(options, abort)
-      return await reserved(undefined, async () => await cluster.pinPath(path, owned(wanted), abort))
+      const make = async (): Promise<Pin> => await cluster.pinPath(path, owned(wanted), abort)
+      return await copying(options.pinUpdate, abort, async () => await reserved(undefined, make))
     },
     unpin: async (cid, options = {}) => {
       await checkExisting(cid, options.signal)
-      return await cluster.unpin(cid, options)
+      return visible(await cluster.unpin(cid, options))
     },
     unpinPath: async (path, options) => {
       assertPathsAllowed()
-      return await cluster.unpinPath(path, options)
+      return visible(await cluster.unpinPath(path, options))
     },
-    add
-  })
+    add,
+    recover: async (cid, options) => visible(await cluster.recover(cid, options)),
+    async *recoverAll (options) {
+      for await (const info of cluster.recoverAll(options)) if (mayRead || info.metadata[ownerKey] === owner) yield info
+    },
+    backup: backup && {
+      block: backup.block,
+      pinImport: async (request, options) => {
+        if (namePrefix === undefined && maxPins === undefined) return await backup.pinImport(request, options)
+        throw forbidden('a token with a name prefix or a quota cannot restore a backup')
+      }
+    }
+  }
+  return replacing(cluster, rules)
 }

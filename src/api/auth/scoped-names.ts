@@ -5,6 +5,7 @@ import { parseName, sitePrefix } from '../../names/syntax.ts'
 import { ApiError, forbidden } from '../errors.ts'
 import { quotaOf } from './quota.ts'
 import { hasScope, type Scope } from './scopes.ts'
+import { requireSharing } from './sharing.ts'
 import { type Grant, ownerKey } from './tokens.ts'
 
 export function scopedNames (cluster: Cluster, names: Names, grant: Grant): Names {
@@ -32,9 +33,9 @@ export function scopedNames (cluster: Cluster, names: Names, grant: Grant): Name
     unshare: async (name, options) => await names.unshare(allowed(name), options),
     publish: async (given, source, options = {}) => {
       const name = allowed(given)
-      if (options.share === true) requireScope('share', 'sharing a name')
-      // With `share`, these sources would let the token read stored content through the gateway.
-      if (source.kind === 'path' || source.kind === 'edit') requireScope('read', 'publishing a CID or an edit')
+      const content = source.kind === 'path' || source.kind === 'edit' ? 'stored' : 'uploaded'
+      if (content === 'stored') requireScope('read', 'publishing a CID or an edit')
+      if (options.share === true) requireSharing(grant, content)
       const reservation = maxPins === undefined ? undefined : await quotaOf(cluster).reserve(owner, maxPins, undefined)
       try {
         return await names.publish(name, source, {

@@ -7,6 +7,9 @@ export const scopes = ['read', 'pin', 'unpin', 'share', 'invite', 'admin', 'publ
 export type Scope = typeof scopes[number]
 export const isScope = (text: unknown): text is Scope => scopes.some((scope) => scope === text)
 
+/** A right that a caller must prove even on an API without credentials. `invite` gives access to the cluster secret. */
+export type Right = 'admin' | 'invite'
+
 interface Scoped {
   readonly scopes: readonly Scope[]
 }

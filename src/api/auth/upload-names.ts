@@ -4,7 +4,7 @@ import { CodedError } from '../../error-codes.ts'
 import type { Names, PublishOptions } from '../../names/names.ts'
 import { parseName } from '../../names/syntax.ts'
 import { badRequest, forbidden } from '../errors.ts'
-import { hasScope } from './scopes.ts'
+import { requireSharing } from './sharing.ts'
 import { type Grant, ownerKey, uploadPrefix } from './tokens.ts'
 
 const [maxEntries, maxDepth, maxPathLength] = [1000, 16, 1024]
@@ -55,7 +55,7 @@ export function uploadNames (names: Names, grant: Grant): Names {
       if (source.kind !== 'file' && source.kind !== 'folder') {
         throw forbidden('an upload token cannot publish a CID or an edit. Upload the whole file or folder')
       }
-      if (share === true && !hasScope(grant, 'share')) throw forbidden('sharing a name needs the scope share')
+      if (share === true) requireSharing(grant, 'uploaded')
       requireDefaults(options)
       return await names.publish(
         name,

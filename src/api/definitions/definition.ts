@@ -7,7 +7,7 @@ import { asText } from '../../encoding/go/json.ts'
 import type { AnyCodec, Codec, Infer, Shape } from '../../encoding/json-codec.ts'
 import { codec, optional } from '../../encoding/json-codec.ts'
 import { DecodeError } from '../../errors.ts'
-import type { Scope } from '../auth/scopes.ts'
+import type { Right, Scope } from '../auth/scopes.ts'
 import type { Operation } from '../openapi/operation.ts'
 import { goBoolean } from '../openapi/parameters.ts'
 
@@ -21,7 +21,9 @@ export interface RouteDoc extends Partial<Omit<Operation, 'body' | 'scopes'>> {
   readonly bodyType?: string
 }
 
-interface Schemas {
+interface Options {
+  /** The right that every caller must prove, also on an API without credentials. */
+  readonly needs?: Right | undefined
   /** Each codec decodes a string. Other parameters are ignored. */
   readonly query?: Readonly<Record<string, AnyCodec>>
   readonly body?: AnyCodec
@@ -35,7 +37,7 @@ interface Schemas {
   readonly noStore?: true
 }
 
-export interface Definition extends Schemas {
+export interface Definition extends Options {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'DELETE'
   /** `:name` is a parameter. `:cid` must be a CID, and `:peer` a peer ID. */
   readonly path: string
@@ -46,17 +48,17 @@ export interface Definition extends Schemas {
 }
 
 /** Starts a definition, which `about` completes with its description. */
-export const route = <Method extends Definition['method'], Path extends string, const S extends Schemas = object>(
+export const route = <Method extends Definition['method'], Path extends string, const S extends Options = object>(
   method: Method,
   path: Path,
   scopes: readonly Scope[],
-  schemas?: S
+  options?: S
 ) => ({
   method,
   path,
   scopes,
-  ...schemas as S,
-  about: (doc: RouteDoc) => ({ method, path, scopes, ...schemas as S, doc })
+  ...options as S,
+  about: (doc: RouteDoc) => ({ method, path, scopes, ...options as S, doc })
 })
 
 /** Defines a group of routes. Each key becomes the name of the client method and of the OpenAPI operation. */

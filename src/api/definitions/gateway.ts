@@ -15,19 +15,19 @@ const response = object({
 })
 export type GatewayState = Infer<typeof response>
 
-const failures = { 403: 'the caller has no admin rights', 409: 'the setting is read-only, or cannot be applied' }
+const failures = { 409: 'the setting is read-only, or cannot be applied' }
 
 export const gatewayApi = define({
   gateway: route('GET', '/sharing/gateway', ['read'], { response }).about({
     summary: 'Get who can reach the gateway and what it serves, also before it is turned on',
     returns: 'the state of the gateway'
   }),
-  gatewayEnable: route('POST', '/sharing/gateway', ['admin']).about({
+  gatewayEnable: route('POST', '/sharing/gateway', ['admin'], { needs: 'admin' }).about({
     summary: 'Turn on the gateway on all IPv4 addresses, and save this in service.json',
     returns: 'the gateway is listening',
     failures
   }),
-  gatewayDisable: route('DELETE', '/sharing/gateway', ['admin']).about({
+  gatewayDisable: route('DELETE', '/sharing/gateway', ['admin'], { needs: 'admin' }).about({
     summary: 'Turn off the gateway, and save this in service.json',
     returns: 'the gateway is off',
     failures

@@ -49,34 +49,37 @@ const created = struct({
 })
 export type CreatedInvitation = Infer<typeof created>
 
-const description = 'Needs credentials or a token with the scope `invite`, even if the API has no credentials.'
-const forbidden = { 403: 'the caller may not invite' }
 const unsaved = { 500: 'failed to write invitations.json' }
 
 export const invitationsApi = define({
-  invitations: route('GET', '/invitations', ['invite'], { response: listOf(invitation), noStore: true }).about({
+  invitations: route('GET', '/invitations', ['invite'], {
+    needs: 'invite',
+    response: listOf(invitation),
+    noStore: true
+  }).about({
     summary: 'List the unexpired invitations of this peer',
-    description,
-    returns: 'the invitations, without their keys',
-    failures: forbidden
+    returns: 'the invitations, without their keys'
   }),
-  invitationCreate: route('POST', '/invitations', ['invite'], { body: request, response: created, noStore: true })
+  invitationCreate: route('POST', '/invitations', ['invite'], {
+    needs: 'invite',
+    body: request,
+    response: created,
+    noStore: true
+  })
     .about({
       summary: 'Create an invitation',
-      description,
+      description: "The invitation expires no later than the caller's token.",
       body: 'the role and the limits',
       returns: 'the invitation. Its key cannot be requested again',
       failures: {
         400: 'invalid body',
-        ...forbidden,
         409: 'this peer cannot issue such an invitation, or already has 64',
         ...unsaved
       }
     }),
-  invitationCancel: route('DELETE', '/invitations/:id', ['invite']).about({
+  invitationCancel: route('DELETE', '/invitations/:id', ['invite'], { needs: 'invite' }).about({
     summary: 'Cancel an invitation',
-    description,
     returns: 'the invitation is cancelled. Peers that have joined keep their access',
-    failures: { 400: 'invalid URL escape', ...forbidden, 404: 'no such invitation', ...unsaved }
+    failures: { 400: 'invalid URL escape', 404: 'no such invitation', ...unsaved }
   })
 })

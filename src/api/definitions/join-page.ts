@@ -2,21 +2,19 @@
 import { joinPageJson } from '../../join/join-page.ts'
 import { define, route } from './definition.ts'
 
-const needsAdmin = { 403: 'the caller has no admin rights' }
-
 export const joinPageApi = define({
   joinPage: route('GET', '/join-page', ['invite'], { response: joinPageJson }).about({
     summary: 'Get the state of the join page for phones',
     returns: 'the state of the join page'
   }),
-  joinPageEnable: route('POST', '/join-page', ['admin'], { response: joinPageJson }).about({
+  joinPageEnable: route('POST', '/join-page', ['admin'], { needs: 'admin', response: joinPageJson }).about({
     summary: 'Turn on the join page, and save this in service.json',
     returns: 'the state of the join page',
-    failures: { ...needsAdmin, 409: 'browsers cannot join this cluster, or the setting is read-only' }
+    failures: { 409: 'browsers cannot join this cluster, or the setting is read-only' }
   }),
-  joinPageDisable: route('DELETE', '/join-page', ['admin'], { response: joinPageJson }).about({
+  joinPageDisable: route('DELETE', '/join-page', ['admin'], { needs: 'admin', response: joinPageJson }).about({
     summary: 'Turn off the join page, and save this in service.json',
     returns: 'the state of the join page',
-    failures: { ...needsAdmin, 409: 'the setting is read-only' }
+    failures: { 409: 'the setting is read-only' }
   })
 })

@@ -1,6 +1,6 @@
 /** The routes of the member list. Only servers have them. */
 import type { Infer } from '../../encoding/json-codec.ts'
-import { boolean, choice, listOf, optional, peerId, struct, text } from '../../encoding/json-codec.ts'
+import { boolean, choice, integer, listOf, optional, peerId, struct, text } from '../../encoding/json-codec.ts'
 import { define, route } from './definition.ts'
 
 const mode = choice(['open', 'restricted', 'closed'])
@@ -21,6 +21,7 @@ const status = struct({
   key: optional(text).about('the public key; omitted if this peer has no member list'),
   mode,
   isManager: boolean,
+  isNew: optional(boolean).about('this server has never met another, so its first invitation creates the list'),
   peers: listOf(listedPeer).about('this peer, then all other known or listed peers')
 }).about({ title: 'MemberListStatus' })
 
@@ -42,7 +43,9 @@ const result = struct({
     read: choice(['no', 'through_peers', 'yes']).about('whether it can read new content, also under a new identity'),
     write: choice(['no', 'on_peers', 'everywhere']).about('`everywhere`: one of `peers` is a member'),
     peers: listOf(listedPeer).about('the peers that lack the list, and therefore do not enforce it'),
-    kubo: boolean.about('a peer uses kubo, which serves any CID that it stores')
+    kubo: boolean.about('a peer uses kubo, which serves any CID that it stores'),
+    links: optional(integer).about('how many private links that it created still work'),
+    linksWithoutCreator: optional(integer).about('how many working private links are from releases up to 0.4.0')
   })).about('after a revocation, what the revoked peer can still do'),
   warnings: listOf(text).about('the steps that failed after the list was changed. Repeat the request to retry them')
 }).about({ title: 'MemberListChange' })
@@ -58,6 +61,7 @@ export const memberListApi = define({
     returns: 'the mode and the roles, also in a cluster without a list'
   }),
   memberMode: route('POST', '/members/mode', ['admin'], {
+    needs: 'admin',
     body: struct({ mode: choice(['restricted', 'closed']), ...decisions }),
     maxBody: 1_000_000,
     response: result
@@ -66,12 +70,13 @@ export const memberListApi = define({
     returns: 'the result',
     failures: { 409: 'this peer is not a manager, a peer needs a decision, or the change needs `force`' }
   }),
-  memberKey: route('POST', '/members/key', ['admin'], { response: status }).about({
+  memberKey: route('POST', '/members/key', ['admin'], { needs: 'admin', response: status }).about({
     summary: 'Create or replace the key of the member list',
     returns: 'the list with its new key. All other peers must join again',
     failures: { 409: 'the cluster uses Raft, this peer is a follower, or its configuration cannot be edited' }
   }),
   memberSet: route('POST', '/members/:peer', ['admin'], {
+    needs: 'admin',
     body: struct({ role: choice(['member', 'reader', 'revoked']), ...decisions }),
     maxBody: 1_000_000,
     response: result

@@ -1,4 +1,5 @@
 /** Derives the OpenAPI operation of each route from its definition. */
+import type { Right } from '../auth/scopes.ts'
 import type { Operation } from '../openapi/operation.ts'
 import { cidInPath, emptyResponse, inQuery, jsonOf, jsonResponse, listing, notACid } from '../openapi/operation.ts'
 import { ref } from '../openapi/values.ts'
@@ -12,8 +13,20 @@ function successOf ({ response, lines, noStore, doc: { returns } }: Definition):
   return { 200: { ...jsonResponse(returns, response.doc), headers: noStore && { 'Cache-Control': 'no-store' } } }
 }
 
+const rightTexts: Readonly<Record<Right, { readonly note: string, readonly refusal: string }>> = {
+  admin: {
+    note: 'Needs admin rights, even if the API requires no credentials.',
+    refusal: 'the caller has no admin rights'
+  },
+  invite: {
+    note: 'Needs credentials or a token with the scope `invite`, even if the API has no credentials.',
+    refusal: 'the caller may not invite'
+  }
+}
+
 function operationOf (route: Definition): Operation {
-  const { scopes, query = {}, body, doc } = route
+  const { scopes, needs, query = {}, body, doc } = route
+  const right = needs && rightTexts[needs]
   const parameters = Object.entries(query).map(([name, { doc: { description, ...schema }, isOptional }]) => ({
     ...inQuery(name, typeof description === 'string' ? description : name, schema),
     required: isOptional !== true
@@ -22,6 +35,7 @@ function operationOf (route: Definition): Operation {
   const content = doc.bodyType === undefined ? body && jsonOf(body.doc) : { [doc.bodyType]: {} }
   return {
     ...doc,
+    ...right && { description: [right.note, doc.description ?? []].flat().join(' ') },
     scopes,
     path: { cid: cidInPath, peer: { description: 'the ID of the peer', schema: ref('PeerId') }, ...doc.path },
     parameters: [...doc.parameters ?? [], ...parameters],
@@ -30,6 +44,7 @@ function operationOf (route: Definition): Operation {
     failures: {
       ...(parameters.length > 0 || body !== undefined) && { 400: 'invalid request' },
       ...invalid && { 400: invalid },
+      ...right && { 403: right.refusal },
       ...doc.failures
     }
   }

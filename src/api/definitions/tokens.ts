@@ -2,7 +2,6 @@
 import { choice, integer, listOf, optional, struct, text, time } from '../../encoding/json-codec.ts'
 import { scopes } from '../auth/scopes.ts'
 import { define, route } from './definition.ts'
-import { description, forbidden } from './settings.ts'
 
 const grant = {
   owner: text,
@@ -19,32 +18,34 @@ const token = {
 }
 
 export const tokensApi = define({
-  tokens: route('GET', '/settings/tokens', ['admin'], { response: listOf(struct(token)), noStore: true }).about({
+  tokens: route('GET', '/settings/tokens', ['admin'], {
+    needs: 'admin',
+    response: listOf(struct(token)),
+    noStore: true
+  }).about({
     summary: 'List the scoped API tokens',
-    description,
     returns: 'the tokens, without their secrets',
-    failures: { ...forbidden, 500: 'failed to read the token file' }
+    failures: { 500: 'failed to read the token file' }
   }),
   tokenCreate: route('POST', '/settings/tokens', ['admin'], {
+    needs: 'admin',
     body: struct({ ...grant, expires: optional(text).about('a Go duration') }),
     response: struct({ ...token, token: text }),
     noStore: true
   }).about({
     summary: 'Create a scoped API token',
-    description: `${description} The token expires no later than the caller's own.`,
+    description: "The token expires no later than the caller's own.",
     returns: 'the token, which is shown only once',
     body: 'the name and the rights of the token',
     failures: {
       400: 'invalid body',
-      ...forbidden,
       409: 'there are too many tokens, or an API without credentials would defeat an upload token',
       500: 'failed to write the token file'
     }
   }),
-  tokenRevoke: route('DELETE', '/settings/tokens/:id', ['admin']).about({
+  tokenRevoke: route('DELETE', '/settings/tokens/:id', ['admin'], { needs: 'admin' }).about({
     summary: 'Revoke a scoped API token',
-    description,
     returns: 'the token is revoked',
-    failures: { 400: 'invalid URL escape', ...forbidden, 404: 'no such token', 500: 'failed to write the token file' }
+    failures: { 400: 'invalid URL escape', 404: 'no such token', 500: 'failed to write the token file' }
   })
 })

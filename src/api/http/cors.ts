@@ -10,6 +10,12 @@ export interface CorsOptions {
    * @default () => false
    */
   readonly exactOriginsOnly?: (() => boolean) | undefined
+  /**
+   * Limits `*` to the pages of `localhost`, `127.0.0.1` and `[::1]`. Other pages then get 403 for reads too, so that
+   * they cannot embed private files.
+   * @default false
+   */
+  readonly isPrivate?: boolean | undefined
   /** @default ['GET'] */
   readonly allowedMethods?: readonly string[] | undefined
   /** Allowed request headers. An empty list means accept, content-type and x-requested-with. @default [] */
@@ -33,11 +39,12 @@ export interface Cors {
    * Returns true if the request must be rejected as cross-site request forgery: it changes state, comes from another
    * origin, and is not allowed by the CORS rules. Browsers send simple requests without a preflight, so any web page
    * could otherwise pin on the visitor's machine. Requests without an origin (non-browser clients) are allowed. Matches
-   * Go's http.CrossOriginProtection.
+   * Go's http.CrossOriginProtection, except with `isPrivate`.
    */
   readonly isForbidden: (request: ApiRequest) => boolean
 }
 
+const localOrigin = /^https?:\/\/(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/i
 const safeMethods = new Set(['GET', 'HEAD', 'OPTIONS'])
 
 /** Checks whether the request comes from a page served by this API, or was not sent by a web page at all. */
@@ -50,6 +57,9 @@ export function isSameOrigin ({ headers }: ApiRequest): boolean {
   return origin === null || origin.replace(/^https?:\/\//, '') === headers.get('host')
 }
 
+/** Returns the origin of a Referer header, or `null` as a browser does for an unknown one. */
+export const originOf = (referer: string): string => URL.canParse(referer) ? new URL(referer).origin : 'null'
+
 function matchesOrigin (pattern: string, origin: string): boolean {
   const [before = '', after] = pattern.split('*')
   return after === undefined
@@ -61,6 +71,7 @@ export function createCors (
   {
     allowedOrigins = ['*'],
     exactOriginsOnly = () => false,
+    isPrivate = false,
     allowedMethods = ['GET'],
     allowedHeaders = [],
     exposedHeaders = ['Content-Type', 'X-Stream-Output', 'X-Chunked-Output', 'X-Content-Length'],
@@ -75,11 +86,19 @@ export function createCors (
     (allowedHeaders.length === 0 ? defaultHeaders : allowedHeaders).map((header) => header.toLowerCase())
   )
   const anyHeader = headers.has('*')
-  const isAllowed = (origin: string, method: string): boolean =>
-    methods.has(method)
-    && origins().some((pattern) => matchesOrigin(pattern.toLowerCase(), origin.toLowerCase()))
+  const admits = (origin: string): boolean =>
+    origins().some((pattern) =>
+      isPrivate && pattern === '*'
+        ? localOrigin.test(origin)
+        : matchesOrigin(pattern.toLowerCase(), origin.toLowerCase())
+    )
+  const isAllowed = (origin: string, method: string): boolean => methods.has(method) && admits(origin)
+  /** A page cannot read the document that a link opens. For an embedded file, it sends no Origin header. */
+  const mayRead = ({ headers: given }: ApiRequest): boolean =>
+    !isPrivate || given.get('sec-fetch-dest') === 'document'
+    || admits(given.get('origin') ?? originOf(given.get('referer') ?? ''))
   const common = (origin: string): HeaderList => [
-    ['Access-Control-Allow-Origin', origins().includes('*') ? '*' : origin],
+    ['Access-Control-Allow-Origin', !isPrivate && origins().includes('*') ? '*' : origin],
     ...allowCredentials ? [['Access-Control-Allow-Credentials', 'true'] as const] : []
   ]
   const vary: HeaderList = [['Vary', 'Origin']]
@@ -104,8 +123,10 @@ export function createCors (
       ]
     },
     isForbidden: (request) =>
-      !safeMethods.has(request.method) && !isSameOrigin(request)
-      && !isAllowed(request.headers.get('origin') ?? '', request.method),
+      !isSameOrigin(request)
+      && !(safeMethods.has(request.method)
+        ? mayRead(request)
+        : isAllowed(request.headers.get('origin') ?? '', request.method)),
     headers: (request) => {
       const origin = request.headers.get('origin')
       if (origin === null || !isAllowed(origin, request.method)) return vary

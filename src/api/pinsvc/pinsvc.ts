@@ -2,6 +2,7 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
 import { candidatesText } from '../../errors.ts'
+import { pinsvcAudience } from '../auth/auth.ts'
 import { clusterOf } from '../auth/token-gate.ts'
 import type { Problem } from '../http/problem.ts'
 import { jsonText } from '../http/response.ts'
@@ -20,6 +21,7 @@ export const createPinsvcApi = (cluster: Cluster, options: ServiceOptions = {}):
   createService({
     ...options,
     problem: pinsvcProblem,
+    audience: pinsvcAudience,
     routes: pinsvcRoutes,
     context: (parts) => ({ ...parts, cluster: clusterOf(cluster, options.tokens, parts.grant) })
   })

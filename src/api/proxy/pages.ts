@@ -3,14 +3,10 @@
  * their origin. The proxy applies the same rule to the commands that it intercepts. Non-browser clients are always
  * allowed.
  */
+import { originOf } from '../http/cors.ts'
+import { isOwnName } from '../http/hosts.ts'
 import type { ApiRequest } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
-
-/**
- * Checks whether a Host header is `localhost` or an IP address, with an optional port. Such hosts cannot be used for
- * DNS rebinding.
- */
-const isOwnName = (host: string): boolean => /^(localhost|\d{1,3}(\.\d{1,3}){3}|\[[0-9a-f:.]+\])(:\d+)?$/i.test(host)
 
 /** Builds the same 403 response as kubo. */
 export const forbidden = (): ApiResponse =>
@@ -19,8 +15,6 @@ export const forbidden = (): ApiResponse =>
     headers: [['Content-Type', 'text/plain; charset=utf-8'], ['Vary', 'Origin'], ['X-Content-Type-Options', 'nosniff']],
     body: '403 - Forbidden\n'
   })
-
-const originOf = (referer: string): string => URL.canParse(referer) ? new URL(referer).origin : 'null'
 
 /**
  * Returns true if the request comes from a web page that may not use the proxy. The `allows` callback reports whether

@@ -31,13 +31,8 @@ export const backupRoutes: readonly RestRoute[] = [
       body
     })
   }),
-  handle(backupApi.pinImport, async ({ cluster: { backup }, request: { body, signal }, grant }) => {
+  handle(backupApi.pinImport, async ({ cluster: { backup }, request: { body, signal } }) => {
     if (backup === undefined) throw unsupported()
-    if (grant?.namePrefix !== undefined || grant?.maxPins !== undefined) {
-      throw new ApiError(403, 'forbidden: a token with a name prefix or a quota cannot restore a backup', {
-        errorCode: 'forbidden'
-      })
-    }
     if (body === null) throw badRequest('the request has no body')
     try {
       return await backup.pinImport(await decodeImport(body), { signal })

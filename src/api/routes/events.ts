@@ -3,7 +3,6 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { anySignal, onAbort } from '../../async/signals.ts'
 import type { Cluster, ClusterEvents } from '../../cluster/cluster.ts'
-import type { Clock } from '../../component.ts'
 import { every } from '../../component.ts'
 import { decodeCid } from '../../encoding/content-name.ts'
 import { encodeJson } from '../../encoding/go/json.ts'
@@ -65,18 +64,17 @@ class Outbox {
     this.#wake()
   }
 
-  async *read (signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  /** Ends as soon as `isAuthorized` fails, without sending the events that were waiting then. */
+  async *read (signal: AbortSignal, isAuthorized: () => Promise<boolean>): AsyncGenerator<Uint8Array> {
     yield encodeComment('connected')
     while (!signal.aborted) {
-      if (this.#dropped > 0) {
-        const data = this.#dropped
-        this.#dropped = 0
-        yield encode({ type: 'events:dropped', data })
-      }
       const events = this.#waiting.splice(0)
-      for (const event of events) yield encode(event)
-      if (events.length > 0) continue
-      if (this.#isHeartbeatDue) {
+      if (this.#dropped > 0) events.unshift({ type: 'events:dropped', data: this.#dropped })
+      this.#dropped = 0
+      if (events.length > 0 || this.#isHeartbeatDue) {
+        if (!await isAuthorized()) return
+        for (const event of events) yield encode(event)
+        if (events.length > 0) continue
         this.#isHeartbeatDue = false
         yield encodeComment('keep-alive')
         continue
@@ -148,12 +146,10 @@ function listen<K extends keyof ClusterEvents> (
 }
 
 async function* stream (
-  cluster: Cluster,
-  clock: Clock,
-  wanted: EventFilter,
-  signals: AbortSignal[]
+  { cluster, clock, request, closing, isStillAuthorized }: RouteContext,
+  wanted: EventFilter
 ): AsyncGenerator<Uint8Array> {
-  const signal = anySignal(signals)
+  const signal = anySignal([request.signal, closing])
   const outbox = new Outbox()
   const names = Object.keys(eventOf) as Array<keyof ClusterEvents>
   const removers = names.filter((name) => wanted.types.has(name)).map((name) => listen(cluster, name, wanted, outbox))
@@ -165,7 +161,7 @@ async function* stream (
     outbox.beat()
   }, { signal: end.signal, onError: () => {} })
   try {
-    yield* outbox.read(signal)
+    yield* outbox.read(signal, isStillAuthorized)
   } finally {
     removeAbortListener()
     signal.clear()
@@ -208,10 +204,10 @@ export const eventRoutes: readonly RestRoute[] = [
     status: 200,
     // X-Accel-Buffering stops proxies from buffering the events.
     headers: [['Content-Type', 'text/event-stream'], ['Cache-Control', 'no-cache'], ['X-Accel-Buffering', 'no']],
-    body: stream(context.cluster, context.clock, {
+    body: stream(context, {
       types: typesOf(context),
       cids: listed(context.query, 'cids', decodeCid),
       peers: listed(context.query, 'peers', peerIdOfText)
-    }, [context.request.signal, context.closing])
+    })
   }))
 ]

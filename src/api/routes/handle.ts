@@ -54,14 +54,17 @@ async function inputOf (route: Definition, { request, query, param }: RouteConte
   return input
 }
 
-/** Creates a route. `guard` can refuse a request before it is validated, and its result is passed to the handler. */
-export const handle = <D extends Registered, Guarded = undefined>(
+/**
+ * Creates a route. `serviceOf` runs before the request is validated, so it can report that the peer lacks a feature.
+ * Access is decided by the definition alone.
+ */
+export const handle = <D extends Registered, Service = undefined>(
   route: D,
-  handler: (context: RouteContext, input: Input<D>, guarded: Guarded) => NoInfer<Output<D>>,
-  guard?: (context: RouteContext) => Guarded | Promise<Guarded>
+  handler: (context: RouteContext, input: Input<D>, service: Service) => NoInfer<Output<D>>,
+  serviceOf?: (context: RouteContext) => Service | Promise<Service>
 ): RestRoute => [route.method, route.path, async (context) => {
-  const guarded = await guard?.(context) as Guarded
-  const result: unknown = await handler(context, await inputOf(route, context) as Input<D>, guarded)
+  const service = await serviceOf?.(context) as Service
+  const result: unknown = await handler(context, await inputOf(route, context) as Input<D>, service)
   if (result instanceof ApiResponse) return result
   const response = route.lines
     ? await listing(context.request, linesOf(result as Iterable<never>, route.lines.encode))

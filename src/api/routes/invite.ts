@@ -3,21 +3,7 @@ import { defaultRole, encodeJoinFragment, noTabsInRaft } from '../../join/join-l
 import { peersApi } from '../definitions/peers.ts'
 import { ApiError } from '../errors.ts'
 import { handle } from './handle.ts'
-import type { RestRoute, RouteContext } from './route.ts'
-
-/**
- * Returns true if the caller may receive the cluster secret. A loopback address is not enough to qualify, because a
- * reverse proxy on this machine makes external requests appear to come from loopback too.
- */
-export async function mayHaveSecret (
-  { request, isAuthenticated, grant, tokens, clock }: RouteContext
-): Promise<boolean> {
-  if (isAuthenticated || request.isInProcess === true) return true
-  // Check the bearer token here, because an API that has authentication disabled has not checked it yet.
-  const [, token = ''] = /^bearer\s+(\S+)\s*$/i.exec(request.headers.get('authorization') ?? '') ?? []
-  const found = grant ?? await tokens?.check(token, clock.now())
-  return found?.scopes.some((scope) => scope === 'invite' || scope === 'admin') === true
-}
+import type { RestRoute } from './route.ts'
 
 const invite = handle(peersApi.invite, async (context, wanted) => {
   if (context.invitation === undefined) throw new ApiError(404, 'this peer does not create join links')
@@ -33,7 +19,7 @@ const invite = handle(peersApi.invite, async (context, wanted) => {
       'this peer has no listen address that a browser can reach: add /ip4/0.0.0.0/tcp/9098/ws or /ip4/0.0.0.0/udp/9098/webrtc-direct to cluster.listen_multiaddress'
     )
   }
-  const hasSecret = wanted.secret !== 'false' && await mayHaveSecret(context)
+  const hasSecret = wanted.secret !== 'false' && context.rights.whyNot.invite === undefined
   return {
     fragment: encodeJoinFragment({ ...link, role, secret: hasSecret ? secret : undefined }),
     hasSecret,

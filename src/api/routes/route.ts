@@ -4,7 +4,8 @@ import type { Clock } from '../../component.ts'
 
 import type { JsonObject } from '../../encoding/go/json.ts'
 import type { JoinLink } from '../../join/join-link.ts'
-import type { Scope } from '../auth/scopes.ts'
+import type { Rights } from '../auth/rights.ts'
+import type { Right, Scope } from '../auth/scopes.ts'
 import type { TokenGate } from '../auth/token-gate.ts'
 import type { Grant } from '../auth/tokens.ts'
 import type { OperationName } from '../definitions/operations.ts'
@@ -30,6 +31,9 @@ export interface RequestParts {
    * is unrestricted.
    */
   readonly grant: Grant | undefined
+  readonly rights: Rights
+  /** Checks the request's credentials again. A response that continues to send new data must call it. */
+  readonly isStillAuthorized: () => Promise<boolean>
   readonly query: URLSearchParams
   /** Returns a decoded path parameter. */
   readonly param: (name: string) => string
@@ -38,14 +42,15 @@ export interface RequestParts {
 /**
  * An HTTP method, a path pattern, a handler, and the scopes that a token needs for the route (`['admin']` by default).
  * An upload token needs `uploadScopes` instead, and is refused if they are omitted.
- * A request goes to the first route that matches.
+ * Every caller must have the right in `needs`. A request goes to the first route that matches.
  */
 export type Route<C> = readonly [
   method: 'GET' | 'HEAD' | 'POST' | 'DELETE' | 'PUT',
   path: string,
   handler: (context: C) => Promise<ApiResponse> | ApiResponse,
   scopes?: readonly Scope[],
-  uploadScopes?: readonly Scope[] | undefined
+  uploadScopes?: readonly Scope[] | undefined,
+  needs?: Right | undefined
 ]
 
 /** The context passed to REST API handlers. */

@@ -5,7 +5,6 @@ import { parseDuration } from '../../encoding/go/duration.ts'
 import type { JsonObject } from '../../encoding/go/json.ts'
 import { errorCodeOf } from '../../error-codes.ts'
 import type { Settings } from '../../settings/types.ts'
-import { adminOf, requireAdmin } from '../auth/admin.ts'
 import { isUploadToken, scopes } from '../auth/scopes.ts'
 import type { TokenRecord } from '../auth/tokens.ts'
 import { grantProblem, newToken } from '../auth/tokens.ts'
@@ -52,7 +51,7 @@ function slowResponse ({ clock, request }: RouteContext, task: (options: AbortOp
 
 export function settingsRoutes (host: SettingsHost): readonly RestRoute[] {
   const read = async (context: RouteContext): Promise<Settings> => {
-    const [settings, isAdmin] = [await host.read(context.request), typeof await adminOf(context) !== 'string']
+    const [settings, isAdmin] = [await host.read(context.request), context.rights.whyNot.admin === undefined]
     const url = settings.values.alert_webhook_url
     const shown = url === '' ? '' : isAdmin ? `${new URL(url).origin}/…` : '…'
     return { ...settings, values: { ...settings.values, alert_webhook_url: shown }, is_admin: isAdmin }
@@ -62,18 +61,18 @@ export function settingsRoutes (host: SettingsHost): readonly RestRoute[] {
     handle(settingsApi.settingsChange, async (context, { body }) => {
       await host.change(body)
       return await read(context)
-    }, requireAdmin),
+    }),
     handle(settingsApi.binEmpty, (context) => {
       if (host.emptyBin !== undefined) return slowResponse(context, host.emptyBin)
       throw new ApiError(409, 'kubo has no bin. To delete unpinned content, run "pinswarm ipfs gc --local"')
-    }, requireAdmin),
+    }),
     handle(settingsApi.webhookTest, async ({ request }) => {
       await host.testWebhook(request).catch((error: unknown) => {
         throw new ApiError(409, errorText(error))
       })
-    }, requireAdmin),
-    handle(tokensApi.tokens, async () => await host.tokens(), requireAdmin),
-    handle(tokensApi.tokenCreate, async ({ clock, isAuthenticated }, { body: { expires, ...wanted } }, admin) => {
+    }),
+    handle(tokensApi.tokens, async () => await host.tokens()),
+    handle(tokensApi.tokenCreate, async ({ clock, isAuthenticated, rights }, { body: { expires, ...wanted } }) => {
       const grant = { ...wanted, scopes: [...new Set(wanted.scopes)] }
       const problem = grant.scopes.length === 0 ? `scopes: choose from ${scopes.join(', ')}` : grantProblem(grant)
       if (problem !== undefined) throw badRequest(problem)
@@ -81,13 +80,13 @@ export function settingsRoutes (host: SettingsHost): readonly RestRoute[] {
       if (unsafe !== undefined) throw new ApiError(409, unsafe)
       const now = clock.now()
       // A token must not outlive the token that created it.
-      const end = Math.min(expires === undefined ? Infinity : now + lifeOf(expires), admin.expiresAt ?? Infinity)
+      const end = Math.min(expires === undefined ? Infinity : now + lifeOf(expires), rights.expiresAt ?? Infinity)
       const { token, record } = await newToken(grant, now, end === Infinity ? undefined : end)
       await host.addToken(record)
       return { ...record, token }
-    }, requireAdmin),
+    }),
     handle(tokensApi.tokenRevoke, async (_, { id }) => {
       if (!await host.revokeToken(id)) throw new ApiError(404, 'token not found')
-    }, requireAdmin)
+    })
   ]
 }

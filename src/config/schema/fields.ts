@@ -1,6 +1,6 @@
 /** Helpers that define a section's fields from a type, a default value and options. */
 import type { Field, FieldOptions, Kind } from './schema.ts'
-import { durationKind, flagKind, integerKind, textKind } from './value-types.ts'
+import { durationKind, flagKind, integerKind, textKind, textList } from './value-types.ts'
 
 export const field = <T>(kind: Kind<T>, value: T, options: FieldOptions<T> = {}): Field<T> => ({
   ...options,
@@ -13,6 +13,16 @@ export const flag = (value: boolean, options?: FieldOptions<boolean>): Field<boo
 export const optionalFlag = (options?: FieldOptions<boolean | undefined>): Field<boolean | undefined> =>
   field<boolean | undefined>(
     { ...flagKind, encode: (value) => value ?? null, isZero: (value) => value === undefined },
+    undefined,
+    { hide: 'when zero', ...options }
+  )
+
+/** Defines a list of strings that is undefined, and is not written, unless it was set. */
+export const optionalList = (
+  options?: FieldOptions<readonly string[] | undefined>
+): Field<readonly string[] | undefined> =>
+  field<readonly string[] | undefined>(
+    { ...textList, encode: (value) => value ?? null, isZero: (value) => value === undefined },
     undefined,
     { hide: 'when zero', ...options }
   )

@@ -13,6 +13,7 @@ import {
   minute,
   optionalDuration,
   optionalFlag,
+  optionalList,
   second,
   text
 } from '../schema/fields.ts'
@@ -251,6 +252,18 @@ export const clusterSchema = schema({
     hide: 'when zero',
     zeroIsDefault: true,
     check: (value) => value === '' || isListKey(value) ? undefined : 'must be a public key, which begins with 12D3KooW'
+  }),
+  /**
+   * Closes the APIs that have no credentials to [the pages of other sites](../security.md#web-pages). It lists the host
+   * names that such an API accepts on loopback, besides `localhost` and IP addresses. A new configuration has an empty
+   * list. Without this key, any page that you open can read the files.
+   */
+  allowedApiHosts: optionalList({
+    extension: true,
+    check: (names) =>
+      names?.every((name) => /^[\w.-]+$/.test(name)) === false
+        ? 'must list host names, without a scheme, a port or a wildcard'
+        : undefined
   }),
   /** Whether pins can be allocated to light peers (browser tabs), whose copies then count as replicas. */
   allowLightPeers: flag(false, { extension: true, hide: 'when zero' }),

@@ -88,7 +88,7 @@ it("updating from another owner's pin creates a pin that the caller owns and tha
     replicationFactorMin: 1,
     replicationFactorMax: 1
   })
-  const ana = scopedCluster(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
+  const ana = scopedCluster(peer, { owner: 'ana', scopes: ['read', 'pin'], maxPins: 2 })
   const copy = await ana.pin(testCid(1), { pinUpdate: theirs.cid })
   expect(copy).toMatchObject({
     name: 'theirs',

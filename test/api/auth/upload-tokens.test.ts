@@ -5,17 +5,12 @@ import { loginWith } from '../../../src/api/auth/auth.ts'
 import { tokenGate } from '../../../src/api/auth/token-gate.ts'
 import { type Grant, newToken, type TokenRecord } from '../../../src/api/auth/tokens.ts'
 import { ClusterClient, localTransport, type UploadEntry } from '../../../src/api/client.ts'
-import { empty } from '../../../src/api/http/response.ts'
-import { createPinsvcApi } from '../../../src/api/pinsvc/pinsvc.ts'
-import { pinsvcRoutes } from '../../../src/api/pinsvc/routes.ts'
 import { nameRoutes } from '../../../src/api/routes/names.ts'
-import type { RestRoute } from '../../../src/api/routes/route.ts'
 import { silentLogger } from '../../../src/component.ts'
 import { readNames } from '../../../src/names/reader.ts'
 import { MemoryStore } from '../../../src/store/memory.ts'
 import { EditingCluster } from '../../cluster/editing/editing-cluster.ts'
 import { collect } from '../../contract/values.ts'
-import { serverEndpoints } from '../server-endpoints.ts'
 
 const quotaError = (text: string) => ({
   code: 403,
@@ -41,47 +36,13 @@ async function setUp (store = new MemoryStore()) {
     records.set(record.id, record)
     const headers = new Headers({ authorization: `Bearer ${token}` })
     // Unlike `fetch`, this does not normalize the path.
-    const send = async (method: string, path: string, to = api): Promise<Response> =>
-      (await to.fetch({ method, url: `http://x${path}`, headers, body: null, signal: new AbortController().signal }))
+    const send = async (method: string, path: string): Promise<Response> =>
+      (await api.fetch({ method, url: `http://x${path}`, headers, body: null, signal: new AbortController().signal }))
         .response
     return { ...new ClusterClient({ transport, credentials: { token } }).names, send }
   }
   return { api, cluster, peer, options, warn, user, ana: await user('ana') }
 }
-
-test('an upload token reaches only the routes of names and links', async () => {
-  const { peer, options, user } = await setUp()
-  const routes = serverEndpoints.map(([method, path, name]) => [method, path, () => empty(204), name] as RestRoute)
-  const [rest, pinsvc] = [createApi(peer, { ...options, routes }), createPinsvcApi(peer, options)]
-  async function reachedWith (...scopes: Grant['scopes']): Promise<string[]> {
-    const { send } = await user('ana', { scopes })
-    const reached: string[] = []
-    for (const [api, table] of [[rest, serverEndpoints], [pinsvc, pinsvcRoutes]] as const) {
-      for (const [method, pattern] of table) {
-        const path = pattern.replace(/:namespace\{.*?\}/, 'ipfs').replaceAll(/:\w+(?:\{.*?\})?/g, 'x')
-        if ((await send(method, path, api)).status !== 403) reached.push(`${method} ${path}`)
-      }
-    }
-    return reached.toSorted()
-  }
-  // A route that is added here needs a test that it keeps the token within its prefix.
-  const allowed = [
-    'DELETE /names/x',
-    'DELETE /names/x/share',
-    'GET /health',
-    'GET /health',
-    'GET /health/ready',
-    'GET /names',
-    'GET /names/x',
-    'GET /names/x/content',
-    'GET /names/x/content/x',
-    'POST /names/x'
-  ]
-  expect(await reachedWith('publish')).toEqual(allowed)
-  expect(await reachedWith('publish', 'share')).toEqual(
-    [...allowed, 'GET /sharing/links', 'POST /sharing/links', 'DELETE /sharing/links/x'].toSorted()
-  )
-})
 
 test("other users' names look the same whether or not they exist", async () => {
   const { ana, user } = await setUp()

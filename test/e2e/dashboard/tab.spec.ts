@@ -100,7 +100,7 @@ test('a second tab shares the first tab’s peer and keeps working after the fir
 })
 
 test('lists the missing browser requirements on an insecure origin', async ({ cluster, launchOptions, playwright }) => {
-  const node = await cluster.peer('node')
+  const node = await cluster.peer('node', { env: { CLUSTER_ALLOWEDAPIHOSTS: 'cluster.test' } })
   // Opens the dashboard under the host name cluster.test, which is insecure: without HTTPS, only localhost is a secure
   // context.
   const browser = await playwright.chromium.launch({

@@ -48,3 +48,24 @@ test('a cross-origin page cannot pin or add unless CORS allows its origin', asyn
   await send([`${open.base}/pins/${cid}`])
   expect(await ctl(open, 'pin', 'ls')).toContain(cid)
 })
+
+test('a page of another site can neither list, read nor embed files, and a local page can', async ({ page, cluster, site }) => {
+  const peer = await cluster.peer('private')
+  const url = `${peer.base}/names/secret.gif/content`
+  const upload = new FormData()
+  upload.append('file', new Blob([Buffer.from('R0lGODlhAQABAAAAACwAAAAAAQABAAACAkQBADs=', 'base64')]), 'secret.gif')
+  expect((await fetch(`${peer.base}/names/secret.gif?upload=file`, { method: 'POST', body: upload })).status).toBe(200)
+  const reachedFrom = async (address: string): Promise<readonly boolean[]> => {
+    await page.goto(address)
+    return await page.evaluate(async ([list, file]) => {
+      const reads = [list, file].map(async (each) => await fetch(each).then(({ ok }) => ok, () => false))
+      const embedded = Object.assign(new Image(), { src: file }).decode().then(() => true, () => false)
+      return await Promise.all([...reads, embedded])
+    }, [`${peer.base}/names`, url] as const)
+  }
+  expect(await reachedFrom(`${site.url}lab/`)).toEqual([true, true, true])
+  // Browsers resolve every name below localhost to this machine, and treat it as a site of its own.
+  expect(await reachedFrom(`http://other.localhost:${new URL(site.url).port}/lab/`)).toEqual([false, false, false])
+  const rebound = await page.goto(url.replace('127.0.0.1', 'other.localhost'))
+  expect(rebound?.status()).toBe(403)
+})

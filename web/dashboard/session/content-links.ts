@@ -8,12 +8,15 @@ import { percentEncode } from '../../../src/encoding/file-names.ts'
 import type { Login } from './saved-settings.ts'
 import type { ContentLinks, Session } from './session.ts'
 
-/** With credentials, the URLs carry a ticket for the one CID, and never the credentials themselves. */
+/** With credentials or from another origin, the URLs carry a ticket for the one CID, and never the credentials. */
 export const contentLinksAt =
   (url: string, login: Login | undefined, fetchLike: typeof fetch): NonNullable<Session['contentLinks']> =>
   async ({ cid, path }, signal): Promise<ContentLinks> => {
     const client = new JsonClient({ url, credentials: login, transport: webTransport(fetchLike) })
-    const ticket = login && { ticket: (await clientOf(downloadsApi, client, { signal }).ticket({ cid })).ticket }
+    const needsTicket = login !== undefined || new URL(url, location.href).origin !== location.origin
+    const ticket = needsTicket
+      ? { ticket: (await clientOf(downloadsApi, client, { signal }).ticket({ cid })).ticket }
+      : undefined
     const link = (route: string, query: Readonly<Record<string, string>>): string =>
       `${url}${route}?${new URLSearchParams({ ...query, ...ticket }).toString()}`
     // Without a ticket, the whole path is used, so that a page can refer to the images next to it.

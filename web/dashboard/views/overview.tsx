@@ -3,13 +3,14 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { historyApi } from '../../../src/api/definitions/history.ts'
+import { settingsApi } from '../../../src/api/definitions/settings.ts'
 import '../styles/overview.css'
 import { tasksOf } from '../../../src/overview/tasks.ts'
 import { setQuery } from '../route.ts'
 import { unlessNotFound } from '../session/optional-route.ts'
 import { mayChange } from '../session/permissions.ts'
 import type { Session } from '../session/session.ts'
-import { useInterval, useLoaded, valueOf } from '../ui/index.ts'
+import { Notice, useInterval, useLoaded, valueOf } from '../ui/index.ts'
 import { lazy } from '../ui/lazy.tsx'
 import { Attention } from './overview/attention.tsx'
 import { FirstSteps } from './overview/first-steps.tsx'
@@ -37,6 +38,16 @@ async function loadServerState ({ mode, client }: Session, signal: AbortSignal) 
   return { report, alerts }
 }
 
+function WebPageWarning ({ session }: { readonly session: Session }): JSX.Element | null {
+  const [loaded] = useLoaded(
+    session,
+    'settings',
+    async (signal) => await unlessNotFound(clientOf(settingsApi, session.client.json, { signal }).settings())
+  )
+  const warning = valueOf(loaded)?.web_page_warning
+  return warning === undefined ? null : <Notice tone="warning">{warning}.</Notice>
+}
+
 export function OverviewView (
   { session, health: { headline, inventory, machines }, showsDetails }: {
     readonly session: Session,
@@ -60,6 +71,7 @@ export function OverviewView (
   return (
     <div class="view overview">
       <Summary headline={headline} isEmpty={isEmpty && mayChange(session)} />
+      {session.mode === 'remote' && <WebPageWarning session={session} />}
       <Attention session={session} tasks={tasks} onOpen={open} onChanged={reload} />
       {isEmpty && mayChange(session) && (
         <FirstSteps machines={machines} hasAlerts={session.mode === 'remote'} onAddMachine={() => open()} />

@@ -5,6 +5,7 @@ import { runClient } from '../../../../node/commands/client.ts'
 import type { SignerOptions } from '../../../../node/membership/open-signer.ts'
 import { serverMembership } from '../../../../node/membership/server-membership.ts'
 import { createApi } from '../../../../src/api/api.ts'
+import { loginWith } from '../../../../src/api/auth/auth.ts'
 import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
 import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import { ListEnforcer } from '../../../../src/membership/enforcer.ts'
@@ -39,9 +40,13 @@ async function serve (size: number, rewards?: Rewards) {
     () => rewards
   )
   const { host } = await serveApi(
-    createApi(peer, { routes: [...routes, ...replicationRoutes(await watched(cluster.at(0)))] })
+    createApi(peer, {
+      login: loginWith({ root: 'password' }),
+      routes: [...routes, ...replicationRoutes(await watched(cluster.at(0)))]
+    })
   )
-  const run = async (line: string) => await runInProcess(runClient, ['--host', host, ...line.split(' ')])
+  const run = async (line: string) =>
+    await runInProcess(runClient, ['--host', host, '--basic-auth', 'root:password', '--force-http', ...line.split(' ')])
   return { cluster, signer, run }
 }
 

@@ -77,7 +77,7 @@ describe('init', () => {
     expect((await readdir(folder)).toSorted()).toEqual(['identity.json', 'peerstore', 'service.json'])
     expect((await stat(folder)).mode & 0o777).toBe(0o700)
     const written = await config()
-    expect(JSON.stringify({ ...written.cluster, peername: '' })).toBe(
+    expect(JSON.stringify({ ...written.cluster, peername: '', allowed_api_hosts: undefined })).toBe(
       JSON.stringify({ ...goConfig.cluster, peername: '' })
     )
     expect(written.consensus).toEqual(goConfig.consensus)

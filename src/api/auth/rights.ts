@@ -1,0 +1,92 @@
+/** Decides whether a caller may use a route. The service is the only place that applies this decision. */
+import { base64pad } from 'multiformats/bases/base64'
+import { isSameOrigin } from '../http/cors.ts'
+import type { ApiRequest } from '../http/response.ts'
+import type { Caller } from './auth.ts'
+import { hasScope, isUploadToken, type Right, type Scope } from './scopes.ts'
+import { type Grant, uploadPrefix } from './tokens.ts'
+
+export interface Rights {
+  /** For each right, the reason why the caller lacks it, or undefined if the caller has it. */
+  readonly whyNot: Readonly<Record<Right, string | undefined>>
+  /** When the caller's token expires, in Unix ms. Nothing that it creates may give access for longer. */
+  readonly expiresAt?: number | undefined
+}
+
+/** What a route requires of its callers. */
+interface Requirements {
+  readonly scopes: readonly Scope[]
+  readonly uploadScopes: readonly Scope[] | undefined
+  readonly needs: Right | undefined
+}
+
+type Token = Grant & Pick<Rights, 'expiresAt'>
+
+const noAdminToken =
+  'this needs an admin token. On the peer\'s machine, run "pinswarm settings link", or send its admin.token'
+const noInviteToken = "this needs a token with the scope invite, such as the peer's invite.token"
+
+/** The rights of a caller in the same process, on an API that has no routes for admins. */
+export const localRights: Rights = { whyNot: { admin: noAdminToken, invite: undefined } }
+
+/** Returns the strings in an Authorization header that may be a token. */
+function candidates (scheme: string, value: string): readonly string[] {
+  if (scheme === 'bearer') return [value]
+  try {
+    return scheme === 'basic' ? new TextDecoder().decode(base64pad.baseDecode(value)).split(':', 2) : []
+  } catch {
+    return []
+  }
+}
+
+function whyNotAdmin (isUser: boolean, token: Token | undefined): string | undefined {
+  if (token === undefined) return isUser ? undefined : noAdminToken
+  if (!hasScope(token, 'admin')) return 'this token lacks the scope admin'
+  // Such a token could otherwise create one without its limits.
+  return token.namePrefix !== undefined || token.maxPins !== undefined
+    ? 'a token with a name prefix or a pin limit has no admin rights'
+    : undefined
+}
+
+/**
+ * Returns the rights that a request proves. A loopback address proves none, because a reverse proxy on this machine
+ * makes external requests come from there too.
+ */
+export async function rightsOf (
+  request: ApiRequest,
+  { user, grant }: Caller,
+  checkToken: (text: string) => Promise<Token | undefined>
+): Promise<Rights> {
+  const [, given = '', value = ''] = /^(\S+)\s+(\S+)\s*$/.exec(request.headers.get('authorization') ?? '') ?? []
+  const [scheme, isUser] = [given.toLowerCase(), user !== undefined]
+  // An API without credentials has not checked the token yet.
+  let token: Token | undefined = grant
+  for (const text of isUser ? [] : candidates(scheme, value)) token ??= await checkToken(text)
+  const mayInvite = isUser || request.isInProcess === true || (token !== undefined && hasScope(token, 'invite'))
+  return {
+    whyNot: {
+      // A browser adds remembered Basic credentials to the requests of any page, but never a bearer token.
+      admin: scheme === 'basic' && !isSameOrigin(request)
+        ? 'a page from another origin must send an admin token as a bearer token'
+        : whyNotAdmin(isUser, token),
+      invite: mayInvite ? undefined : noInviteToken
+    },
+    expiresAt: token?.expiresAt
+  }
+}
+
+function whyNotWithToken (grant: Grant, { scopes, uploadScopes }: Requirements): string | undefined {
+  const needed = isUploadToken(grant) ? uploadScopes : scopes
+  if (needed === undefined) {
+    const prefix = uploadPrefix(grant)
+    return `an upload token cannot use this route or read by CID. Publish and read by name, below "${prefix}", or use another token`
+  }
+  const missing = needed.filter((scope) => !hasScope(grant, scope))
+  return missing.length > 0 ? `this token lacks the scope ${missing.join(', ')}` : undefined
+}
+
+/** Returns the reason why a caller may not use a route, or undefined if it may. */
+export function whyRefused (route: Requirements, grant: Grant | undefined, rights: Rights): string | undefined {
+  const { needs } = route
+  return (grant && whyNotWithToken(grant, route)) ?? (needs && rights.whyNot[needs])
+}

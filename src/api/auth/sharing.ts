@@ -1,0 +1,16 @@
+/** Decides whether a token may make content public, whichever route it uses. */
+import { forbidden } from '../errors.ts'
+import { hasScope } from './scopes.ts'
+import type { Grant } from './tokens.ts'
+
+/** `uploaded` content consists only of bytes that the request has sent. Any other may include `stored` blocks. */
+export type ContentSource = 'uploaded' | 'stored'
+
+/** Throws a 403 error unless the token may share such content. */
+export function requireSharing (grant: Grant, source: ContentSource): void {
+  if (!hasScope(grant, 'share')) throw forbidden('sharing needs the scope share')
+  // The token could otherwise read any stored content through the gateway.
+  if (source === 'stored' && !hasScope(grant, 'read')) {
+    throw forbidden('sharing a CID, a path or a CAR file also needs the scope read')
+  }
+}

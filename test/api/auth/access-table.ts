@@ -1,0 +1,193 @@
+/** The reviewed table of who may use each route. A caller that a row does not name gets 401 or 403. */
+
+/** Callers that begin with `open` use an API without credentials, and the others use one with credentials. */
+export const callerNames = [
+  'open: anyone',
+  'open: local page',
+  'open: page of another site',
+  'open: invite',
+  'open: admin',
+  'open: revoked admin',
+  'anyone',
+  'password',
+  'password from an allowed page',
+  'JWT of the Pinning Service API',
+  'read',
+  'pin',
+  'unpin',
+  'share',
+  'invite',
+  'admin',
+  'admin with a prefix',
+  'prefix',
+  'upload',
+  'upload and share',
+  'expired admin',
+  'revoked admin'
+] as const
+export type CallerName = typeof callerNames[number]
+
+interface Row {
+  readonly callers: readonly CallerName[]
+  /** Methods and paths, separated by commas. */
+  readonly routes: string
+}
+
+const row = (callers: readonly CallerName[], routes: string): Row => ({ callers, routes })
+
+const everyone = callerNames.filter((name) => name !== 'open: page of another site')
+/** An API without credentials ignores tokens, unless a route needs a right. */
+const open = ['open: anyone', 'open: invite', 'open: admin', 'open: revoked admin'] as const
+const users = ['password', 'password from an allowed page', 'admin', 'admin with a prefix'] as const
+const uploaders = ['upload', 'upload and share'] as const
+const readers = [...open, 'open: local page', ...users, 'read', 'prefix'] as const
+/** The token `prefix` has the scopes read, pin, unpin and share. By default, local pages can only read. */
+const writers = (...tokens: readonly CallerName[]): readonly CallerName[] => [...open, ...users, 'prefix', ...tokens]
+const jwt = 'JWT of the Pinning Service API'
+
+export const restTable: readonly Row[] = [
+  // Health checks.
+  row(
+    [...everyone],
+    `
+    GET /health, GET /health/ready
+  `
+  ),
+  // Reads.
+  row(
+    [...readers],
+    `
+    GET /id, GET /version, GET /peers, GET /members, GET /allocations, GET /allocations/:cid, GET /pins,
+    GET /pins/:cid, GET /health/graph, GET /health/alerts, GET /health/bandwidth, GET /monitor/metrics,
+    GET /monitor/metrics/:name, GET /health/retained, GET /sync, GET /storage, GET /openapi.json, GET /events,
+    GET /ipfs/:path, HEAD /ipfs/:path, GET /pinset/blocks/:cid, GET /pinset/removed, GET /members/list,
+    GET /sharing, GET /raft, GET /raft/barrier, GET /health/inventory,
+    GET /health/inventory/files, GET /health/replication, GET /health/replication/pins, GET /peers/:peer/drain,
+    GET /rewards, GET /rewards/summary, GET /rewards/peers/:peer, GET /rewards/epochs/:epoch,
+    GET /rewards/epochs/:epoch/records, GET /rewards/epochs/:epoch/file, GET /rewards/peers/:peer/balance,
+    GET /rewards/statements, GET /rewards/statement-preview, GET /rewards/statements/:statement,
+    GET /rewards/statements/:statement/file, GET /history, GET /history/storage, GET /health/alerts/active,
+    GET /settings, GET /archive/:cid, GET /tickets/:cid, GET /sharing/gateway
+  `
+  ),
+  row([...open, ...users, 'read', 'prefix'], 'POST /sharing/parents'),
+  // Reads of names, which limit an upload token to its own.
+  row(
+    [...readers, ...uploaders],
+    `
+    GET /names, GET /names/:name, GET /names/:name/content, GET /names/:name/content/:path
+  `
+  ),
+  // Adding and retrying.
+  row(
+    [...writers('pin')],
+    `
+    POST /add, POST /pins/recover, POST /pins/:cid/recover, POST /pins/:cid, POST /pins/:namespace/:path
+  `
+  ),
+  // Removing.
+  row(
+    [...writers('unpin')],
+    `
+    DELETE /pins/:cid, DELETE /pins/:namespace/:path
+  `
+  ),
+  // Edits, which show the pins that they change.
+  row(
+    [...writers()],
+    `
+    POST /pinset/edit, POST /pinset/restore
+  `
+  ),
+  row(
+    [...writers('pin'), ...uploaders],
+    `
+    POST /names/:name, DELETE /names/:name/share
+  `
+  ),
+  row(
+    [...writers('unpin'), ...uploaders],
+    `
+    DELETE /names/:name
+  `
+  ),
+  // Private links.
+  row(
+    [...readers, 'upload and share'],
+    `
+    GET /sharing/links
+  `
+  ),
+  row(
+    [...writers(), 'upload and share'],
+    `
+    POST /sharing/links
+  `
+  ),
+  row(
+    [...writers('share'), 'upload and share'],
+    `
+    DELETE /sharing/links/:id
+  `
+  ),
+  // Without the right to invite, `GET /invite` omits the secret.
+  row(
+    [...open, 'open: local page', ...users, 'invite'],
+    `
+    GET /invite, GET /join-page
+  `
+  ),
+  row(
+    ['open: invite', 'open: admin', ...users, 'invite'],
+    `
+    GET /invitations, POST /invitations, DELETE /invitations/:id
+  `
+  ),
+  // Operations that Go's API allows without credentials, and others like them.
+  row(
+    [...open, ...users],
+    `
+    POST /peers, DELETE /peers/:peer, POST /ipfs/gc, DELETE /health/retained/:cid, POST /ipfs/verify,
+    POST /pinset/import, POST /pinset/erase, POST /pinset/orphans, DELETE /store/unclaimed,
+    POST /pinset/accept-loss, DELETE /sync/missing, DELETE /health/replication/reappeared/:cid,
+    POST /peers/:peer/drain, DELETE /peers/:peer/drain, POST /rewards/peers/:peer/admit, POST /rewards/resume,
+    POST /rewards/peers/:peer/reject, POST /rewards/peers/:peer/remove, POST /rewards/leave,
+    POST /rewards/peers/:peer/vouch, POST /rewards/peers/:peer/audit, POST /rewards/statements,
+    POST /rewards/statements/:statement/paid, POST /rewards/withheld, DELETE /rewards/withheld, POST /rewards/grants
+  `
+  ),
+  row([...open, 'open: local page', ...users], 'GET /store/unclaimed'),
+  // Only a password gives a JWT.
+  row(['password', 'password from an allowed page'], 'POST /token'),
+  // Settings, tokens and roles.
+  row(
+    ['open: admin', 'password', 'admin'],
+    `
+    POST /members/mode, POST /members/key, POST /members/:peer, POST /settings, DELETE /settings/bin,
+    POST /settings/webhook/test, GET /settings/tokens, POST /settings/tokens, DELETE /settings/tokens/:id,
+    POST /sharing/gateway, DELETE /sharing/gateway, POST /join-page, DELETE /join-page
+  `
+  )
+]
+
+export const pinsvcTable: readonly Row[] = [
+  row(everyone, 'GET /health'),
+  row([...readers, jwt], 'GET /pins, GET /pins/:requestid'),
+  row(writers('pin', jwt), 'POST /pins'),
+  row(writers(jwt), 'POST /pins/:requestid'),
+  row(writers('unpin', jwt), 'DELETE /pins/:requestid'),
+  row(['password', 'password from an allowed page', jwt], 'POST /token')
+]
+
+/** The proxy has no credentials. With the embedded store, no page may use it. */
+export const proxyTable: readonly Row[] = [
+  row(
+    open,
+    `
+    POST /add, POST /pin/add, POST /pin/rm, POST /pin/update, POST /repo/gc, POST /block/put, POST /dag/put, POST /id,
+    POST /version, POST /cat, POST /ls, POST /resolve, POST /block/get, POST /block/stat
+  `
+  ),
+  // The responses have no CORS headers, so a browser hides them from the page.
+  row([...open, 'open: local page', 'open: page of another site'], 'POST /pin/ls, POST /repo/stat')
+]
