@@ -3,15 +3,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { createAdder } from '../src/adder/unixfs.ts'
 import type { Allocator } from '../src/allocator/allocator.ts'
 import { balancedAllocator } from '../src/allocator/balanced.ts'
-import { backupRoutes } from '../src/api/routes/backup.ts'
-import { drainRoutes } from '../src/api/routes/drain.ts'
-import { editingRoutes } from '../src/api/routes/editing.ts'
 import { alertRoutes, historyRoutes } from '../src/api/routes/history.ts'
-import { nameRoutes } from '../src/api/routes/names.ts'
-import { raftRoutes } from '../src/api/routes/raft.ts'
-import { replicationRoutes } from '../src/api/routes/replication.ts'
-import { rewardsRoutes } from '../src/api/routes/rewards.ts'
-import type { RestRoute } from '../src/api/routes/route.ts'
 import { settingsRoutes } from '../src/api/routes/settings.ts'
 import { contentLanes } from '../src/bandwidth/content-lanes.ts'
 import { BandwidthLimits } from '../src/bandwidth/limits.ts'
@@ -35,9 +27,10 @@ import { Recorder } from '../src/history/recorder.ts'
 import type { InformerFactory } from '../src/informer/index.ts'
 import type { HeliaBackend } from '../src/ipfs/embedded/backend.ts'
 import { HeliaConnector } from '../src/ipfs/embedded/helia.ts'
-import type { IpfsConnector } from '../src/ipfs/ipfs.ts'
 import { ListEnforcer, withoutRefused } from '../src/membership/enforcer.ts'
+import type { ListManager } from '../src/membership/list-manager.ts'
 import type { ListSigner } from '../src/membership/list-signer.ts'
+import { loadListedTabs } from '../src/membership/listed-tabs.ts'
 import { pubsubMonitor } from '../src/monitor/pubsub-monitor.ts'
 import { newMeasures } from '../src/observations/measures.ts'
 import type { Rewards } from '../src/rewards/rewards.ts'
@@ -45,11 +38,7 @@ import { isWebRtcDirect } from '../src/transport/addresses.ts'
 import { Bootstrap } from '../src/transport/dial/bootstrap.ts'
 import { createLibp2pTransport, type Libp2pTransport } from '../src/transport/libp2p/libp2p.ts'
 import { readCertificate } from './apis/certificate-files.ts'
-import type { ApiHost } from './apis/http-api.ts'
 import { resolvedInvitation } from './apis/invitation.ts'
-import { openIpfsProxy } from './apis/ipfs-proxy.ts'
-import { openPinsvcApi } from './apis/pinsvc-api.ts'
-import { openRestApi } from './apis/rest-api.ts'
 import {
   bootstrapOptions,
   configuredInformers,
@@ -63,17 +52,18 @@ import { isGoLevel, refuseForeign, setGoLevelAside } from './folder/foreign-stor
 import type { Identity } from './folder/identity.ts'
 import { lockFolder } from './folder/lock.ts'
 import { readStateReset } from './folder/state-reset.ts'
-import type { HttpServer } from './http/server.ts'
 import { type Invitations, openInvitations } from './invitations/open-invitations.ts'
 import { openConnector } from './ipfs/open-connector.ts'
 import { isExternal, reachesAllServers } from './ipfs/public/external-content.ts'
 import { peerReserves } from './ipfs/store/reserves.ts'
 import { JoinPage } from './join-page/join-page.ts'
 import { joinPageRoutes } from './join-page/routes.ts'
+import { mayFoundList } from './membership/new-list.ts'
 import { openListSigner } from './membership/open-signer.ts'
 import { serverMembership } from './membership/server-membership.ts'
 import { serverAlerting } from './observations/alerting.ts'
 import { prepareRaft } from './raft/prepare-raft.ts'
+import { openApis, type ServedApis } from './served-apis.ts'
 import type { ConfigFile } from './settings/config-file.ts'
 import { LiveConfig } from './settings/live-config.ts'
 import { settingsHost } from './settings/settings-host.ts'
@@ -103,16 +93,13 @@ export interface RunOptions {
   readonly informers?: readonly InformerFactory[] | undefined
 }
 
-export interface RunningPeer {
+export interface RunningPeer extends ServedApis {
   readonly peer: Peer
   readonly transport: Libp2pTransport
   /** The embedded store. Undefined if the peer uses kubo. */
   readonly embedded: HeliaBackend | undefined
   readonly live: LiveConfig
   readonly signer: ListSigner
-  readonly rest?: HttpServer | undefined
-  readonly pinsvc?: HttpServer | undefined
-  readonly proxy?: HttpServer | undefined
   readonly stop: () => Promise<void>
 }
 
@@ -151,14 +138,20 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // 3. Set up the network. `members` transfers pinned content between peers. `exchange` transfers the blocks of the
     // CRDT and the rewards ledger.
     const inlet = new WebSocketInlet()
+    let listManager: ListManager | undefined = undefined
     const invitations: Invitations = openInvitations(
       options,
       signer,
-      async () => joinPage.complete(await resolvedInvitation(options.config(), identity.peerId, transport.addresses()))
+      async () => joinPage.complete(await resolvedInvitation(options.config(), identity.peerId, transport.addresses())),
+      () => {
+        if (listManager === undefined) throw new Error('the peer is still starting')
+        return listManager
+      }
     )
     await stack.start(invitations.issuer, abort)
     const transport = await openTransport(options, config, inlet, invitations)
     const { list } = signer
+    const tabs = await loadListedTabs(store, list)
     const monitor = withoutRefused(
       pubsubMonitor({ transport, logger }, { checkInterval: config.monitor.pubsubmon.checkInterval }),
       list,
@@ -219,7 +212,12 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
         transport: limited,
         monitor,
         store,
-        services: [(context) => enforcer = new ListEnforcer(context, list), ...services, exchange, ...lanes.services],
+        services: [
+          (context) => enforcer = new ListEnforcer(context, list, tabs.has),
+          ...services,
+          exchange,
+          ...lanes.services
+        ],
         connector: former?.connector ?? connector,
         contentStore: { kind: config.ipfsConnector.kind === 'helia' ? 'helia' : 'kubo' },
         consensus: ({ hooks }) =>
@@ -272,7 +270,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const createScrub = (interval: number): Scrub => new Scrub({ ...peer.context, store, measures, ready }, interval)
     const joinPage = new JoinPage({ ...options, peerId: peer.peerId, upgrade: inlet.upgrade })
     sharing = await openSharing({ ...options, peer, members: lanes.reads, upload: limits.upload, publicNode, store })
-    const { gateway } = sharing
+    const { gateway, links } = sharing
     const live = new LiveConfig(
       { peer, history, limits, setStorageMax, createScrub, listeners: [joinPage, gateway] },
       config
@@ -283,13 +281,16 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       enforcer,
       headsOf: async (id) => (await headRelay?.request(id))?.current,
       hasPublicInvitation: () => invitations.issuer.hasPublic,
+      mayFound: async () => joinThrough.length === 0 && await mayFoundList(options, identity.peerId),
+      linkCreators: () => links.list().flatMap(({ link }) => links.isExpired(link) ? [] : [link.creator?.id]),
       beforeRevoking: async (id) => await invitations.issuer.expectRevocation(id)
     }, () => rewards)
+    listManager = membership.manager
     const alerting = serverAlerting(peer, history, gateway, options.config, {
       divergence: membership.divergence,
       diskProblems
     })
-    for (const service of [recorder, joinPage, live, ...membership.services, alerting]) {
+    for (const service of [recorder, joinPage, live, ...membership.services, tabs.watching(peer), alerting]) {
       await stack.start(service, abort)
     }
     if (former !== undefined) await stack.start(former.settling(peer), abort)
@@ -396,48 +397,4 @@ async function openTransport (
     { privateKey: identity.privateKey, logger, invitations: issuer, ...network },
     transportOptions(config)
   )
-}
-
-interface ServedComponents extends Pick<RunningPeer, 'peer'>, Pick<Sharing, 'gateway'> {
-  readonly connector: IpfsConnector
-  readonly replication: Replication | undefined
-  readonly rewards: Rewards | undefined
-  readonly tracing: PeerTracing | undefined
-  readonly invitations: Invitations
-  readonly routes: readonly RestRoute[]
-}
-
-/** Creates the configured API servers without starting them. */
-async function openApis (
-  { peer, connector, tracing, replication, rewards, invitations, gateway, routes }: ServedComponents,
-  { config, folder, logger }: RunOptions
-): Promise<Pick<RunningPeer, 'rest' | 'pinsvc' | 'proxy'>> {
-  const { api: { restapi, pinsvcapi, ipfsproxy }, ipfsConnector } = config()
-  const host: ApiHost = {
-    folder,
-    logger,
-    tracer: tracing?.tracer,
-    closedToGateway: () => gateway.wasEnabled,
-    credentials: (section) => config().api[section]?.basicAuthCredentials ?? {}
-  }
-  return {
-    rest: restapi && await openRestApi(
-      peer,
-      restapi,
-      host,
-      invitations.withSecret,
-      [
-        ...backupRoutes,
-        ...editingRoutes,
-        ...nameRoutes,
-        ...raftRoutes(peer.consensus),
-        ...replication ? [...replicationRoutes(replication), ...drainRoutes(replication.drains)] : [],
-        ...rewardsRoutes(rewards),
-        ...routes
-      ]
-    ),
-    pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),
-    proxy: ipfsproxy
-      && openIpfsProxy({ cluster: peer, connector, isKubo: ipfsConnector.kind === 'ipfshttp' }, ipfsproxy, host)
-  }
 }

@@ -20,9 +20,11 @@ import type { Folder } from './folder/folder.ts'
 import { refuseForeign } from './folder/foreign-store.ts'
 import { decodeIdentity } from './folder/identity.ts'
 import { FolderLockedError, lockFolder } from './folder/lock.ts'
+import { requireManagersList } from './folder/member-list.ts'
 import { readTokenFile, tokenFiles } from './folder/tokens.ts'
 import { listen, listenOptions } from './http/listen.ts'
 import { RaftFolder } from './raft/raft-folder.ts'
+import { hasStore } from './store/replace-store.ts'
 import { codeOf, readIfExists } from './system/files.ts'
 
 const clusterKey = 'cluster.listen_multiaddress'
@@ -75,6 +77,10 @@ export async function inspectStart (components: StartComponents, { resync = fals
     await check('datastore', async () => {
       await inspectStore(folder, config)
     })
+  }
+  // A server with a database may have a copy of the list there.
+  if (!await hasStore(folder.at(config.datastore.leveldb.folder))) {
+    await check('cluster.member_list_key', async () => await requireManagersList(folder, cluster))
   }
   const isRunning = await inUse(folder, findings)
   if (!isRunning) {

@@ -1,6 +1,7 @@
 /** Keeps the member list and `manager.key` in the configuration folder, where `state cleanup` does not remove them. */
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
+import type { ClusterConfig } from '../../src/config/sections/cluster.ts'
 import { DecodeError, InvalidConfigError } from '../../src/errors.ts'
 import { publicKeyOf } from '../../src/membership/list-signer.ts'
 import { type ListStorage, MemberList } from '../../src/membership/member-list.ts'
@@ -45,9 +46,30 @@ export async function saveManagerKey (folder: Folder, key: PrivateKey): Promise<
   await writeDurable(folder.at('manager.key'), `${Buffer.from(privateKeyToProtobuf(key)).toString('base64')}\n`, 0o600)
 }
 
-/** Creates `manager.key` unless it exists, and returns the value for `cluster.member_list_key`. */
+/** Creates `manager.key` and its list unless they exist, and returns the value for `cluster.member_list_key`. */
 export async function createManagerKey (folder: Folder): Promise<string> {
   const key = await readManagerKey(folder) ?? await generateKeyPair('Ed25519')
+  const lists = listsInFolder(folder)
+  if (await lists.read(publicKeyOf(key)) === undefined) await lists.write(publicKeyOf(key), '[]')
   await saveManagerKey(folder, key)
   return publicKeyOf(key)
+}
+
+/** Returns true if the peerstore is still as set-up wrote it. A folder that was rebuilt from a few files has none. */
+export const hasNoPeers = async (folder: Folder, { peerstoreFile }: ClusterConfig): Promise<boolean> =>
+  await readIfExists(folder.at(peerstoreFile || 'peerstore')) === ''
+
+/** Throws if a manager lacks the file of its list, because it would then run an open cluster. */
+export async function requireManagersList (folder: Folder, cluster: ClusterConfig): Promise<void> {
+  const { memberListKey: key } = cluster
+  if (key === '' || await listsInFolder(folder).read(key) !== undefined) return
+  // A server with a damaged or outdated key is no manager, and gets the list from the others.
+  const own = await readManagerKey(folder).catch(() => undefined)
+  if (own === undefined || publicKeyOf(own) !== key) return
+  // pinswarm 0.4.0 wrote the list at the first start, before its tokens.
+  if (await hasNoPeers(folder, cluster) && await readIfExists(folder.at('invite.token')) === undefined) return
+  throw new InvalidConfigError(
+    listPath(folder, key),
+    'is missing, so this manager would admit revoked machines. Copy that file from a server that you trust, or start a new list with `pinswarm service member-list new`'
+  )
 }

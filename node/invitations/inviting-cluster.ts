@@ -3,11 +3,17 @@ import type { PeerId } from '@libp2p/interface'
 import type { Config } from '../../src/config/config.ts'
 import { noRaftFollowers } from '../../src/config/sections/raft.ts'
 import { clusterKey } from '../../src/join/cluster-key.ts'
+import type { ListManager } from '../../src/membership/list-manager.ts'
 import type { ListSigner } from '../../src/membership/list-signer.ts'
 import { invitationOf } from '../apis/invitation.ts'
 import type { InvitingCluster, Terms } from './issuer.ts'
 
-export function invitingCluster (config: () => Config, self: PeerId, signer: ListSigner): InvitingCluster {
+export function invitingCluster (
+  config: () => Config,
+  self: PeerId,
+  signer: ListSigner,
+  manager: () => ListManager
+): InvitingCluster {
   const { list } = signer
   const whyNot = async ({ role, uses }: Terms): Promise<string | undefined> => {
     const { cluster, consensus: { crdt: { trustedPeers }, raft } } = config()
@@ -37,7 +43,7 @@ export function invitingCluster (config: () => Config, self: PeerId, signer: Lis
       list.managers().some(({ id }) => id !== self.toString())
         ? []
         : list.peers().flatMap(({ id, value }) => value === 'revoked' ? id : []),
-    list: async (peer, name, role) => await signer.listInvited(peer.toString(), name, role),
+    list: async (...invited) => await manager().listInvited(...invited),
     welcome: (role) => ({
       link: { ...invitationOf(config(), self, []), memberListKey: list.key, role },
       members: list.export()

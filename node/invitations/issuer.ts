@@ -7,7 +7,7 @@ import { TaskGroup } from '../../src/async/task-group.ts'
 import type { Clock, Logger, Startable } from '../../src/component.ts'
 import { errorText } from '../../src/component.ts'
 import type { JoinRole } from '../../src/join/join-link.ts'
-import type { Refusal, Welcome } from '../../src/join/welcome.ts'
+import type { Introduction, Refusal, Welcome } from '../../src/join/welcome.ts'
 import type { InvitationListener } from '../../src/transport/libp2p-options.ts'
 import { writeDurable } from '../system/durable-write.ts'
 import { readIfExists } from '../system/files.ts'
@@ -28,7 +28,7 @@ export interface InvitingCluster {
   /** Returns the revoked peers if this peer is the only manager, and so has revoked them itself. */
   readonly revokedHere: () => readonly string[]
   /** Durably adds a peer to the member list, if this peer is a manager. Repeating the call has no effect. */
-  readonly list: (peer: PeerId, name: string, role: JoinRole) => Promise<void>
+  readonly list: (peer: PeerId, introduction: Introduction, role: JoinRole) => Promise<void>
   readonly welcome: (role: JoinRole) => Welcome
 }
 
@@ -159,8 +159,8 @@ export class Issuer implements InvitationListener, Startable {
     const key = Buffer.from(bytes).toString('hex')
     if ([...this.#connections.values()].filter((each) => each === key).length >= maxConnections) return
     this.#connections.set(connection, key)
-    const admit = async (peer: PeerId, name: string): Promise<Welcome | Refusal> =>
-      await this.#tasks.track(this.#lock.run(async () => await this.#admit(key, peer, name))).catch(
+    const admit = async (peer: PeerId, introduction: Introduction): Promise<Welcome | Refusal> =>
+      await this.#tasks.track(this.#lock.run(async () => await this.#admit(key, peer, introduction))).catch(
         (error: unknown) => {
           log.error('failed to admit the invited peer %s: %s', peer, errorText(error))
           return 'failed' as const
@@ -179,7 +179,7 @@ export class Issuer implements InvitationListener, Startable {
    * Records the use before it lists the peer or reveals the secret. After a crash between these steps, only the same
    * peer can complete them.
    */
-  async #admit (key: string, peer: PeerId, name: string): Promise<Welcome | Refusal> {
+  async #admit (key: string, peer: PeerId, introduction: Introduction): Promise<Welcome | Refusal> {
     const { cluster, log } = this.#components
     const invitation = this.list().find((each) => each.key === key)
     if (invitation === undefined) return 'invalid'
@@ -194,7 +194,7 @@ export class Issuer implements InvitationListener, Startable {
         await this.#save(this.#stored.map((each) => each === invitation ? { ...each, joined: [...joined, id] } : each))
         log.info('peer %s used invitation %s', id, invitation.id)
       }
-      await cluster.list(peer, name, role)
+      await cluster.list(peer, introduction, role)
     }
     return cluster.welcome(role)
   }

@@ -6,6 +6,7 @@ import type { Invitation, RestRoute } from '../../src/api/routes/route.ts'
 import type { ComponentLogger } from '../../src/component.ts'
 import { systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
+import type { ListManager } from '../../src/membership/list-manager.ts'
 import type { ListSigner } from '../../src/membership/list-signer.ts'
 import { closedToSecret, invitedAddresses, joinAddresses } from '../apis/invitation.ts'
 import type { Folder } from '../folder/folder.ts'
@@ -32,13 +33,14 @@ export interface Invitations {
 export function openInvitations (
   { folder, identity: { privateKey, peerId }, logger, config }: InvitationsOptions,
   signer: ListSigner,
-  settings: () => Promise<Invitation>
+  settings: () => Promise<Invitation>,
+  manager: () => ListManager
 ): Invitations {
   const { list } = signer
   const issuer = new Issuer({
     path: folder.at('invitations.json'),
     privateKey,
-    cluster: invitingCluster(config, peerId, signer),
+    cluster: invitingCluster(config, peerId, signer, manager),
     clock: systemClock,
     log: logger.forComponent('cluster')
   })
@@ -47,7 +49,13 @@ export function openInvitations (
     invitedAddresses(joinAddresses(config(), peerId.toString(), networkInterfaces()))
   return {
     issuer,
-    routes: invitationRoutes({ issuer, settings, serverAddresses, isEnforced: () => list.mode !== 'open' }),
+    routes: invitationRoutes({
+      issuer,
+      settings,
+      serverAddresses,
+      isEnforced: () => list.mode !== 'open',
+      foundList: async () => await manager().foundIfNew()
+    }),
     withSecret: async () => {
       if (list.mode === 'closed') throw new ApiError(409, closedToSecret)
       return { ...await settings(), memberListKey: list.key }

@@ -15,6 +15,8 @@ export interface InvitationHost {
   readonly settings: () => Promise<Invitation>
   readonly serverAddresses: () => readonly Multiaddr[]
   readonly isEnforced: () => boolean
+  /** Creates the member list if this is the first invitation of a new cluster. */
+  readonly foundList: () => Promise<void>
 }
 
 const maxLifetime = 365 * 86_400_000
@@ -39,7 +41,7 @@ function termsOf (
 }
 
 export const invitationRoutes = (
-  { issuer, settings, serverAddresses, isEnforced }: InvitationHost
+  { issuer, settings, serverAddresses, isEnforced, foundList }: InvitationHost
 ): readonly RestRoute[] => [
   handle(invitationsApi.invitations, () => issuer.unrevoked()),
   handle(invitationsApi.invitationCreate, async (context, { body }) => {
@@ -52,6 +54,7 @@ export const invitationRoutes = (
         'this peer has no fixed address: set cluster.listen_multiaddress or cluster.announce_multiaddress'
       )
     }
+    await foundList()
     const invitation = await issuer.create(terms)
     const fragmentWith = (addresses: readonly Multiaddr[]): string =>
       encodeJoinFragment({ ...link, role: terms.role, invitation, addresses })

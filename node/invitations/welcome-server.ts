@@ -4,15 +4,17 @@ import { lpStream } from '@libp2p/utils'
 import { within } from '../../src/async/signals.ts'
 import type { AbortOptions } from '../../src/component.ts'
 import { systemClock } from '../../src/component.ts'
-import { welcomeProtocol, welcomeTimeout, withWelcomeNode } from '../../src/join/welcome-node.ts'
-import type { Refusal, Welcome } from '../../src/join/welcome.ts'
-import { encodeWelcome, maxRequest } from '../../src/join/welcome.ts'
+import { nameOnlyProtocol, welcomeProtocol, welcomeTimeout, withWelcomeNode } from '../../src/join/welcome-node.ts'
+import type { Introduction, Refusal, Welcome } from '../../src/join/welcome.ts'
+import { decodeIntroduction, encodeWelcome, maxRequest } from '../../src/join/welcome.ts'
+
+const protocols = [welcomeProtocol, nameOnlyProtocol]
 
 export interface WelcomeOptions extends AbortOptions {
   readonly privateKey: PrivateKey
   /** Set if the transport has already encrypted the connection and authenticated the newcomer. */
   readonly remotePeer: PeerId | undefined
-  readonly admit: (peer: PeerId, name: string) => Promise<Welcome | Refusal>
+  readonly admit: (peer: PeerId, introduction: Introduction) => Promise<Welcome | Refusal>
 }
 
 /** Responds to one request on a connection, and resolves when the newcomer has closed it. */
@@ -25,11 +27,11 @@ export async function serveWelcome (
     { privateKey },
     async (node) =>
       await within(systemClock, welcomeTimeout, { signal }, async (options) => {
-        await node.handle(welcomeProtocol, async (raw, { remotePeer: peer }) => {
-          await node.unhandle(welcomeProtocol)
+        await node.handle(protocols, async (raw, { remotePeer: peer }) => {
+          await node.unhandle(protocols)
           const stream = lpStream(raw, { maxDataLength: maxRequest, maxBufferSize: 2 * maxRequest })
-          const name = new TextDecoder().decode((await stream.read(options)).subarray())
-          await stream.write(encodeWelcome(await admit(peer, name.replaceAll(/\p{Cc}/gu, ''))), options)
+          const introduction = decodeIntroduction((await stream.read(options)).subarray())
+          await stream.write(encodeWelcome(await admit(peer, introduction)), options)
         })
         await node.services.upgrader.upgradeInbound(connection, {
           ...options,

@@ -3,18 +3,25 @@
  * missing, older or damaged file brings back no revoked peer.
  */
 import { errorText, type Logger } from '../../src/component.ts'
+import type { ClusterConfig } from '../../src/config/sections/cluster.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
 import { listsInStore, type ListStorage, MemberList } from '../../src/membership/member-list.ts'
 import type { Store } from '../../src/store/store.ts'
 import type { Folder } from '../folder/folder.ts'
-import { listsInFolder, loadMemberList } from '../folder/member-list.ts'
+import { listsInFolder, loadMemberList, requireManagersList } from '../folder/member-list.ts'
 
 export interface OpenedList {
   readonly list: MemberList
   readonly storage: ListStorage
 }
 
-export async function openList (folder: Folder, store: Store, key: string, log: Logger): Promise<OpenedList> {
+export async function openList (
+  folder: Folder,
+  store: Store,
+  cluster: ClusterConfig,
+  log: Logger
+): Promise<OpenedList> {
+  const { memberListKey: key } = cluster
   const [files, copies] = [listsInFolder(folder), listsInStore(store)]
   const warn = (error: unknown): void => log.warn('failed to update a copy of the member list:', errorText(error))
   const storage: ListStorage = {
@@ -26,6 +33,7 @@ export async function openList (folder: Folder, store: Store, key: string, log: 
   }
   if (key === '') return { list: new MemberList(storage), storage }
   const copy = await copies.read(key)
+  if (copy === undefined) await requireManagersList(folder, cluster)
   const list = await loadMemberList(folder, key, storage).catch(async (error: unknown) => {
     if (!(error instanceof InvalidConfigError) || copy === undefined) throw error
     await files.write(key, copy)

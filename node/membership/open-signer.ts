@@ -1,4 +1,5 @@
 /** Opens the member list of a server, and connects it to `manager.key` and `service.json`. */
+import type { PrivateKey } from '@libp2p/interface'
 import { type Logger, systemClock } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import { withSection } from '../../src/config/document.ts'
@@ -15,21 +16,21 @@ export interface SignerOptions {
   readonly file: ConfigFile
 }
 
-export const openListSigner = async (
-  { folder, config, file }: SignerOptions,
-  store: Store,
-  log: Logger
-): Promise<ListSigner> =>
+export const listKeySetting = 'cluster.member_list_key'
+
+/** The configuration comes first. If it is read-only, the old key is kept. */
+export async function saveListKey ({ folder, file }: SignerOptions, key: PrivateKey): Promise<void> {
+  await file.edit(
+    [listKeySetting],
+    (document) => withSection(document, ['cluster'], { member_list_key: publicKeyOf(key) })
+  )
+  await saveManagerKey(folder, key)
+}
+
+export const openListSigner = async (options: SignerOptions, store: Store, log: Logger): Promise<ListSigner> =>
   new ListSigner({
-    ...await openList(folder, store, config().cluster.memberListKey, log),
+    ...await openList(options.folder, store, options.config().cluster, log),
     clock: systemClock,
-    readKey: async () => await readManagerKey(folder),
-    saveKey: async (key) => {
-      // The configuration comes first. If it is read-only, the old key is kept.
-      await file.edit(
-        ['cluster.member_list_key'],
-        (document) => withSection(document, ['cluster'], { member_list_key: publicKeyOf(key) })
-      )
-      await saveManagerKey(folder, key)
-    }
+    readKey: async () => await readManagerKey(options.folder),
+    saveKey: async (key) => await saveListKey(options, key)
   })

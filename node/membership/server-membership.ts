@@ -9,6 +9,7 @@ import { downgradeGuard } from './downgrade-guard.ts'
 import type { SignerOptions } from './open-signer.ts'
 
 export interface ServerMembership {
+  readonly manager: ListManager
   readonly services: readonly Startable[]
   readonly routes: readonly RestRoute[]
   /** Returns the text of the alert while this reader has diverged. */
@@ -27,6 +28,7 @@ export function serverMembership (
   const manager = new ListManager({ ...components, rewards: payer === undefined ? undefined : { payer, remove } })
   const watch = new DivergenceWatch(context)
   return {
+    manager,
     services: [manager, watch, downgradeGuard(options, signer.list, context.log)],
     routes: memberListRoutes(manager),
     divergence: () => watch.problem

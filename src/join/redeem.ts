@@ -9,9 +9,9 @@ import { isLoopback, withoutPeer } from '../transport/addresses.ts'
 import type { Libp2pComponents } from '../transport/libp2p-options.ts'
 import { parseSecret } from '../transport/pnet/secret.ts'
 import { Membership } from '../transport/webrtc/membership.ts'
-import { welcomeProtocol, welcomeTimeout, withWelcomeNode } from './welcome-node.ts'
-import type { Welcome } from './welcome.ts'
-import { decodeWelcome, InvitationError, maxRequest, maxResponse, refusalError } from './welcome.ts'
+import { nameOnlyProtocol, welcomeProtocol, welcomeTimeout, withWelcomeNode } from './welcome-node.ts'
+import type { Introduction, Welcome } from './welcome.ts'
+import { decodeWelcome, encodeIntroduction, encodeName, InvitationError, maxResponse, refusalError } from './welcome.ts'
 
 export type Newcomer = Pick<Libp2pComponents, 'privateKey' | 'transports' | 'dns'>
 
@@ -68,7 +68,7 @@ export async function withIssuer<T> (
  */
 export async function redeem (
   newcomer: Newcomer,
-  { key, addresses, name }: { readonly key: string, readonly addresses: readonly Multiaddr[], readonly name: string }
+  { key, addresses, ...introduction }: Introduction & { readonly key: string, readonly addresses: readonly Multiaddr[] }
 ): Promise<Welcome> {
   const response = await withIssuer(
     newcomer,
@@ -76,11 +76,12 @@ export async function redeem (
     addresses,
     async (connection) =>
       await withTimeout(systemClock, welcomeTimeout, {}, async (options) => {
-        const stream = lpStream(await connection.newStream(welcomeProtocol, options), {
-          maxDataLength: maxResponse,
-          maxBufferSize: maxResponse
-        })
-        await stream.write(new TextEncoder().encode(`${name}\n`).subarray(0, maxRequest), options)
+        const raw = await connection.newStream([welcomeProtocol, nameOnlyProtocol], options)
+        const stream = lpStream(raw, { maxDataLength: maxResponse, maxBufferSize: maxResponse })
+        await stream.write(
+          raw.protocol === welcomeProtocol ? encodeIntroduction(introduction) : encodeName(introduction.name),
+          options
+        )
         return (await stream.read(options)).subarray()
       })
   )

@@ -8,7 +8,9 @@ import { yamux } from '@libp2p/yamux'
 import type { Libp2p, Libp2pOptions } from 'libp2p'
 import { createLibp2p } from 'libp2p'
 
-export const welcomeProtocol = '/pinswarm/welcome/1.0.0'
+export const welcomeProtocol = '/pinswarm/welcome/1.1.0'
+/** The protocol of pinswarm 0.4.0, whose request is only a name. */
+export const nameOnlyProtocol = '/pinswarm/welcome/1.0.0'
 /** Maximum lifetime of a connection that was made with an invitation key, in ms. */
 export const welcomeTimeout = 30_000
 

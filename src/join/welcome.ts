@@ -1,10 +1,41 @@
-/** The messages of the welcome protocol. The request is the newcomer's name, and the response is defined here. */
+/** The messages of the welcome protocol. */
+import { CID } from 'multiformats/cid'
 import type { JoinLink } from './join-link.ts'
 import { decodeJoinLink, encodeJoinFragment, InvalidJoinLinkError } from './join-link.ts'
 
-/** Maximum sizes of the request and the response, in bytes. */
-export const maxRequest = 256
+/** Maximum sizes of a name, a request and a response, in bytes. */
+const maxName = 256
+export const maxRequest = 65_536
 export const maxResponse = 8_388_608
+const maxHeads = 1000
+
+/** What a newcomer says about itself. */
+export interface Introduction {
+  readonly name: string
+  /** The heads of its pinset in this cluster, which are none if it is new. Undefined if they are unknown. */
+  readonly heads?: readonly CID[] | undefined
+}
+
+export const encodeName = (name: string): Uint8Array => new TextEncoder().encode(`${name}\n`).subarray(0, maxName)
+
+/** Encodes a request: a line with the name, and a line with the heads if they are known and fit. */
+export function encodeIntroduction ({ name, heads }: Introduction): Uint8Array {
+  const line = heads === undefined || heads.length > maxHeads ? '' : ['heads', ...heads].join(' ')
+  return new TextEncoder().encode(`${name.replaceAll('\n', '').slice(0, maxName)}\n${line}`)
+}
+
+/** Decodes a request of either version. Malformed heads count as unknown. */
+export function decodeIntroduction (bytes: Uint8Array): Introduction {
+  const [given = '', line = ''] = new TextDecoder().decode(bytes).split('\n', 2)
+  const name = given.replaceAll(/\p{Cc}/gu, '').slice(0, maxName)
+  const [label, ...texts] = line.split(' ')
+  try {
+    if (label !== 'heads' || texts.length > maxHeads || texts.some(({ length }) => length > maxName)) return { name }
+    return { name, heads: texts.map((text) => CID.parse(text)) }
+  } catch {
+    return { name }
+  }
+}
 
 /** Everything that a newcomer receives in exchange for an invitation. */
 export interface Welcome {

@@ -7,6 +7,7 @@ import { onAbort } from '../async/signals.ts'
 import { TaskGroup } from '../async/task-group.ts'
 import type { PeerContext } from '../cluster/components.ts'
 import type { Startable } from '../component.ts'
+import { peerIdFromText } from '../encoding/peer-ids.ts'
 import type { MemberList } from './member-list.ts'
 
 /** A hold is reviewed at this interval in ms, and ends after `maxSteps` of them. */
@@ -15,7 +16,9 @@ const maxSteps = 6
 /** A longer time in ms between two timers means that the process has slept. A hidden tab runs one each minute. */
 const sleepTime = 90_000
 
-export interface HoldListeners {
+export interface HoldComponents {
+  /** Returns true if a listed peer is known to be a browser tab. */
+  readonly isTab: (id: string) => boolean
   /** Must try to get a current list. */
   readonly onWaiting: () => void
   readonly onReleased: () => void
@@ -32,15 +35,15 @@ interface Hold {
 export class ChangeHold implements Startable {
   readonly #context: PeerContext
   readonly #list: MemberList
-  readonly #listeners: HoldListeners
+  readonly #components: HoldComponents
   readonly #tasks: TaskGroup
   #hold: Hold | undefined
   #awakeAt: number
 
-  constructor (context: PeerContext, list: MemberList, listeners: HoldListeners) {
+  constructor (context: PeerContext, list: MemberList, components: HoldComponents) {
     this.#context = context
     this.#list = list
-    this.#listeners = listeners
+    this.#components = components
     this.#tasks = new TaskGroup(context)
     this.#awakeAt = context.clock.now()
   }
@@ -82,24 +85,30 @@ export class ChangeHold implements Startable {
       await this.#context.clock.sleep(step, this.#tasks)
       this.#beginIfSlept()
       if (this.#hold !== hold) return
-      if (hold.heard.size >= 2 || steps === maxSteps || this.#isOnlyManager()) return this.#release()
-      this.#listeners.onWaiting()
+      const hasHeardEnough = this.#isOnlyManager() ? this.#hasHeardAll(hold) : hold.heard.size >= 2
+      if (hasHeardEnough || steps === maxSteps) return this.#release()
+      this.#components.onWaiting()
     }
   }
 
   #release (): void {
     this.#hold = undefined
-    this.#listeners.onReleased()
+    this.#components.onReleased()
     this.#beginIfCutOff()
   }
 
+  /** Returns true if every other server that may have the list has sent it. */
   #hasHeardAll ({ heard }: Hold): boolean {
-    return this.#list.peers().every(({ id, value }) => value === 'manager' || value === 'revoked' || heard.has(id))
+    return this.#list.peers().every(({ id, value }) => {
+      if (value === 'manager' || value === 'revoked' || heard.has(id) || this.#components.isTab(id)) return true
+      const ping = this.#context.monitor.latestPing(peerIdFromText(id))
+      return ping !== undefined && !this.#list.sharesKeyWith(ping.memberList)
+    })
   }
 
   /**
    * The only manager has signed every record itself, so it can lack one only if its folder was restored. It therefore
-   * waits only after a start, and for one step at most.
+   * waits only after a start. It waits for all servers, because the first to respond may be the revoked one.
    */
   #isOnlyManager (): boolean {
     const managers = this.#list.managers()
@@ -124,6 +133,6 @@ export class ChangeHold implements Startable {
     this.#awakeAt = this.#context.clock.now()
     if (this.#awakeAt - before < sleepTime) return
     this.#begin([])
-    this.#listeners.onWaiting()
+    this.#components.onWaiting()
   }
 }

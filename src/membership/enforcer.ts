@@ -30,12 +30,13 @@ export class ListEnforcer implements Startable, TrustPolicy {
   readonly #tasks: TaskGroup
   #closing: Promise<void> = Promise.resolve()
 
-  constructor (context: PeerContext, list: MemberList) {
+  constructor (context: PeerContext, list: MemberList, isTab: (id: string) => boolean = () => false) {
     this.#context = context
     this.#list = list
     this.#tasks = new TaskGroup(context, 'debug')
     this.sync = new ListSync(context, list, (peer) => this.#hold.exchanged(peer))
     this.#hold = new ChangeHold(context, list, {
+      isTab,
       onWaiting: () => this.sync.search(),
       onReleased: () => context.consensus.trust.setPolicy?.(this, true)
     })

@@ -11,6 +11,7 @@ import { type AbortOptions, errorText, type Startable } from '../component.ts'
 import { peerIdFromText } from '../encoding/peer-ids.ts'
 import { CodedError, type ErrorCode } from '../error-codes.ts'
 import { listText } from '../format-list.ts'
+import type { Introduction } from '../join/welcome.ts'
 import type { ListEnforcer } from './enforcer.ts'
 import type { ListChange, ListSigner } from './list-signer.ts'
 import type { MemberList } from './member-list.ts'
@@ -25,6 +26,10 @@ export interface ListManagerComponents {
   /** Requests the heads of a peer that is not trusted. */
   readonly headsOf: (peer: PeerId) => Promise<readonly CID[] | undefined>
   readonly hasPublicInvitation: () => boolean
+  /** Returns true if this peer has no list, may save one, and has no address of another server. */
+  readonly mayFound?: () => Promise<boolean>
+  /** Returns the peer ID of the creator of each private link that works, or undefined where it is unknown. */
+  readonly linkCreators?: () => ReadonlyArray<string | undefined>
   /** Called before this peer signs a revocation. Must not reject. */
   readonly beforeRevoking?: (peer: string) => Promise<void>
   readonly rewards?: {
@@ -74,18 +79,49 @@ export class ListManager implements Startable {
   }
 
   async status (): Promise<
-    { key: string | undefined, mode: Mode, isManager: boolean, peers: readonly PeerStanding[] }
+    { key: string | undefined, mode: Mode, isManager: boolean, isNew: boolean, peers: readonly PeerStanding[] }
   > {
     // The key may have been copied here since the last periodic check, which also logs any failure.
     await this.#listSelf().catch(() => {})
     // A damaged key is logged, and must not hide the list from the user who wants to replace that key.
     const isManager = await this.#components.signer.isManager().catch(() => false)
-    return { key: this.#list.key, mode: this.#list.mode, isManager, peers: this.#standings() }
+    return {
+      key: this.#list.key,
+      mode: this.#list.mode,
+      isManager,
+      isNew: await this.#isNew(),
+      peers: this.#standings()
+    }
   }
 
   async replaceKey (): Promise<void> {
     this.#requireServer()
     await this.#commands.run(async () => await this.#components.signer.replaceKey(this.#self()))
+  }
+
+  /** Creates the list of a server that has never met another, and otherwise does nothing. */
+  async foundIfNew (): Promise<void> {
+    await this.#commands.run(async () => {
+      if (await this.#isNew()) await this.#components.signer.replaceKey(this.#self())
+    })
+  }
+
+  /**
+   * Lists a peer that has used an invitation. It becomes a reader instead of a member if it fails the check of its
+   * changes. Earlier releases send no heads, which passes only for a peer that was never in the cluster.
+   */
+  async listInvited (peer: PeerId, { name, heads }: Introduction, role: 'member' | 'reader'): Promise<void> {
+    const { peer: { context: { consensus: { trust }, log } }, signer } = this.#components
+    const id = peer.toString()
+    const isKnown = this.#standings().some((standing) => standing.id === id)
+    const isHeard = trust.policy?.isMember(peer) ?? trust.isTrusted(peer)
+    const reason = role === 'reader' || isHeard
+      ? undefined
+      : await this.#whyNotMember(heads ?? (isKnown ? undefined : []))
+    if (reason !== undefined) {
+      log.warn('%s may have changes that this peer lacks, so its invitation makes it only a reader', name || id)
+    }
+    await signer.listInvited(id, name, reason === undefined ? role : 'reader')
   }
 
   async setMode (mode: Exclude<Mode, 'open'>, decisions: Decisions = {}): Promise<ChangeResult> {
@@ -107,7 +143,8 @@ export class ListManager implements Startable {
 
   /** The signal cancels only the checks. Once the record is signed, all other steps follow. */
   async revoke (peer: PeerId, decisions: Decisions = {}, options: AbortOptions = {}): Promise<ChangeResult> {
-    const { peer: { context, replication }, rewards, hasPublicInvitation, beforeRevoking } = this.#components
+    const { peer: { context, replication }, rewards, hasPublicInvitation, beforeRevoking, linkCreators } =
+      this.#components
     const id = peer.toString()
     return await this.#command(async () => {
       const admitsStrangers = rewards !== undefined || hasPublicInvitation()
@@ -115,6 +152,7 @@ export class ListManager implements Startable {
       const plan = await this.#plan(mode, decisions, [id, 'revoked'])
       if (decisions.force !== true && !this.#list.refuses(id)) await this.#requireOtherReplicas(peer, options)
       if (decisions.dryRun !== true) await beforeRevoking?.(id)
+      const before = this.#standings()
       const result = await this.#commit(plan, decisions)
       if (decisions.dryRun === true) return result
       // Ending the pay starts a drain, so the record of the removal must follow it.
@@ -122,7 +160,13 @@ export class ListManager implements Startable {
         ...await failureOf('rewards', rewards?.remove(id, this.#tasks)),
         ...await failureOf('repair waits for the grace period', replication?.drains.recordRemoval(peer))
       ]
-      return { ...result, warnings, remaining: remainingAccess(context, this.#list, this.#standings()) }
+      const creators = linkCreators?.() ?? []
+      const remaining = {
+        ...remainingAccess(context, this.#list, this.#standings(), before),
+        links: creators.filter((creator) => creator === id).length,
+        linksWithoutCreator: creators.filter((creator) => creator === undefined).length
+      }
+      return { ...result, warnings, remaining }
     })
   }
 
@@ -134,6 +178,12 @@ export class ListManager implements Startable {
   #standings (): readonly PeerStanding[] {
     const { peer, enforcer } = this.#components
     return standingsOf(peer.context, peer.members(), this.#list, enforcer.sync)
+  }
+
+  async #isNew (): Promise<boolean> {
+    const { id: self } = this.#self()
+    return this.#list.key === undefined && this.#standings().every(({ id, kind }) => id === self || kind === 'tab')
+      && await this.#components.mayFound?.() === true
   }
 
   async #listSelf (): Promise<void> {
@@ -212,11 +262,10 @@ export class ListManager implements Startable {
     throw refusal('conflict', `${name || id} is a manager, and could undo this change with its key. ${remedy}`)
   }
 
-  /** Members pass on all changes that they have, including those that the cluster has ignored so far. */
   async #requireSafeMember ({ id, name }: ListChange, standing: PeerStanding | undefined): Promise<void> {
-    const { peer: { consensus }, headsOf } = this.#components
+    const { headsOf } = this.#components
     const needsForce = (reason: string): CodedError =>
-      refusal('needs_force', `${name || id} ${reason}. Make it a reader, or force the change`)
+      refusal('needs_force', `${name || id} ${reason}. Let it be a reader, or force the change`)
     if (standing?.access === 'write' && standing.role === 'member') return
     if (standing?.list === 'none') {
       throw needsForce('does not have the member list, so as a member it would pass on the changes of revoked peers')
@@ -224,14 +273,16 @@ export class ListManager implements Startable {
     if (standing?.access === 'write' && standing.list !== 'unknown') return
     const canAsk = standing !== undefined && standing.list !== 'unknown' && standing.access !== 'none'
     const heads = canAsk ? await headsOf(peerIdFromText(id)).catch(() => undefined) : undefined
-    if (heads === undefined) {
-      throw needsForce('cannot be checked for changes that would take effect, including removals')
-    }
-    if (!await hasHeads(consensus, heads, this.#tasks)) {
-      throw needsForce(
-        'has changes that would take effect, including any removals. Running `pinswarm state cleanup` on it discards them'
-      )
-    }
+    const reason = await this.#whyNotMember(heads)
+    if (reason !== undefined) throw needsForce(reason)
+  }
+
+  /** Members pass on all changes that they have, including those that the cluster has ignored so far. */
+  async #whyNotMember (heads: readonly CID[] | undefined): Promise<string | undefined> {
+    if (heads === undefined) return 'cannot be checked for changes that would take effect, including removals'
+    return await hasHeads(this.#components.peer.consensus, heads, this.#tasks)
+      ? undefined
+      : 'has changes that would take effect, including any removals. If this machine has all files, running `pinswarm state cleanup` on that one discards them'
   }
 
   async #requireOtherReplicas (peer: PeerId, options: AbortOptions): Promise<void> {

@@ -27,27 +27,35 @@ export function standingsOf (
       name: member?.name || list.get(id)?.name || (ping?.peerName ?? ''),
       role: list.roleOf(id),
       access: list.refuses(id) ? 'none' : writes ? 'write' : 'read',
-      kind: member?.kind,
+      kind: member?.kind ?? (ping && (ping.light === true ? 'tab' : 'server')),
       online: member === undefined ? pinging.has(id) : member.state === 'present',
       list: list.sharesKeyWith(version) ? withKey : (version ?? ping) === undefined ? 'unknown' : 'none'
     }
   })
 }
 
+/** `before` are the standings from before the revocation, because the pings of refused peers are hidden. */
 export function remainingAccess (
   { monitor, connector }: PeerContext,
-  { mode }: MemberList,
-  standings: readonly PeerStanding[]
-): RemainingAccess {
+  list: MemberList,
+  standings: readonly PeerStanding[],
+  before: readonly PeerStanding[]
+): Omit<RemainingAccess, 'links' | 'linksWithoutCreator'> {
   const admitted = standings.filter(({ access }) => access !== 'none')
-  const peers = admitted.filter(({ list }) => list === 'none')
+  const inside = admitted.filter((peer) => peer.list === 'none')
+  // A server that is shut out without the list still stores files, and accepts the revoked peer.
+  const outside = before.filter(({ id, kind, list: state }) =>
+    list.refuses(id) && list.roleOf(id) === undefined
+    && (state === 'none' || (state === 'unknown' && kind === 'server'))
+  )
+  const peers = [...inside, ...outside.map((peer) => ({ ...peer, access: 'none' as const }))]
   // The ping of a Go peer has no instance ID, and that of a private embedded store has no IPFS addresses.
   const kubo = !connector.properties.restrictsReaders || admitted.some(({ id }) => {
     const ping = monitor.latestPing(peerIdFromText(id))
     return ping !== undefined && (ping.instance === undefined || ping.ipfsAddresses.length > 0)
   })
   return {
-    read: mode !== 'closed' ? 'yes' : peers.length > 0 ? 'through_peers' : 'no',
+    read: list.mode !== 'closed' ? 'yes' : inside.length > 0 ? 'through_peers' : 'no',
     write: peers.some(({ access }) => access === 'write') ? 'everywhere' : peers.length > 0 ? 'on_peers' : 'no',
     peers,
     kubo

@@ -29,6 +29,9 @@ export interface RemainingAccess {
   readonly write: 'no' | 'on_peers' | 'everywhere'
   readonly peers: readonly PeerStanding[]
   readonly kubo: boolean
+  /** The number of private links that the revoked peer created, and that still work. */
+  readonly links: number
+  readonly linksWithoutCreator: number
 }
 
 export interface ChangeResult {

@@ -7,6 +7,7 @@ import type {
   MemberListStatus,
   RoleDecisions
 } from '../api/definitions/member-list.ts'
+import { plural } from '../encoding/counts.ts'
 import { listText } from '../format-list.ts'
 import { machineName } from '../history/machines.ts'
 
@@ -37,6 +38,13 @@ export const adviceWithoutList =
   'A machine that lacks this member list should be a reader, or stay unlisted until it joins with a new invitation.'
 
 export const nameOf = ({ id, name }: ListedPeer): string => machineName(id, name)
+
+/** Returns the role of a peer, and says so if it does not limit the peer. */
+export const roleText = ({ role, access }: ListedPeer): string =>
+  role === 'reader' && access === 'write' ? 'reader (not enforced)' : role ?? 'unlisted'
+
+export const unenforcedNote =
+  'An open cluster does not enforce the role reader, so that machine can still change files.'
 
 const namesOf = (peers: readonly ListedPeer[]): string => listText(peers.slice(0, 20).map(nameOf), peers.length)
 
@@ -74,7 +82,9 @@ export const previewNotes = ({ mode, previousMode, demoted }: MemberListChange):
     demoted.length > 0 && `These members become readers, because trusted_peers excludes them: ${namesOf(demoted)}.`
   )
 
-function remainingNotes ({ read, write, peers, kubo }: NonNullable<MemberListChange['remaining']>): readonly string[] {
+function remainingNotes (remaining: NonNullable<MemberListChange['remaining']>): readonly string[] {
+  const { read, write, peers, kubo, links = 0, linksWithoutCreator = 0 } = remaining
+  const isShutOut = peers.some(({ access }) => access === 'none')
   return sentences(
     'It keeps the copies that it has, the cluster secret, and any API passwords or tokens.',
     peers.length > 0 && `These machines lack the member list, and still accept it: ${namesOf(peers)}.`,
@@ -89,8 +99,19 @@ function remainingNotes ({ read, write, peers, kubo }: NonNullable<MemberListCha
       everywhere:
         'It can still change all files, because one of them is a member. Have them join again, or make them readers.'
     }[write],
+    isShutOut && 'A machine that it has changed files on can join again only as a reader.',
+    links > 0 && `It created ${plural(links, 'private link')}, which you may want to revoke.`,
+    linksWithoutCreator > 0
+      && `${plural(linksWithoutCreator, 'private link has', 'private links have')} no known creator.`,
+    links + linksWithoutCreator > 0 && 'To list the links, run `pinswarm share --links`.',
     kubo && 'A machine uses kubo, which serves its files to anyone on its network who knows the CID.'
   )
+}
+
+/** Returns why a revocation is not in force: a running member without the list would pass on the machine's changes. */
+export function whyNotInForce ({ remaining }: MemberListChange): string | undefined {
+  const relays = remaining?.peers.filter(({ online, access }) => online && access === 'write') ?? []
+  return relays.length === 0 ? undefined : `the revoked machine can still change files through ${namesOf(relays)}`
 }
 
 /** Describes a change that was made, except for its warnings. */
@@ -100,7 +121,9 @@ export function resultNotes (change: AccessChange, result: MemberListChange): re
   const lacking = result.unconfirmed.filter(({ list }) => list === 'none')
   return sentences(
     'role' in change
-      && (change.role === 'revoked' ? `Revoked ${change.name}.` : `${change.name} is now a ${change.role}.`),
+      && (change.role === 'revoked'
+        ? `Revoked ${change.name}.`
+        : `${change.name} is now ${change.role === 'reader' && mode === 'open' ? 'listed as ' : ''}a ${change.role}.`),
     ...remaining === undefined ? [] : remainingNotes(remaining),
     mode === previousMode ? ('mode' in change || mode === 'open') && modeText('is', mode) : modeText('is now', mode),
     demoted.length > 0 && `Now readers, because trusted_peers excluded them: ${namesOf(demoted)}.`,

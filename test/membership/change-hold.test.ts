@@ -1,4 +1,5 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
+import type { PeerId } from '@libp2p/interface'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { PeerContext } from '../../src/cluster/components.ts'
 import { silentLogger } from '../../src/component.ts'
@@ -17,14 +18,17 @@ async function startManager (...roles: [Role, Role]) {
   for (const [id, value] of [[self, 'manager'], [server, roles[0]], [laptop, roles[1]]] as const) {
     await list.merge([await signRecord(key, { id: id.toString(), name: '', number: 1, value })])
   }
+  const tabs = new Set<string>()
   const clock = new ManualClock()
   const transport = { onConnect: () => () => {}, onDisconnect: () => () => {}, connectedPeers: () => [] }
-  const context = { self, clock, transport, log: silentLogger.forComponent('test') } as unknown as PeerContext
-  const hold = new ChangeHold(context, list, { onWaiting: () => {}, onReleased: () => {} })
+  const pings = new Map<PeerId, { memberList?: string }>()
+  const monitor = { latestPing: (peer: PeerId) => [...pings].find(([id]) => id.equals(peer))?.[1] }
+  const context = { self, clock, transport, monitor, log: silentLogger.forComponent('test') } as unknown as PeerContext
+  const hold = new ChangeHold(context, list, { isTab: (id) => tabs.has(id), onWaiting: () => {}, onReleased: () => {} })
   await hold.start()
   onTestFinished(async () => await hold.stop())
   hold.exchanged(self)
-  return { hold, clock }
+  return { hold, clock, pings, tabs }
 }
 
 describe('the only manager, whose folder may have been restored', () => {
@@ -36,10 +40,21 @@ describe('the only manager, whose folder may have been restored', () => {
     expect(hold.holds(server)).toBe(false)
   })
 
-  it('waits only one step for a peer that is offline', async () => {
+  it('waits 30 s for a server that is offline', async () => {
     const { hold, clock } = await startManager('member', 'reader')
+    hold.exchanged(server)
     expect(hold.holds(server)).toBe(true)
-    await clock.advance(5000)
+    await clock.advance(29_000)
+    expect(hold.holds(server)).toBe(true)
+    await clock.advance(1000)
+    expect(hold.holds(server)).toBe(false)
+  })
+
+  it('does not wait for a tab, or for a server that has no list', async () => {
+    const { hold, pings, tabs } = await startManager('reader', 'member')
+    tabs.add(laptop.toString())
+    pings.set(server, {})
+    hold.exchanged(self)
     expect(hold.holds(server)).toBe(false)
   })
 

@@ -2,6 +2,8 @@
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import { equals } from 'multiformats/bytes'
+import type { CID } from 'multiformats/cid'
+import { readHeads } from '../../src/crdt-map/store/state.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
 import { clusterKey } from '../../src/join/cluster-key.ts'
 import type { InvitationKey, JoinLink } from '../../src/join/join-link.ts'
@@ -96,6 +98,15 @@ export async function loadProfile (store: string, options: ProfileOptions): Prom
   })
 }
 
+/** Returns the heads of the pinset that this profile has from a cluster, or undefined if they cannot be read. */
+async function storedHeads (profile: Store, databases: string): Promise<readonly CID[] | undefined> {
+  if (!(await knownDatabases(profile)).includes(databases)) return []
+  const state = await openIdbStore(databaseNames(databases).state)
+  const heads = await readHeads(state, '/c').catch(() => undefined)
+  await state.close()
+  return heads
+}
+
 /**
  * Returns the complete link for an invitation. A profile that has already used the invitation has saved that link, so a
  * reload works after the invitation has expired, and while its issuer is offline.
@@ -117,7 +128,8 @@ export async function useInvitation (
     ) return saved
     const privateKey = await identityOf(key)
     await saveChanges(profile, { [keys.identity]: privateKeyToProtobuf(privateKey) }, { isNeeded: true })
-    const { link, members } = await redeemInPage(privateKey, invitation.key, addresses, options)
+    const heads = await storedHeads(profile, `${store}-${invitation.clusterKey}`)
+    const { link, members } = await redeemInPage(privateKey, { key: invitation.key, addresses, heads }, options)
     if (link.isRaft === true) throw new InvalidJoinLinkError(noTabsInRaft)
     await saveChanges(
       profile,

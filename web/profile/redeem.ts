@@ -4,7 +4,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { redeem } from '../../src/join/redeem.ts'
-import type { Welcome } from '../../src/join/welcome.ts'
+import type { Introduction, Welcome } from '../../src/join/welcome.ts'
 import { InvitationError } from '../../src/join/welcome.ts'
 import { webRtcTransports } from '../../src/transport/webrtc/webrtc.ts'
 import { WebRtcDirectUnsupportedError } from '../errors.ts'
@@ -14,14 +14,16 @@ import type { WebPeerOptions } from '../web-peer.ts'
 
 export async function redeemInPage (
   privateKey: PrivateKey,
-  key: string,
-  addresses: readonly Multiaddr[],
+  { key, addresses, heads }: Pick<Introduction, 'heads'> & {
+    readonly key: string,
+    readonly addresses: readonly Multiaddr[]
+  },
   { name = `tab-${peerIdFromPrivateKey(privateKey).toString().slice(-6)}`, iceServers, dnsResolver }: WebPeerOptions
 ): Promise<Welcome> {
   const [, direct] = webRtcTransports({ iceServers })
   const newcomer = { privateKey, transports: [webSockets(), direct], dns: browserDns(dnsResolver) }
   try {
-    return await redeem(newcomer, { key, addresses, name })
+    return await redeem(newcomer, { key, addresses, name, heads })
   } catch (error) {
     const isUnreachable = error instanceof InvitationError && error.reason === 'unreachable'
     throw isUnreachable && await isBlockedByBrowser(addresses) ? new WebRtcDirectUnsupportedError() : error

@@ -1,7 +1,7 @@
 /** Formats the dashboard's overview for a terminal, with commands in place of its buttons. */
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { memberListApi, type MemberListStatus } from '../../../src/api/definitions/member-list.ts'
-import { statusNotes } from '../../../src/overview/access.ts'
+import { roleText, statusNotes } from '../../../src/overview/access.ts'
 import { formatBytes, formatCount } from '../../../src/overview/format.ts'
 import type { Machine } from '../../../src/overview/machines.ts'
 import type { Remedy, Task } from '../../../src/overview/tasks.ts'
@@ -15,7 +15,7 @@ import { loadInventory, loadMachines, loadSummary, type Summary, unlessUnsupport
 const maxShown = 12
 
 function formatMachines (machines: readonly Machine[], limit = Infinity, list?: MemberListStatus): string {
-  const roles = list && new Map(list.peers.map(({ id, role }) => [id, role]))
+  const roles = list && new Map(list.peers.map((peer) => [peer.id, roleText(peer)]))
   const selectorOf = machineSelectors(machines)
   const rows = machines.slice(0, limit).map((machine) => {
     const { isSelf, isTab, isMember, holdings, space, state } = machine

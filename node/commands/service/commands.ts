@@ -77,6 +77,19 @@ const identity = command({
   }
 })
 
+const memberList = command({
+  summary: 'Manage the member list of a stopped peer',
+  commands: {
+    new: command({
+      summary: 'Start a new member list, with this peer as its manager, and print its public key',
+      flags: { mode: withDefault('closed', text('open|restricted|closed', 'the rights of unlisted peers')) },
+      notes:
+        `Use this if the list is lost and no other server has it. The new list knows no earlier revocation, so only the mode closed keeps revoked machines out. The other machines must then join again. If one of them still has the lost list, its roles and its mode return.`,
+      run: async (context) => await (await import('./join/member-list.ts')).newMemberList(context, context.flags)
+    })
+  }
+})
+
 const token = command({
   summary: 'Manage API tokens with restricted permissions',
   notes: `Clients send a token as \`Authorization: Bearer <token>\`. On the command line, pass it in --basic-auth or
@@ -225,6 +238,7 @@ export const serviceProgram: Program<ServiceContext> = {
     store: storeCommand,
     secret,
     identity,
+    'member-list': memberList,
     token,
     replication,
     rewards,

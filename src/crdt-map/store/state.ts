@@ -8,7 +8,7 @@ import { decoding } from '../../encoding/decoding.ts'
 import { isAmount, isObject } from '../../encoding/object-fields.ts'
 import { DecodeError } from '../../errors.ts'
 import type { Store, StoreOperation } from '../../store/store.ts'
-import type { Layout } from './layout.ts'
+import { type Layout, layoutOf } from './layout.ts'
 
 export interface MapState {
   readonly heads: Heads
@@ -57,6 +57,10 @@ export async function readState (store: Store, layout: Layout): Promise<MapState
     blocks: numberField(fields, 'blocks')
   }
 }
+
+/** Returns the stored heads of a map without opening it. Throws DecodeError if they are damaged. */
+export const readHeads = async (store: Store, namespace: string): Promise<readonly CID[]> =>
+  Array.from((await readState(store, layoutOf(namespace)))?.heads.values() ?? [], ({ cid }) => cid)
 
 /**
  * Returns true if the index of blocks by priority (block-order.ts) is complete. Older pinswarm versions do not update

@@ -2,6 +2,8 @@
 import type { Locator, Page } from '@playwright/test'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { testPeer } from '../../contract/values.ts'
+import { freePort } from '../../ports.ts'
 import { addFile, errorsOf, expectAccessible, goTo, isLive, machineOf, textFile } from '../support/dashboard.ts'
 import { expect, idOf, test } from '../support/fixtures.ts'
 
@@ -15,7 +17,10 @@ test('invites a tab by link, lists it as a peer, and lets it leave the cluster',
   // The many accessibility checks take minutes on a busy machine.
   test.slow()
   const errors = errorsOf(page)
-  const node = await cluster.peer('node')
+  // A server that knows of another one creates no member list, so its links contain the secret.
+  const node = await cluster.peer('node', {
+    env: { CLUSTER_PEERADDRESSES: `/ip4/127.0.0.1/tcp/${await freePort()}/p2p/${testPeer(1).toString()}` }
+  })
   await page.goto(`${node.base}/webui/`)
   await addFile(page, textFile('shared.txt', 'shared'))
   await goTo(page, 'Overview')

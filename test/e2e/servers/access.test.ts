@@ -44,7 +44,8 @@ test('a closed cluster recovers from the permanent loss of its first machine', a
 
   const identity = await third.id()
   await second.pinswarm('peers manage --yes')
-  await second.pinswarm('peers rm --revoke first')
+  // `third` follows the old list until it joins again.
+  await expect(second.pinswarm('peers rm --revoke first')).rejects.toThrow('through third')
   await restart(third, 'join', '--yes', await second.pinswarm('invite --uses 1'))
   expect(await third.id()).toBe(identity)
   const fourth = await machines.join('fourth', second)

@@ -11,7 +11,10 @@ test('a revoked machine can neither read nor change files, and a reader can only
   const [second, rogue] = [await machines.join('second', first), await machines.join('rogue', first)]
   await expect.poll(first.servers).toBe(3)
   const kept = await first.add('kept', '--wait')
-  await first.pinswarm('peers rm --revoke rogue')
+  await expect.poll(rogue.files).toEqual(['kept'])
+  await rogue.client.links.create({ cid: kept })
+  expect(await first.pinswarm('peers rm --revoke rogue')).toContain('It created 1 private link')
+  expect(await first.pinswarm('share --links')).toMatch(/kept .* rogue$/m)
   await expect(rogue.pinswarm('pin rm kept')).rejects.toThrow('lost its access')
 
   // The owner turns off the member list, removes the file, and also returns with the secret and a new identity.

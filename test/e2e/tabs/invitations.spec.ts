@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
 import type { PeerProcess } from '../../processes.ts'
 import { expectAccessible, expectInside, isLive } from '../support/dashboard.ts'
-import { expect, joinTab, test } from '../support/fixtures.ts'
+import { ctl, expect, joinTab, test } from '../support/fixtures.ts'
 
 const adminToken = async ({ folder }: PeerProcess): Promise<string> =>
   (await readFile(joinPath(folder, 'admin.token'), 'utf8')).trim()
@@ -11,8 +11,9 @@ const adminToken = async ({ folder }: PeerProcess): Promise<string> =>
 async function post (peer: PeerProcess, path: string, body = {}): Promise<unknown> {
   const headers = { Authorization: `Bearer ${await adminToken(peer)}` }
   const response = await fetch(peer.base + path, { method: 'POST', headers, body: JSON.stringify(body) })
-  expect(response.status).toBe(200)
-  return await response.json()
+  const text = await response.text()
+  expect(response.status, text).toBe(200)
+  return JSON.parse(text)
 }
 
 for (const [name, port] of [['WebSocket', 'tcp/0/ws'], ['WebRTC', 'udp/0/webrtc-direct']]) {
@@ -51,6 +52,24 @@ test('a tab that joined with the secret keeps its identity when it uses an invit
   expect(await joinTab(page, { join })).toBe(id)
   expect(await page.evaluate(() => lab.peer.joined.memberListKey)).toBe(key)
 })
+
+for (const [state, role] of [['no', 'member'], ['its own', 'reader']]) {
+  test(`a tab with ${state} ignored changes returns to a closed cluster as a ${role}`, async ({ browser, cluster, tabs }) => {
+    const node = await cluster.peer('node')
+    const page = await tabs.open(browser)
+    const id = await joinTab(page, { join: await cluster.link([node]) })
+    const cid = await page.evaluate(async () => String(await lab.peer.put('text', { name: 'accepted' })))
+    await expect.poll(async () => await ctl(node, 'pin', 'ls')).toContain('accepted')
+    // The first invitation creates the list, because this server has met only tabs.
+    const { fragment: join } = await post(node, '/invitations') as { fragment: string }
+    await post(node, '/members/mode', { mode: 'closed', unlisted: [id] })
+    if (role === 'reader') await page.evaluate(async (pin) => void await lab.peer.client.unpin(pin), cid)
+    await page.evaluate(async () => await lab.peer.stop())
+    await joinTab(page, { join })
+    const { peers } = await (await fetch(`${node.base}/members/list`)).json() as { peers: unknown[] }
+    expect(peers).toContainEqual(expect.objectContaining({ id, role }))
+  })
+}
 
 test('the dashboard invites one device to a closed cluster, and opening the link does not use it up', async ({ browser, cluster, page }) => {
   const node = await cluster.peer('node')

@@ -185,7 +185,8 @@ describe('invite', () => {
   })
 
   test('prints only a command and a link on a terminal, and the full instructions to a pipe', async () => {
-    await init(listen('203.0.113.1'))
+    // A server that knows another creates no member list, so it can invite while it is stopped.
+    await init(listen('203.0.113.1'), '--peers', `/ip4/192.0.2.1/tcp/9096/p2p/${testPeer(1).toString()}`)
     const { stdout } = await pinswarm(['invite'], true)
     expect(stdout.match(/^ {2}\S+/gm)).toEqual(['  pinswarm', expect.stringContaining('/webui/#join=')])
     expect(stdout).toContain('ssh -L 9094:127.0.0.1:9094')

@@ -52,6 +52,8 @@ const badTable = /leveldb is damaged: .* failed checksum verification.*state crd
 const damagedRaftLog = /the Raft log of this peer is damaged.*state export.*not a majority, see "Recover/
 const noStoreId = /has no store ID. Mount the right disk, or run .* (accept|disk forget)/
 const otherStoreId = /belongs to another store. Mount the right disk, or run .* (accept|disk forget)/
+const noList = /members-.*is missing.*Copy that file.*member-list new/
+const restoreList: Step = async (context) => await context.restore(['members-*.json'])
 const noCopy = /no reachable copy/
 const corruptBlock: Outcome = {
   foundBy: 'ipfs verify --full',
@@ -463,8 +465,8 @@ const folders: readonly Part[] = [{
   contains: [],
   guardsAccess: true,
   missing: {
-    lone: { manual: 'Without its member list', returns: ['machine'], remedy: [addSecondDisk, addAgain] },
-    pair: reported(noCopy, addSecondDisk, addAgain)
+    lone: refused(noList, 'service member-list new', start, addSecondDisk, addAgain),
+    pair: refused(noList, restoreList, start, addSecondDisk, addAgain)
   },
   older: 'see the folder of the server',
   flipped: 'see its parts',

@@ -51,7 +51,9 @@ test('each tier includes the tiers before it', () => {
 })
 
 test('a path selects files of any tier, each in one suite, and the options go to its runner', () => {
-  expect(select(['./test/join', '-t', 'title', 'tab-and-tab']).selected.map(({ suite, args }) => [suite.name, args]))
+  expect(
+    select(['./test/join/join', '-t', 'title', 'tab-and-tab']).selected.map(({ suite, args }) => [suite.name, args])
+  )
     .toEqual([
       ['unit', ['test/join/join-link.test.ts', '--testNamePattern=title']],
       ['pages', ['test/e2e/tabs/tab-and-tab.spec.ts', '--grep=title']]

@@ -46,7 +46,7 @@ async function startIssuer (kind: Kind = 'TCP', overrides: Partial<InvitingClust
     whyNot: async () => undefined,
     isRevoked: () => false,
     revokedHere: () => [],
-    list: async (peer, name, role) => void listed.push(`${peer.toString()} ${name} ${role}`),
+    list: async (peer, { name }, role) => void listed.push(`${peer.toString()} ${name} ${role}`),
     welcome: (role) => ({ link: { ...link, role }, members: '[]' }),
     ...overrides
   }

@@ -26,7 +26,7 @@ function FromServer ({ session }: { readonly session: Session }): JSX.Element {
     return <ErrorState title="Could not create a link" error={loaded.error} onRetry={reload} />
   }
   const list = loaded.value
-  if (list?.key === undefined) return <SecretLink session={session} />
+  if (list === undefined || (list.key === undefined && list.isNew !== true)) return <SecretLink session={session} />
   if (list.mode === 'open' || list.isManager) return <Invitations session={session} isEnforced={list.mode !== 'open'} />
   const managers = list.peers.filter(({ role }) => role === 'manager').map(({ id, name }) => name || id)
   return <Elsewhere place={managers.join(' or ') || 'a manager'} />

@@ -7,10 +7,13 @@ import type {
   InvitationRequest
 } from '../../../../src/api/definitions/invitations.ts'
 import { invitationsApi } from '../../../../src/api/definitions/invitations.ts'
+import { memberListApi } from '../../../../src/api/definitions/member-list.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import { plural } from '../../../../src/encoding/counts.ts'
+import { previewNotes } from '../../../../src/overview/access.ts'
 import { defaultColumns, wrap } from '../../cli/wrap.ts'
-import { formatDate, table } from '../../ctl/format/table.ts'
+import { formatDate, table, wrapped } from '../../ctl/format/table.ts'
+import { confirm } from '../../prompt.ts'
 import type { ServiceContext } from '../context.ts'
 import { doing } from '../context.ts'
 import { runningClient } from './running-peer.ts'
@@ -36,6 +39,23 @@ export async function createInvitation (
     context.err(`${wrap(warning, defaultColumns)}\n\n`)
   }
   return created
+}
+
+/** On the terminal of a manager, offers to restrict an open cluster. Unlisted machines need `peers mode` instead. */
+export async function offerToRestrict (context: ServiceContext, config: Config): Promise<void> {
+  const { stdin, outIsTerminal, err } = context
+  if (outIsTerminal !== true || !('isTTY' in stdin && stdin.isTTY === true)) return
+  await doing('restricting the cluster', async () => {
+    const calls = clientOf(memberListApi, (await runningClient(context, config, 'admin')).json)
+    const { mode, isManager } = await calls.memberList()
+    if (mode !== 'open' || !isManager) return
+    const preview = await calls.memberMode({ body: { mode: 'restricted', dryRun: true } })
+    if (preview.undecided.length > 0) return
+    err(wrapped('An open cluster does not enforce the role reader. You can restrict it now.', ...previewNotes(preview)))
+    if (await confirm(context, 'Answer n to invite without that.') === true) {
+      await calls.memberMode({ body: { mode: 'restricted' } })
+    }
+  })
 }
 
 export async function listInvitations (context: ServiceContext, config: Config): Promise<void> {

@@ -9,17 +9,18 @@ import { defaultRole, noTabsInRaft } from '../../../../src/join/join-link.ts'
 import { isLocal as isPrivate } from '../../../../src/transport/addresses.ts'
 import type { Interfaces } from '../../../apis/invitation.ts'
 import { closedToSecret, invitationOf, invitedAddresses, joinAddresses } from '../../../apis/invitation.ts'
-import { loadMemberList } from '../../../folder/member-list.ts'
+import { loadMemberList, requireManagersList } from '../../../folder/member-list.ts'
 import { inPlainWords } from '../../cli/vocabulary.ts'
 import { defaultColumns, wrap } from '../../cli/wrap.ts'
 import { invocation, quoted } from '../../invocation.ts'
 import type { ServiceContext } from '../context.ts'
-import { CommandError } from '../context.ts'
+import { CommandError, doing } from '../context.ts'
 import { loadConfig } from '../folder-access.ts'
 import { invitationText } from './invitation-text.ts'
-import { cancelInvitation, createInvitation, listInvitations, termsText } from './invitations.ts'
+import { cancelInvitation, createInvitation, listInvitations, offerToRestrict, termsText } from './invitations.ts'
 import type { JoinLinks, LinkOptions } from './join-links.ts'
 import { configuredAddresses, joinLinks } from './join-links.ts'
+import { foundList } from './member-list.ts'
 import { enableJoinPage, queryRunningPeer } from './running-peer.ts'
 
 export interface InviteFlags {
@@ -91,6 +92,7 @@ function forPeers (
   const [repairs, isRaft] = [replicationMode(config.cluster) !== undefined, config.consensus.raft !== undefined]
   const environment = [
     `CLUSTER_SECRET=${withSecret ? config.cluster.secret : 'SECRET'}`,
+    ...config.cluster.memberListKey === '' ? [] : [`CLUSTER_MEMBERLISTKEY=${config.cluster.memberListKey}`],
     ...clusterName === 'ipfs-cluster' ? [] : [`CLUSTER_CRDT_CLUSTERNAME=${quoted(clusterName)}`],
     // The commands below enable repair with CRDT, but not with Raft.
     ...role === 'reader'
@@ -323,20 +325,25 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
     throw inviteError(`--url ${JSON.stringify(flags.url)} is not an HTTP(S) URL`)
   }
   checkCombination(flags)
-  const { config, identity } = await loadConfig(context)
-  if (flags.list) return await listInvitations(context, config)
-  if (flags.cancel !== undefined) return await cancelInvitation(context, config, flags.cancel)
-  if (config.cluster.secret === '') {
+  const loaded = await loadConfig(context)
+  if (flags.list) return await listInvitations(context, loaded.config)
+  if (flags.cancel !== undefined) return await cancelInvitation(context, loaded.config, flags.cancel)
+  if (loaded.config.cluster.secret === '') {
     throw inviteError('cluster.secret is empty, so anyone can join this peer. Set a secret first')
   }
+  const { config, identity } = await foundList(context, loaded) ? await loadConfig(context) : loaded
   const role = flags.role ?? (flags.public ? 'reader' : defaultRole(config.rewards?.payer))
   const isRaft = config.consensus.raft !== undefined
   if (isRaft && role === 'reader') throw inviteError(noRaftFollowers)
   if (isRaft && flags.phone) throw inviteError(noTabsInRaft)
   const hasKey = wantsKey(context, config, flags)
+  if (!hasKey) {
+    await doing('creating the invitation', async () => await requireManagersList(context.folder, config.cluster))
+  }
   if (!hasKey && (await loadMemberList(context.folder, config.cluster.memberListKey)).mode === 'closed') {
     throw inviteError(closedToSecret)
   }
+  if (hasKey && role === 'reader' && config.consensus.crdt.trustedPeers === '*') await offerToRestrict(context, config)
   const enabled = flags.phone ? await enableJoinPage(context, config) : undefined
   const uses = flags.uses === undefined ? undefined : Number(flags.uses)
   const issued = hasKey

@@ -6,7 +6,7 @@ import { chooseForFormer, formerPins } from '../../../../src/cluster/former-pin-
 import type { Config } from '../../../../src/config/config.ts'
 import { configText } from '../../../../src/config/encode.ts'
 import { applyEnvironment } from '../../../../src/config/environment.ts'
-import { joined, type Offer } from '../../../../src/config/joined.ts'
+import { joined, type Membership, type Offer } from '../../../../src/config/joined.ts'
 import type { JsonObject } from '../../../../src/config/json.ts'
 import { replicationChanges } from '../../../../src/config/replication.ts'
 import { readRaftInfo } from '../../../../src/consensus/raft/offline.ts'
@@ -14,6 +14,7 @@ import type { Folder } from '../../../folder/folder.ts'
 import { readDocument } from '../../../folder/folder.ts'
 import { refuseForeign } from '../../../folder/foreign-store.ts'
 import { FolderLockedError, lockFolder } from '../../../folder/lock.ts'
+import { loadMemberList } from '../../../folder/member-list.ts'
 import { exists, setUpFolder } from '../../../folder/setup.ts'
 import { RaftFolder } from '../../../raft/raft-folder.ts'
 import { hasStore } from '../../../store/replace-store.ts'
@@ -30,7 +31,7 @@ import { saveFormerPins } from './former-pins.ts'
 import type { Invited } from './invitation-text.ts'
 import { readInvitation } from './invitation-text.ts'
 import { changesText, decoded, isMemberAlready, membershipOf, overridingVariables } from './membership.ts'
-import { markUsed, redeemInvitation } from './redeem.ts'
+import { isRejoining, markUsed, redeemInvitation } from './redeem.ts'
 import { type OfferFlags, readOffer } from './reward-options.ts'
 
 export interface JoinFlags extends OfferFlags {
@@ -70,6 +71,11 @@ async function whileStopped<T> ({ folder }: ServiceContext, use: () => Promise<T
   } finally {
     await lock.release()
   }
+}
+
+async function requireConsent (context: ServiceContext, { yes }: JoinFlags, question: string): Promise<void> {
+  if (yes === true || await confirm(context, question) === true) return
+  fail('cancelled: nothing was changed. Confirm with y, or use --yes')
 }
 
 const ownDocument = async ({ folder }: ServiceContext): Promise<JsonObject> =>
@@ -169,6 +175,18 @@ async function backUp (
   )
 }
 
+/** Outside open mode, the member list sets `trusted_peers`, so an earlier invitation must not change them back. */
+async function listedTrust (
+  folder: Folder,
+  { cluster, consensus }: Config,
+  { memberListKey }: Membership
+): Promise<Partial<Membership>> {
+  if (memberListKey !== cluster.memberListKey) return {}
+  // A damaged list is reported or repaired at the start.
+  const list = await loadMemberList(folder, memberListKey).catch(() => undefined)
+  return list === undefined || list.mode === 'open' ? {} : { trustedPeers: consensus.crdt.trustedPeers }
+}
+
 /**
  * Moves a stopped peer to another cluster. The configuration is written last, so that the secret and the pinset switch
  * atomically.
@@ -185,7 +203,9 @@ async function replace (
   const config = await doing('loading configurations', () => decoded(applyEnvironment(document, environment)))
   const offered = membershipOf(invited, secret, config, flags.clusterName)
   // A member keeps its default copies, which may have been changed since the invitation was created.
-  const next = isMemberAlready(config, offered) ? { ...offered, copies: undefined } : offered
+  const next = isMemberAlready(config, offered)
+    ? { ...offered, copies: undefined, ...await listedTrust(folder, config, offered) }
+    : offered
   const { folder: former } = config.datastore.leveldb
   await doing(joining, async () => {
     await refuseForeign(folder, config)
@@ -210,9 +230,7 @@ async function replace (
   }
   const pins = isLeaving ? await useCrdtState(context, config, async (state) => state.info().pins) : undefined
   err(changesText(config, next, replicationChanges(document, changed), pins, choice))
-  if (flags.yes !== true && await confirm(context, 'A backup will be saved.') !== true) {
-    fail('cancelled: nothing was changed. Confirm with y, or use --yes')
-  }
+  await requireConsent(context, flags, 'A backup will be saved.')
   await backUp(context, config, place, choice)
   await save(context, changed, config, flags)
 }
@@ -293,6 +311,12 @@ export async function join (
   // The options are checked first, so that a mistake in them does not use up the invitation.
   const offer = await doing(joining, () => readOffer(flags, given.payer))
   const { invitation } = given
+  // Using the invitation makes this peer a member. If it then kept its settings, it would be one without the list.
+  const asksFirst = invitation !== undefined && await doing(joining, async () => await isRejoining(context, invitation))
+  if (asksFirst) {
+    err('This machine is in that cluster already. It keeps its files, and takes the member list of the invitation.\n')
+    await requireConsent(context, flags, 'A backup of its settings will be saved.')
+  }
   const link = invitation === undefined
     ? given
     : await doing(joining, async () => await redeemInvitation(context, invitation, given.addresses))
@@ -306,7 +330,7 @@ export async function join (
   if (isNew) await joinAsNewPeer(context, invited, secret, flags)
   else {
     await whileStopped(context, async () => {
-      await replace(context, invited, secret, flags)
+      await replace(context, invited, secret, asksFirst ? { ...flags, yes: true } : flags)
     })
   }
   if (invitation !== undefined) await doing(joining, async () => await markUsed(context, invitation))

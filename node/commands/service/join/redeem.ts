@@ -1,20 +1,25 @@
 /** Exchanges an invitation key for the cluster's settings, before `join` changes any setting. */
 import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
+import type { CID } from 'multiformats/cid'
 import { createHash } from 'node:crypto'
 import type { Config } from '../../../../src/config/config.ts'
 import { applyEnvironment } from '../../../../src/config/environment.ts'
+import { readHeads } from '../../../../src/crdt-map/store/state.ts'
 import { clusterKey } from '../../../../src/join/cluster-key.ts'
 import type { InvitationKey } from '../../../../src/join/join-link.ts'
 import { redeem } from '../../../../src/join/redeem.ts'
 import { InvitationError } from '../../../../src/join/welcome.ts'
 import { invitationOf } from '../../../apis/invitation.ts'
 import { defaultPeerName, readDocument } from '../../../folder/folder.ts'
+import { refuseForeign } from '../../../folder/foreign-store.ts'
 import { loadIdentity } from '../../../folder/identity.ts'
 import { loadMemberList } from '../../../folder/member-list.ts'
 import { exists, storeIdentity } from '../../../folder/setup.ts'
+import { hasStore } from '../../../store/replace-store.ts'
 import { readIfExists, writeAtomic } from '../../../system/files.ts'
 import type { ServiceContext } from '../context.ts'
+import { withStore } from '../state/crdt-store.ts'
 import type { Invited } from './invitation-text.ts'
 import { decoded } from './membership.ts'
 
@@ -24,6 +29,31 @@ const hashOf = ({ key }: InvitationKey): string => `${createHash('sha256').updat
 
 const currentConfig = async ({ folder, environment }: ServiceContext): Promise<Config | undefined> =>
   await exists(folder.config) ? decoded(applyEnvironment(await readDocument(folder), environment)) : undefined
+
+const isOwnCluster = (config: Config, invitation: InvitationKey): boolean =>
+  clusterKey({ clusterName: config.consensus.crdt.clusterName, secret: config.cluster.secret })
+  === invitation.clusterKey
+
+const isUsed = async ({ folder }: ServiceContext, invitation: InvitationKey): Promise<boolean> =>
+  await readIfExists(folder.at(usedFile)) === hashOf(invitation)
+
+/** Returns true if the peer is in the invitation's cluster already, and has not joined with this invitation. */
+export async function isRejoining (context: ServiceContext, invitation: InvitationKey): Promise<boolean> {
+  const config = await currentConfig(context)
+  return config !== undefined && isOwnCluster(config, invitation) && !await isUsed(context, invitation)
+}
+
+/** Returns the heads that this peer would bring into the cluster. The pinset of another cluster is left behind. */
+async function headsFor (
+  context: ServiceContext,
+  config: Config,
+  invitation: InvitationKey
+): Promise<readonly CID[]> {
+  const { consensus: { crdt, raft }, datastore: { leveldb: { folder } } } = config
+  if (raft !== undefined || !isOwnCluster(config, invitation) || !await hasStore(context.folder.at(folder))) return []
+  await refuseForeign(context.folder, config)
+  return await withStore(context, folder, async (store) => await readHeads(store, crdt.datastoreNamespace))
+}
 
 /** Stores the identity and the member list, and returns the settings. The list takes effect only with them. */
 export async function redeemInvitation (
@@ -40,17 +70,18 @@ export async function redeemInvitation (
   if (addresses.some((address) => address.toString().endsWith(`/p2p/${peerId.toString()}`))) {
     throw new Error('this machine created the invitation. Use it on another machine, or with another --config folder')
   }
+  const heads = config === undefined ? [] : await headsFor(context, config, invitation)
   try {
     const { link, members } = await redeem(
       { privateKey, transports: [tcp(), webSockets()] },
-      { key: invitation.key, addresses, name }
+      { key: invitation.key, addresses, name, heads }
     )
     if (link.memberListKey === undefined) return link
     const list = await loadMemberList(folder, link.memberListKey)
     await list.import(members)
     if (link.role === 'member' && list.roleOf(peerId.toString()) === 'reader') {
       context.err(
-        `This machine stays listed as a reader. To change that, run on a manager:\n  pinswarm peers set ${peerId.toString()} --role member\n`
+        `This machine is listed as a reader: a manager chose that role, or it has changes that the manager lacks.\nStart it. This command on a manager then makes it a member, or says what is needed for that:\n  pinswarm peers set ${peerId.toString()} --role member\n`
       )
     }
     return link
@@ -58,8 +89,7 @@ export async function redeemInvitation (
     // `pinswarm join` may be the command that starts the peer, so it must keep working after the invitation has ended.
     if (!(error instanceof InvitationError) || config === undefined) throw error
     const current = invitationOf(config, peerId, [])
-    const isUsed = await readIfExists(folder.at(usedFile)) === hashOf(invitation)
-    if (!isUsed || clusterKey(current) !== invitation.clusterKey) throw error
+    if (!await isUsed(context, invitation) || !isOwnCluster(config, invitation)) throw error
     context.err('This machine has already joined with this invitation, and cannot use it now. It keeps its settings.\n')
     return { ...current, addresses: config.cluster.peerAddresses, trustedPeers: config.consensus.crdt.trustedPeers }
   }

@@ -341,6 +341,8 @@ describe('npm start', () => {
       )
     ).toEqual(['helia'])
     const invited = await run('ipfs-cluster-service', ['invite'], { env: { IPFS_CLUSTER_PATH: folder } })
-    expect(invited.stdout.toString()).toContain(`CLUSTER_SECRET=${secret} npm start -- --bootstrap ${plain}/p2p/`)
+    expect(invited.stdout.toString()).toMatch(
+      new RegExp(`CLUSTER_SECRET=${secret} CLUSTER_MEMBERLISTKEY=\\w+ npm start -- --bootstrap ${plain}/p2p/`)
+    )
   })
 })

@@ -134,7 +134,7 @@ it('allows a public invitation only while strangers can connect but not write', 
   for (const name of ['b', 'c']) expect(await joinAs(name, invitation)).toMatchObject({ code: 0 })
   expect((await membershipIn(peer.folder)).peers).toEqual(['first manager'])
   await joinAs('b', await invite('--uses', '1', '--role', 'reader'))
-  expect((await joinAs('b', await invite('--uses', '1'))).stderr).toContain('stays listed as a reader')
+  expect((await joinAs('b', await invite('--uses', '1'))).stderr).toContain('is listed as a reader')
 
   await post('/members/mode', { mode: 'closed' })
   expect(await joinAs('d', invitation)).toMatchObject(failure('can no longer admit'))

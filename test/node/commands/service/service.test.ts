@@ -7,11 +7,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { runService } from '../../../../node/commands/service/program.ts'
+import { folderAt, inspectFolder } from '../../../../node/folder/folder.ts'
 import { lockFolder } from '../../../../node/folder/lock.ts'
 import { openLevelStore } from '../../../../node/store/level-store.ts'
 import manifest from '../../../../package.json' with { type: 'json' }
 import { decodeJoinLink } from '../../../../src/join/join-link.ts'
 import { version } from '../../../../src/version.ts'
+import { freePort } from '../../../ports.ts'
 import goConfig from '../../../vectors/ctl/service-crdt.json' with { type: 'json' }
 import transcripts from '../../../vectors/ctl/transcripts.json' with { type: 'json' }
 import type { RunResult } from '../run-in-process.ts'
@@ -221,12 +223,17 @@ describe('invite', () => {
         CLUSTER_CRDT_CLUSTERNAME: 'my cluster'
       }
     })
-    const { cluster } = await config()
     const { id } = JSON.parse(await readFile(join(folder, 'identity.json'), 'utf8')) as { id: string }
+    // A crash has left the address of the API behind.
+    await writeFile(join(folder, 'api'), `/ip4/127.0.0.1/tcp/${await freePort()}\n`)
+    const first = await service(['invite'])
+    expect(first.stderr).toContain('Created the member list')
     const { code, stdout, stderr } = await service(['invite'])
-    expect([code, stderr]).toEqual([0, ''])
+    expect([code, stdout, stderr]).toEqual([0, first.stdout, ''])
+    const { cluster } = await config()
+    const { memberListKey } = (await inspectFolder(folderAt(folder), {})).config.cluster
     expect(stdout).toContain(
-      `CLUSTER_SECRET=${cluster.secret} CLUSTER_CRDT_CLUSTERNAME='my cluster' CLUSTER_REPLICATION_REPAIR=false npm start -- --bootstrap /ip4/10.1.2.3/tcp/9096/p2p/${id}\n`
+      `CLUSTER_SECRET=${cluster.secret} CLUSTER_MEMBERLISTKEY=${memberListKey} CLUSTER_CRDT_CLUSTERNAME='my cluster' CLUSTER_REPLICATION_REPAIR=false npm start -- --bootstrap /ip4/10.1.2.3/tcp/9096/p2p/${id}\n`
     )
     expect(stdout).toContain(`/ip4/10.1.2.3/tcp/9098/ws/p2p/${id}`)
     expect(stdout).not.toContain('quic')

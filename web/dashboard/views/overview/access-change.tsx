@@ -10,7 +10,9 @@ import {
   nameOf,
   previewNotes,
   requestChange,
-  resultNotes
+  resultNotes,
+  roleText,
+  unenforcedNote
 } from '../../../../src/overview/access.ts'
 import type { Session } from '../../session/session.ts'
 import { Select } from '../../ui/field.tsx'
@@ -29,7 +31,7 @@ export const Sentences = ({ texts }: { readonly texts: readonly string[] }): JSX
 export function PeerRow (
   { peer, children }: { readonly peer: ListedPeer, readonly children: ComponentChildren }
 ): JSX.Element {
-  const { id, role = 'unlisted', kind, online, list } = peer
+  const { id, kind, online, list } = peer
   const facts = [
     `…${id.slice(-8)}`,
     kind === 'tab' && 'browser',
@@ -39,7 +41,7 @@ export function PeerRow (
   return (
     <li>
       <div class="role-name">
-        <strong dir="auto">{nameOf(peer)}</strong> <Tag>{role}</Tag>
+        <strong dir="auto">{nameOf(peer)}</strong> <Tag>{roleText(peer)}</Tag>
         <p class="muted" title={id}>{facts.filter(Boolean).join(', ')}</p>
       </div>
       <div>{children}</div>
@@ -54,6 +56,12 @@ const roleEffects = {
   member: 'A member can read, change and remove all files.',
   reader: 'A reader stores and reads files, but cannot change them.',
   revoked: 'The other machines disconnect it at once, and automatic repair replaces its copies.'
+}
+
+function roleNotes (change: AccessChange, { mode }: MemberListChange): readonly string[] {
+  if (!('role' in change)) return []
+  const isEnforced = change.role !== 'reader' || mode !== 'open'
+  return [isEnforced ? roleEffects[change.role] : `${unenforcedNote} To enforce it, also switch to restricted.`]
 }
 
 const titleOf = (change: AccessChange): string =>
@@ -112,7 +120,7 @@ export function ChangeDialog (
       {loaded.kind === 'loading' && <Loading />}
       {loaded.kind === 'failed' && <Failure what="This change is not possible" error={loaded.error} />}
       {result === undefined && preview !== undefined && (
-        <Sentences texts={[...'role' in change ? [roleEffects[change.role]] : [], ...previewNotes(preview)]} />
+        <Sentences texts={[...roleNotes(change, preview), ...previewNotes(preview)]} />
       )}
       {result === undefined && undecided.length > 0 && (
         <>

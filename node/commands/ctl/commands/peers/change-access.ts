@@ -16,7 +16,10 @@ import {
   nameOf,
   previewNotes,
   requestChange,
-  resultNotes
+  resultNotes,
+  roleText,
+  unenforcedNote,
+  whyNotInForce
 } from '../../../../../src/overview/access.ts'
 import { nextLine } from '../../../prompt.ts'
 import { type CtlContext, repeated, toggle, UsageError, type Values } from '../../command.ts'
@@ -39,6 +42,8 @@ const groups = ['members', 'readers', 'unlisted'] as const
 type Group = typeof groups[number]
 type Options = Partial<Values<typeof decisionFlags>> & { readonly force: boolean }
 
+const hasTerminal = (): boolean => process.stdin.isTTY && process.stderr.isTTY
+
 export async function requireMemberList ({ client, signal }: CtlContext): Promise<MemberListStatus> {
   return await clientOf(memberListApi, client, { signal }).memberList().catch((cause: unknown) => {
     if (!(cause instanceof ApiError && cause.code === 404)) throw cause
@@ -55,7 +60,7 @@ export const print = async ({ out }: CtlContext, value: Json, text: string): Pro
 
 /** Formats peers with their full IDs, because a peer can give itself any name. */
 export const formatRoles = (peers: readonly ListedPeer[]): string =>
-  [...table(['MACHINE', 'ROLE', 'ID'], peers.map((peer) => [nameOf(peer), peer.role ?? 'unlisted', peer.id]))].join('')
+  [...table(['MACHINE', 'ROLE', 'ID'], peers.map((peer) => [nameOf(peer), roleText(peer), peer.id]))].join('')
 
 async function askForGroup ({ err, signal }: CtlContext, peer: ListedPeer): Promise<Group> {
   err(`\n${printable(nameOf(peer))} (${peer.online ? 'online' : 'offline'}) is not listed.\n  ID: ${peer.id}\n`)
@@ -92,7 +97,7 @@ export async function changeAccess (
   const preview = await requestChange(calls, change, { ...decisions, force: options.force, dryRun: true }).catch(
     explainForce
   )
-  if (preview.mode !== preview.previousMode && options.yes !== true && process.stdin.isTTY && process.stderr.isTTY) {
+  if (preview.mode !== preview.previousMode && options.yes !== true && hasTerminal()) {
     err(wrapped(...previewNotes(preview)))
     for (const peer of preview.undecided) decisions[await askForGroup(context, peer)].push(peer.id)
     if (!await askToConfirm('\nContinue?', context)) throw new UsageError('nothing was changed')
@@ -107,6 +112,16 @@ export async function changeAccess (
   if (result.warnings.length > 0) {
     throw new Error(`the change is incomplete: ${result.warnings.join('; ')}. Run the command again`)
   }
+  const reason = whyNotInForce(result)
+  if (reason !== undefined) throw new Error(reason)
+}
+
+async function offerToRestrict (context: CtlContext): Promise<void> {
+  context.err(wrapped(`Warning: ${unenforcedNote}`))
+  if (hasTerminal() && await askToConfirm('Restrict the cluster, so that roles apply?', context)) {
+    return await changeAccess(context, await requireMemberList(context), { mode: 'restricted' }, { force: false })
+  }
+  context.err(`To enforce roles, run: ${context.program} peers mode restricted\n`)
 }
 
 export async function changeRole (
@@ -119,4 +134,6 @@ export async function changeRole (
   const peer = await resolveMachine(context, machine, list)
   const name = machineName(peer, list.peers.find(({ id }) => id === peer)?.name)
   await changeAccess(context, list, { peer, name, role }, options)
+  const isExcluded = list.peers.some(({ id, access }) => id === peer && access !== 'write')
+  if (role === 'reader' && list.mode === 'open' && !isExcluded) await offerToRestrict(context)
 }

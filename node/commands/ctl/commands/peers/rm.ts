@@ -69,7 +69,7 @@ export const peersRm = command({
 
 A running peer is refused if it holds the last replica of a pin or, with repair, until "peers drain" has moved its pins. Another server first hashes each pin that the peer holds, which takes as long as reading it. With Raft, a removed peer stops by itself. With CRDT, a peer is a member for as long as it runs, so stop it too: without repair, stop it first.
 
-A removed peer keeps its access, unless you pass --revoke on a manager, with admin rights. That disconnects it at once, without a drain. It also closes an open cluster to unlisted peers, or restricts one that has rewards or a public invitation.`,
+A removed peer keeps its access, unless you pass --revoke on a manager, with admin rights. That disconnects it at once, without a drain. It also closes an open cluster to unlisted peers, or restricts one that has rewards or a public invitation. The exit code is 1 if a running member lacks the list, and could still pass on the peer's changes.`,
   examples: [
     ['peers rm attic', 'remove an offline or drained peer'],
     ['peers rm --revoke laptop', 'lock out a stolen or untrusted peer']

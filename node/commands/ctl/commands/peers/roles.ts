@@ -84,7 +84,7 @@ export const peersManage = command({
       context,
       encode(await clientOf(memberListApi, client, { signal }).memberKey()),
       wrapped(
-        'This machine is now the manager. Back up manager.key from its folder.',
+        'This machine is now the manager. Back up identity.json, service.json, manager.key and members-*.json.',
         'For each other machine, run `pinswarm invite` here. Then stop pinswarm there, and run the printed command.'
       )
     )

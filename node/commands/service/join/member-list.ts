@@ -1,0 +1,75 @@
+/** `member-list new`, and the list that the first `invite` of a new cluster creates. */
+import { networkInterfaces } from 'node:os'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { memberListApi } from '../../../../src/api/definitions/member-list.ts'
+import { ApiError } from '../../../../src/api/errors.ts'
+import type { Config } from '../../../../src/config/config.ts'
+import { modes } from '../../../../src/membership/records.ts'
+import { joinAddresses } from '../../../apis/invitation.ts'
+import { localApi } from '../../../apis/local-api.ts'
+import type { Loaded } from '../../../folder/folder.ts'
+import { listsInFolder } from '../../../folder/member-list.ts'
+import { createList, mayFoundList } from '../../../membership/new-list.ts'
+import type { SignerOptions } from '../../../membership/open-signer.ts'
+import { ConfigFile } from '../../../settings/config-file.ts'
+import { CommandError, doing, type ServiceContext } from '../context.ts'
+import { loadConfig, withLock } from '../folder-access.ts'
+import { runningClient } from './running-peer.ts'
+
+const creating = 'creating the member list'
+const backupNote = 'Back up identity.json, service.json, manager.key and members-*.json.'
+
+const optionsOf = ({ folder, environment }: ServiceContext, config: Config): SignerOptions => ({
+  folder,
+  config: () => config,
+  file: new ConfigFile({ folder, environment, apply: () => {}, waiting: () => [] })
+})
+
+export async function newMemberList (context: ServiceContext, flags: { readonly mode: string }): Promise<void> {
+  const { folder, out, err } = context
+  const mode = modes.find((each) => each === flags.mode)
+  if (mode === undefined) throw new CommandError(creating, `--mode must be one of ${modes.join(', ')}`)
+  await withLock(folder, async () => {
+    const { config, identity } = await loadConfig(context)
+    const { cluster: { memberListKey, followerMode }, consensus: { raft } } = config
+    if (raft !== undefined) throw new CommandError(creating, 'a Raft cluster has no member list')
+    if (followerMode) throw new CommandError(creating, 'a follower cannot manage members. Use another server')
+    if (memberListKey !== '' && await listsInFolder(folder).read(memberListKey) !== undefined) {
+      throw new CommandError(
+        creating,
+        'this server has a list. To take it over, start it, and run `pinswarm peers manage`'
+      )
+    }
+    out(`${await doing(creating, async () => await createList(optionsOf(context, config), identity.peerId, mode))}\n`)
+  })
+  err(`This machine is the manager of a new, ${mode} member list.\n${backupNote}\n`)
+  err('Start it, and invite each other machine with `pinswarm invite`.\n')
+}
+
+/** Returns undefined if no peer runs in the folder. */
+async function foundWhileRunning (context: ServiceContext, config: Config): Promise<boolean | undefined> {
+  if (await localApi(context.folder, config.api) === undefined) return undefined
+  const calls = clientOf(memberListApi, (await runningClient(context, config, 'admin')).json)
+  const status = await calls.memberList().catch((error: unknown) => {
+    // A crash leaves the address of the API behind.
+    if (!(error instanceof ApiError) || error.code !== 0) throw error
+  })
+  if (status === undefined) return undefined
+  if (status.isNew === true) await calls.memberKey()
+  return status.isNew === true
+}
+
+/** Creates an open list on a server that has never met another. Returns false if it has not created one. */
+export async function foundList (context: ServiceContext, { config, identity: { peerId } }: Loaded): Promise<boolean> {
+  const options = optionsOf(context, config)
+  const canInvite = joinAddresses(config, peerId.toString(), networkInterfaces()).length > 0
+  if (!canInvite || !await mayFoundList(options, peerId)) return false
+  const isCreated = await doing(creating, async () => {
+    const result = await foundWhileRunning(context, config)
+    // The folder is not locked, because that would stop a daemon that a script has just started.
+    if (result === undefined) await createList(options, peerId, 'open')
+    return result ?? true
+  })
+  if (isCreated) context.err(`Created the member list. This machine is its manager.\n${backupNote}\n\n`)
+  return isCreated
+}
