@@ -35,12 +35,17 @@ services:
   two:
     <<: *member
     hostname: two
+    # The peer that starts first becomes the manager.
+    depends_on: &first
+      one:
+        condition: service_healthy
     volumes:
       - two:/data/ipfs-cluster
       - shared:/data/shared
   three:
     <<: *member
     hostname: three
+    depends_on: *first
     volumes:
       - three:/data/ipfs-cluster
       - shared:/data/shared

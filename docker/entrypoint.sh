@@ -21,18 +21,50 @@ has_init_peerset() {
   [ -n "${CLUSTER_RAFT_INITPEERSET:-}" ] || tr -d ' \t\r\n' < "$IPFS_CLUSTER_PATH/service.json" | grep -q '"init_peerset":\["'
 }
 
+init() {
+  ipfs-cluster-service init --consensus "$IPFS_CLUSTER_CONSENSUS" --ipfs "$IPFS_CLUSTER_IPFS"
+}
+
+# Prints the path of the public key of the member list that belongs to the secret in this file.
+key_file() {
+  echo "$shared/member-list-$(sha256sum < "$1" | cut -c 1-16)"
+}
+
+# The secret with which this peer tries to found the cluster.
+offer="$shared/$host.secret"
+
+# Sets this peer up as the first one, and as the manager of the member list. A follower cannot create that list.
+prepare_offer() {
+  (umask 077 && od -An -vtx1 -N32 /dev/urandom | tr -d ' \n' > "$offer")
+  (export CLUSTER_SECRET="$(cat "$offer")" && init)
+  [ "$IPFS_CLUSTER_CONSENSUS" != crdt ] || ipfs-cluster-service member-list new --mode open > "$(key_file "$offer")" || true
+}
+
+# If several peers start at once, only one of them succeeds in writing the secret, and the others undo their set-up.
+settle_offer() {
+  ln "$offer" "$shared/secret" 2> /dev/null || cmp -s "$offer" "$shared/secret" \
+    || (cd "$IPFS_CLUSTER_PATH" && rm -f service.json manager.key members-*.json "$(key_file "$offer")")
+  rm "$offer"
+}
+
+# Finish a first start that was interrupted.
+if [ -n "$shared" ] && [ -s "$offer" ]; then settle_offer; fi
+
 if [ -e "$IPFS_CLUSTER_PATH/service.json" ]; then
   echo "Found IPFS cluster configuration at $IPFS_CLUSTER_PATH"
 else
   echo "Initializing default configuration..."
   if [ -n "$shared" ] && [ -z "${CLUSTER_SECRET:-}" ]; then
-    (umask 077 && od -An -vtx1 -N32 /dev/urandom | tr -d ' \n' > "$shared/$host.new")
-    # If several peers start at once, only one of them succeeds in writing the secret.
-    ln "$shared/$host.new" "$shared/secret" 2> /dev/null || true
-    rm "$shared/$host.new"
-    CLUSTER_SECRET=$(cat "$shared/secret") ipfs-cluster-service init --consensus "$IPFS_CLUSTER_CONSENSUS" --ipfs "$IPFS_CLUSTER_IPFS"
+    if [ ! -e "$shared/secret" ]; then
+      prepare_offer
+      settle_offer
+    fi
+    if [ ! -e "$IPFS_CLUSTER_PATH/service.json" ]; then
+      key=$(cat "$(key_file "$shared/secret")" 2> /dev/null) || true
+      (export CLUSTER_SECRET="$(cat "$shared/secret")" CLUSTER_MEMBERLISTKEY="${CLUSTER_MEMBERLISTKEY:-$key}" && init)
+    fi
   else
-    ipfs-cluster-service init --consensus "$IPFS_CLUSTER_CONSENSUS" --ipfs "$IPFS_CLUSTER_IPFS"
+    init
   fi
 fi
 

@@ -7,6 +7,8 @@ import type { AddressInfo } from 'node:net'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
+import { folderAt, inspectFolder } from '../../../node/folder/folder.ts'
+import { exists } from '../../../node/folder/setup.ts'
 import { programFolder } from '../../built.ts'
 import { hasNamespaces, inNamespace } from '../../namespace.ts'
 import { createPeerProcess, programPath } from '../../processes.ts'
@@ -154,6 +156,12 @@ test.skipIf(!hasNamespaces).each(['crdt', 'raft'])(
       IPFS_CLUSTER_IPFS: valuesOf('IPFS_CLUSTER_IPFS')[0]
     })
     expect([stdout.trim(), stderr]).toEqual(['3', ''])
+    const folders = ['one', 'two', 'three'].map((name) => folderAt(join(home, name)))
+    const keys = await Promise.all(
+      folders.map(async (folder) => (await inspectFolder(folder, {})).config.cluster.memberListKey)
+    )
+    const isManager = await Promise.all(folders.map(async (folder) => await exists(folder.at('manager.key'))))
+    expect([new Set(keys).size, isManager.filter(Boolean).length]).toEqual([1, consensus === 'crdt' ? 1 : 0])
   },
   120_000
 )
