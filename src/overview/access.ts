@@ -99,7 +99,7 @@ function remainingNotes (remaining: NonNullable<MemberListChange['remaining']>):
       everywhere:
         'It can still change all files, because one of them is a member. Have them join again, or make them readers.'
     }[write],
-    isShutOut && 'A machine that it has changed files on can join again only as a reader.',
+    isShutOut && 'If it changes files on one of them, that one can join again only as a reader.',
     links > 0 && `It created ${plural(links, 'private link')}, which you may want to revoke.`,
     linksWithoutCreator > 0
       && `${plural(linksWithoutCreator, 'private link has', 'private links have')} no known creator.`,

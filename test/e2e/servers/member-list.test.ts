@@ -28,6 +28,7 @@ test('a server from `init` can revoke, and its rebuilt folder does not start wit
   const piped = await first.pinswarm('invite')
   const [second, rogue] = [await machines.start('second', 'join', piped), await machines.join('rogue', first)]
   await expect.poll(first.servers).toBe(3)
+  await expect.poll(first.roles).toHaveProperty('second')
   expect(await first.pinswarm('peers rm --revoke rogue --members second')).toContain('It cannot change files')
 
   // The change of mode has rewritten `trusted_peers`, which the invitation must not undo.
@@ -77,6 +78,8 @@ test("a server that joins again does not bring in a revoked machine's removal", 
   const cellar = await start('cellar', '--bootstrap', await attic.address())
   const thief = await start('thief', '--bootstrap', `${await attic.address()},${await cellar.address()}`)
   await expect.poll(attic.servers).toBe(3)
+  await expect.poll(attic.roles).toHaveProperty('cellar')
+  await expect.poll(attic.roles).toHaveProperty('thief')
   // Go's procedure must not end with a list for each server that invites.
   await cellar.pinswarm('invite')
   expect(await cellar.pinswarm('peers mode')).toContain('has no member list')
@@ -110,7 +113,7 @@ test("a server that joins again does not bring in a revoked machine's removal", 
   await attic.pinswarm(`peers set ${await unaware.id()} --role member --force`)
   await unaware.stop()
   await unaware.start('--bootstrap', await attic.address())
-  await expect.poll(attic.servers).toBe(3)
+  await expect.poll(async () => await attic.pinswarm('peers mode')).toContain('Without this member list: unaware')
   await expect(attic.pinswarm(`peers rm --revoke ${await thief.id()}`)).rejects.toThrow('through unaware')
   await unaware.stop()
   await expect.poll(async () => await attic.pinswarm(`peers rm --revoke ${await thief.id()}`)).toContain('unaware')
