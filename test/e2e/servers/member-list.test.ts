@@ -94,7 +94,7 @@ test("a server that joins again does not bring in a revoked machine's removal", 
   await stopAll(thief, cellar)
   const invitation = await attic.pinswarm('invite --uses 1')
   await expect(cellar.start('join', invitation)).rejects.toThrow('nothing was changed')
-  expect(await attic.roles()).toMatchObject({ cellar: undefined })
+  expect((await attic.roles())['cellar']).toBeUndefined()
   await cellar.start('join', '--yes', invitation)
   expect(cellar.log()).toContain('listed as a reader')
   await attic.add('later')
