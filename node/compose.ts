@@ -58,7 +58,7 @@ import { isExternal, reachesAllServers } from './ipfs/public/external-content.ts
 import { peerReserves } from './ipfs/store/reserves.ts'
 import { JoinPage } from './join-page/join-page.ts'
 import { joinPageRoutes } from './join-page/routes.ts'
-import { mayFoundList } from './membership/new-list.ts'
+import { mayCreateList } from './membership/new-list.ts'
 import { openListSigner } from './membership/open-signer.ts'
 import { serverMembership } from './membership/server-membership.ts'
 import { serverAlerting } from './observations/alerting.ts'
@@ -281,7 +281,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       enforcer,
       headsOf: async (id) => (await headRelay?.request(id))?.current,
       hasPublicInvitation: () => invitations.issuer.hasPublic,
-      mayFound: async () => joinThrough.length === 0 && await mayFoundList(options, identity.peerId),
+      mayCreateList: async () => joinThrough.length === 0 && await mayCreateList(options, identity.peerId),
       linkCreators: () => links.list().flatMap(({ link }) => links.isExpired(link) ? [] : [link.creator?.id]),
       beforeRevoking: async (id) => await invitations.issuer.expectRevocation(id)
     }, () => rewards)

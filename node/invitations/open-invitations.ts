@@ -54,7 +54,7 @@ export function openInvitations (
       settings,
       serverAddresses,
       isEnforced: () => list.mode !== 'open',
-      foundList: async () => await manager().foundIfNew()
+      createListIfNew: async () => await manager().createIfNew()
     }),
     withSecret: async () => {
       if (list.mode === 'closed') throw new ApiError(409, closedToSecret)

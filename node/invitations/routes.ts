@@ -16,7 +16,7 @@ export interface InvitationHost {
   readonly serverAddresses: () => readonly Multiaddr[]
   readonly isEnforced: () => boolean
   /** Creates the member list if this is the first invitation of a new cluster. */
-  readonly foundList: () => Promise<void>
+  readonly createListIfNew: () => Promise<void>
 }
 
 const maxLifetime = 365 * 86_400_000
@@ -41,7 +41,7 @@ function termsOf (
 }
 
 export const invitationRoutes = (
-  { issuer, settings, serverAddresses, isEnforced, foundList }: InvitationHost
+  { issuer, settings, serverAddresses, isEnforced, createListIfNew }: InvitationHost
 ): readonly RestRoute[] => [
   handle(invitationsApi.invitations, () => issuer.unrevoked()),
   handle(invitationsApi.invitationCreate, async (context, { body }) => {
@@ -54,7 +54,7 @@ export const invitationRoutes = (
         'this peer has no fixed address: set cluster.listen_multiaddress or cluster.announce_multiaddress'
       )
     }
-    await foundList()
+    await createListIfNew()
     const invitation = await issuer.create(terms)
     const fragmentWith = (addresses: readonly Multiaddr[]): string =>
       encodeJoinFragment({ ...link, role: terms.role, invitation, addresses })

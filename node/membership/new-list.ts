@@ -1,9 +1,9 @@
-/** Creates the member list of a stopped server, and decides whether a server may found one by inviting. */
+/** Creates the member list of a stopped server, and decides whether a server may create one when it invites. */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PeerId } from '@libp2p/interface'
 import type { Config } from '../../src/config/config.ts'
-import { publicKeyOf } from '../../src/membership/list-signer.ts'
-import { type Mode, modeId, signRecord } from '../../src/membership/records.ts'
+import { publicKeyOf, writeList } from '../../src/membership/list-signer.ts'
+import { type Mode, modeId } from '../../src/membership/records.ts'
 import { hasNoPeers, listsInFolder, readManagerKey } from '../folder/member-list.ts'
 import { listKeySetting, saveListKey, type SignerOptions } from './open-signer.ts'
 
@@ -14,7 +14,7 @@ const namesOthers = ({ cluster, consensus: { crdt: { trustedPeers } } }: Config,
  * Returns true if a server has no list, and its folder knows no other server. `init` cannot create the list, because
  * in Go's procedure every peer runs it before it gets the secret.
  */
-export async function mayFoundList ({ folder, config, file }: SignerOptions, self: PeerId): Promise<boolean> {
+export async function mayCreateList ({ folder, config, file }: SignerOptions, self: PeerId): Promise<boolean> {
   const { cluster, consensus: { raft } } = config()
   return cluster.memberListKey === '' && raft === undefined && !cluster.followerMode && !namesOthers(config(), self)
     && await hasNoPeers(folder, cluster) && (await file.state()).whyReadOnly(listKeySetting) === undefined
@@ -29,11 +29,10 @@ export async function createList (options: SignerOptions, self: PeerId, mode: Mo
   const stored = await readManagerKey(folder)
   const isCurrent = stored !== undefined && publicKeyOf(stored) === config().cluster.memberListKey
   const key = isCurrent ? stored : await generateKeyPair('Ed25519')
-  const records = [
-    await signRecord(key, { id: modeId, name: '', value: mode, number: 0 }),
-    await signRecord(key, { id: self.toString(), name: config().cluster.peername, value: 'manager', number: 0 })
-  ]
-  await listsInFolder(folder).write(publicKeyOf(key), JSON.stringify(records))
+  await writeList(listsInFolder(folder), key, [
+    { id: modeId, name: '', value: mode },
+    { id: self.toString(), name: config().cluster.peername, value: 'manager' }
+  ], 0)
   if (!isCurrent) await saveListKey(options, key)
   return publicKeyOf(key)
 }

@@ -27,7 +27,7 @@ export interface ListManagerComponents {
   readonly headsOf: (peer: PeerId) => Promise<readonly CID[] | undefined>
   readonly hasPublicInvitation: () => boolean
   /** Returns true if this peer has no list, may save one, and has no address of another server. */
-  readonly mayFound?: () => Promise<boolean>
+  readonly mayCreateList?: () => Promise<boolean>
   /** Returns the peer ID of the creator of each private link that works, or undefined where it is unknown. */
   readonly linkCreators?: () => ReadonlyArray<string | undefined>
   /** Called before this peer signs a revocation. Must not reject. */
@@ -100,7 +100,7 @@ export class ListManager implements Startable {
   }
 
   /** Creates the list of a server that has never met another, and otherwise does nothing. */
-  async foundIfNew (): Promise<void> {
+  async createIfNew (): Promise<void> {
     await this.#commands.run(async () => {
       if (await this.#isNew()) await this.#components.signer.replaceKey(this.#self())
     })
@@ -183,7 +183,7 @@ export class ListManager implements Startable {
   async #isNew (): Promise<boolean> {
     const { id: self } = this.#self()
     return this.#list.key === undefined && this.#standings().every(({ id, kind }) => id === self || kind === 'tab')
-      && await this.#components.mayFound?.() === true
+      && await this.#components.mayCreateList?.() === true
   }
 
   async #listSelf (): Promise<void> {

@@ -25,6 +25,17 @@ export interface ListSignerComponents {
 
 export const publicKeyOf = (key: PrivateKey): string => peerIdFromPrivateKey(key).toString()
 
+/** Signs all records of a list with the same number, and stores them as the whole list of that key. */
+export async function writeList (
+  storage: ListStorage,
+  key: PrivateKey,
+  changes: readonly ListChange[],
+  number: number
+): Promise<void> {
+  const records = await Promise.all(changes.map(async (change) => await signRecord(key, { ...change, number })))
+  await storage.write(publicKeyOf(key), JSON.stringify(records))
+}
+
 export class ListSigner {
   readonly list: MemberList
   readonly #components: ListSignerComponents
@@ -71,16 +82,14 @@ export class ListSigner {
     const { list, storage, saveKey, clock } = this.#components
     await this.#lock.run(async () => {
       const key = await generateKeyPair('Ed25519')
-      const number = Math.floor(clock.now())
       const others = list.peers().filter(({ id }) => id !== self.id)
-      // The numbers start again, because the thief of a key may have used the highest possible one.
       const changes: readonly ListChange[] = [
         ...others.map(({ id, name, value }) => ({ id, name, value: value === 'manager' ? 'member' : value })),
         { ...self, value: 'manager' },
         { id: modeId, name: '', value: list.mode }
       ]
-      const records = await Promise.all(changes.map(async (change) => await signRecord(key, { ...change, number })))
-      await storage.write(publicKeyOf(key), JSON.stringify(records))
+      // The numbers start again, because the thief of a key may have used the highest possible one.
+      await writeList(storage, key, changes, Math.floor(clock.now()))
       await saveKey(key)
       await list.load(publicKeyOf(key))
     })

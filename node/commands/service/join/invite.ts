@@ -20,7 +20,7 @@ import { invitationText } from './invitation-text.ts'
 import { cancelInvitation, createInvitation, listInvitations, offerToRestrict, termsText } from './invitations.ts'
 import type { JoinLinks, LinkOptions } from './join-links.ts'
 import { configuredAddresses, joinLinks } from './join-links.ts'
-import { foundList } from './member-list.ts'
+import { createListIfNew } from './member-list.ts'
 import { enableJoinPage, queryRunningPeer } from './running-peer.ts'
 
 export interface InviteFlags {
@@ -331,7 +331,7 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
   if (loaded.config.cluster.secret === '') {
     throw inviteError('cluster.secret is empty, so anyone can join this peer. Set a secret first')
   }
-  const { config, identity } = await foundList(context, loaded) ? await loadConfig(context) : loaded
+  const { config, identity } = await createListIfNew(context, loaded) ? await loadConfig(context) : loaded
   const role = flags.role ?? (flags.public ? 'reader' : defaultRole(config.rewards?.payer))
   const isRaft = config.consensus.raft !== undefined
   if (isRaft && role === 'reader') throw inviteError(noRaftFollowers)

@@ -9,7 +9,7 @@ import { joinAddresses } from '../../../apis/invitation.ts'
 import { localApi } from '../../../apis/local-api.ts'
 import type { Loaded } from '../../../folder/folder.ts'
 import { listsInFolder } from '../../../folder/member-list.ts'
-import { createList, mayFoundList } from '../../../membership/new-list.ts'
+import { createList, mayCreateList } from '../../../membership/new-list.ts'
 import type { SignerOptions } from '../../../membership/open-signer.ts'
 import { ConfigFile } from '../../../settings/config-file.ts'
 import { CommandError, doing, type ServiceContext } from '../context.ts'
@@ -47,7 +47,7 @@ export async function newMemberList (context: ServiceContext, flags: { readonly 
 }
 
 /** Returns undefined if no peer runs in the folder. */
-async function foundWhileRunning (context: ServiceContext, config: Config): Promise<boolean | undefined> {
+async function createWhileRunning (context: ServiceContext, config: Config): Promise<boolean | undefined> {
   if (await localApi(context.folder, config.api) === undefined) return undefined
   const calls = clientOf(memberListApi, (await runningClient(context, config, 'admin')).json)
   const status = await calls.memberList().catch((error: unknown) => {
@@ -60,12 +60,15 @@ async function foundWhileRunning (context: ServiceContext, config: Config): Prom
 }
 
 /** Creates an open list on a server that has never met another. Returns false if it has not created one. */
-export async function foundList (context: ServiceContext, { config, identity: { peerId } }: Loaded): Promise<boolean> {
+export async function createListIfNew (
+  context: ServiceContext,
+  { config, identity: { peerId } }: Loaded
+): Promise<boolean> {
   const options = optionsOf(context, config)
   const canInvite = joinAddresses(config, peerId.toString(), networkInterfaces()).length > 0
-  if (!canInvite || !await mayFoundList(options, peerId)) return false
+  if (!canInvite || !await mayCreateList(options, peerId)) return false
   const isCreated = await doing(creating, async () => {
-    const result = await foundWhileRunning(context, config)
+    const result = await createWhileRunning(context, config)
     // The folder is not locked, because that would stop a daemon that a script has just started.
     if (result === undefined) await createList(options, peerId, 'open')
     return result ?? true
