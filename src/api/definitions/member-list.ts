@@ -1,7 +1,7 @@
 /** The routes of the member list. Only servers have them. */
 import type { Infer } from '../../encoding/json-codec.ts'
 import { boolean, choice, integer, listOf, optional, peerId, struct, text } from '../../encoding/json-codec.ts'
-import { define, route } from './definition.ts'
+import { define, flag, route } from './definition.ts'
 
 const mode = choice(['open', 'restricted', 'closed'])
 
@@ -70,7 +70,13 @@ export const memberListApi = define({
     returns: 'the result',
     failures: { 409: 'this peer is not a manager, a peer needs a decision, or the change needs `force`' }
   }),
-  memberKey: route('POST', '/members/key', ['admin'], { needs: 'admin', response: status }).about({
+  memberKey: route('POST', '/members/key', ['admin'], {
+    needs: 'admin',
+    query: {
+      'if-new': flag.about('change nothing unless this server has no list, and has never met another')
+    },
+    response: status
+  }).about({
     summary: 'Create or replace the key of the member list',
     returns: 'the list with its new key. All other peers must join again',
     failures: { 409: 'the cluster uses Raft, this peer is a follower, or its configuration cannot be edited' }

@@ -14,8 +14,8 @@ function normalized (body: RoleDecisions): RoleDecisions {
 export const memberListRoutes = (manager: ListManager): readonly RestRoute[] => [
   handle(memberListApi.memberList, async () => await manager.status()),
   handle(memberListApi.memberMode, async (_, { body }) => await manager.setMode(body.mode, normalized(body))),
-  handle(memberListApi.memberKey, async () => {
-    await manager.replaceKey()
+  handle(memberListApi.memberKey, async (_, { 'if-new': ifNew }) => {
+    await (ifNew === true ? manager.createIfNew() : manager.replaceKey())
     return await manager.status()
   }),
   handle(memberListApi.memberSet, async ({ request: { signal } }, { peer, body }) =>

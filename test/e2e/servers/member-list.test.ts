@@ -59,6 +59,15 @@ test('a server from `init` can revoke, and its rebuilt folder does not start wit
   await stopAll(first, second)
 })
 
+test('simultaneous first invitations create one list', async () => {
+  const server = await machines.create('server')
+  await server.pinswarm('service init --ipfs helia')
+  await server.start()
+  await Promise.all([1, 2, 3].map(async () => await server.pinswarm('invite')))
+  expect((await readdir(server.folder)).filter((name) => name.startsWith('members-'))).toHaveLength(1)
+  await server.stop()
+})
+
 test('a folder that pinswarm 0.4.0 set up, but never started, gets its list at the first start', async () => {
   const unused = await machines.start('unused')
   await unused.stop()

@@ -55,8 +55,8 @@ async function createWhileRunning (context: ServiceContext, config: Config): Pro
     if (!(error instanceof ApiError) || error.code !== 0) throw error
   })
   if (status === undefined) return undefined
-  if (status.isNew === true) await calls.memberKey()
-  return status.isNew === true
+  // Another `invite` may have created the list in the meantime, and its key must not be replaced.
+  return status.isNew === true && (await calls.memberKey({ 'if-new': true })).key !== undefined
 }
 
 /** Creates an open list on a server that has never met another. Returns false if it has not created one. */
