@@ -16,7 +16,7 @@ import type { ListEnforcer } from './enforcer.ts'
 import type { ListChange, ListSigner } from './list-signer.ts'
 import type { MemberList } from './member-list.ts'
 import { type Mode, modeId } from './records.ts'
-import { remainingAccess, standingsOf } from './standings.ts'
+import { mayWrite, remainingAccess, standingsOf } from './standings.ts'
 import type { ChangeResult, Decisions, PeerStanding } from './types.ts'
 
 export interface ListManagerComponents {
@@ -85,13 +85,8 @@ export class ListManager implements Startable {
     await this.#listSelf().catch(() => {})
     // A damaged key is logged, and must not hide the list from the user who wants to replace that key.
     const isManager = await this.#components.signer.isManager().catch(() => false)
-    return {
-      key: this.#list.key,
-      mode: this.#list.mode,
-      isManager,
-      isNew: await this.#isNew(),
-      peers: this.#standings()
-    }
+    const peers = this.#standings()
+    return { key: this.#list.key, mode: this.#list.mode, isManager, isNew: await this.#isNew(peers), peers }
   }
 
   async replaceKey (): Promise<void> {
@@ -102,7 +97,7 @@ export class ListManager implements Startable {
   /** Creates the list of a server that has never met another, and otherwise does nothing. */
   async createIfNew (): Promise<void> {
     await this.#commands.run(async () => {
-      if (await this.#isNew()) await this.#components.signer.replaceKey(this.#self())
+      if (await this.#isNew(this.#standings())) await this.#components.signer.replaceKey(this.#self())
     })
   }
 
@@ -114,8 +109,7 @@ export class ListManager implements Startable {
     const { peer: { context: { consensus: { trust }, log } }, signer } = this.#components
     const id = peer.toString()
     const isKnown = this.#standings().some((standing) => standing.id === id)
-    const isHeard = trust.policy?.isMember(peer) ?? trust.isTrusted(peer)
-    const reason = role === 'reader' || isHeard
+    const reason = role === 'reader' || mayWrite(trust, peer)
       ? undefined
       : await this.#whyNotMember(heads ?? (isKnown ? undefined : []))
     if (reason !== undefined) {
@@ -180,9 +174,9 @@ export class ListManager implements Startable {
     return standingsOf(peer.context, peer.members(), this.#list, enforcer.sync)
   }
 
-  async #isNew (): Promise<boolean> {
+  async #isNew (peers: readonly PeerStanding[]): Promise<boolean> {
     const { id: self } = this.#self()
-    return this.#list.key === undefined && this.#standings().every(({ id, kind }) => id === self || kind === 'tab')
+    return this.#list.key === undefined && peers.every(({ id, kind }) => id === self || kind === 'tab')
       && await this.#components.mayCreateList?.() === true
   }
 

@@ -2,6 +2,7 @@
 import { onAbort } from '../async/signals.ts'
 import { TaskGroup } from '../async/task-group.ts'
 import type { ClusterPeer } from '../cluster/peer.ts'
+import type { Member } from '../cluster/types.ts'
 import type { Startable } from '../component.ts'
 import { prefixRange, type Store } from '../store/store.ts'
 import type { MemberList } from './member-list.ts'
@@ -19,20 +20,24 @@ export async function loadListedTabs (store: Store, list: MemberList): Promise<L
   for await (const keys of store.keys(prefixRange(prefix))) for (const key of keys) tabs.add(key.slice(prefix.length))
   const watching = (peer: ClusterPeer): Startable => {
     const tasks = new TaskGroup(peer.context, 'debug')
-    const check = (): void => {
-      const ids = peer.members().flatMap(({ id, kind }) => kind === 'tab' ? id.toString() : [])
-      for (const id of ids.filter((each) => !tabs.has(each) && list.get(each) !== undefined)) {
-        tabs.add(id)
-        const save = async (): Promise<void> =>
-          await store.batch([{ type: 'put', key: prefix + id, value: new Uint8Array(1) }])
-        tasks.spawn('saving a listed tab', save)
-      }
+    const remember = (member: Member): void => {
+      const id = member.id.toString()
+      if (member.kind !== 'tab' || tabs.has(id) || list.get(id) === undefined) return
+      tabs.add(id)
+      tasks.spawn('saving a listed tab', async () => {
+        await store.batch([{ type: 'put', key: prefix + id, value: new Uint8Array(1) }])
+      })
     }
+    const rememberAll = (): void => {
+      for (const member of peer.members()) remember(member)
+    }
+    const onMember = ({ detail }: CustomEvent<Member>): void => remember(detail)
     return {
       start: async () => {
-        peer.addEventListener('member:changed', check)
-        onAbort(tasks.signal, () => peer.removeEventListener('member:changed', check))
-        onAbort(tasks.signal, list.onChange(check))
+        rememberAll()
+        peer.addEventListener('member:changed', onMember)
+        onAbort(tasks.signal, () => peer.removeEventListener('member:changed', onMember))
+        onAbort(tasks.signal, list.onChange(rememberAll))
       },
       stop: async () => await tasks.stop()
     }

@@ -1,10 +1,15 @@
 /** Describes the rights of the known and the listed peers, and whether they enforce the member list. */
+import type { PeerId } from '@libp2p/interface'
 import type { PeerContext } from '../cluster/components.ts'
 import type { Member } from '../cluster/types.ts'
 import { peerIdFromText } from '../encoding/peer-ids.ts'
 import type { ListSync } from './list-sync.ts'
 import type { MemberList } from './member-list.ts'
 import type { PeerStanding, RemainingAccess } from './types.ts'
+
+/** Returns true if this peer accepts the changes that a peer sends. */
+export const mayWrite = (trust: PeerContext['consensus']['trust'], peer: PeerId): boolean =>
+  trust.policy?.isMember(peer) ?? trust.isTrusted(peer)
 
 export function standingsOf (
   { self, monitor, consensus: { trust } }: PeerContext,
@@ -21,12 +26,11 @@ export function standingsOf (
     const ping = monitor.latestPing(peer)
     const version = peer.equals(self) ? list.version : sync.versionOf(peer)
     const withKey = version === list.version ? 'current' : 'outdated'
-    const writes = trust.policy?.isMember(peer) ?? trust.isTrusted(peer)
     return {
       id,
       name: member?.name || list.get(id)?.name || (ping?.peerName ?? ''),
       role: list.roleOf(id),
-      access: list.refuses(id) ? 'none' : writes ? 'write' : 'read',
+      access: list.refuses(id) ? 'none' : mayWrite(trust, peer) ? 'write' : 'read',
       kind: member?.kind ?? (ping && (ping.light === true ? 'tab' : 'server')),
       online: member === undefined ? pinging.has(id) : member.state === 'present',
       list: list.sharesKeyWith(version) ? withKey : (version ?? ping) === undefined ? 'unknown' : 'none'
