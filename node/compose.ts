@@ -47,7 +47,7 @@ import {
   transportOptions
 } from './component-options.ts'
 import { openDatastore } from './folder/datastore.ts'
-import type { Folder } from './folder/folder.ts'
+import { type Folder, peerstorePath } from './folder/folder.ts'
 import { isGoLevel, refuseForeign, setGoLevelAside } from './folder/foreign-store.ts'
 import type { Identity } from './folder/identity.ts'
 import { lockFolder } from './folder/lock.ts'
@@ -116,7 +116,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const onFull = reserves?.release
     stack.defer((await (reserves?.withRoom(() => lockFolder(folder.path)) ?? lockFolder(folder.path))).release)
     const peerstore = {
-      path: folder.at(config.cluster.peerstoreFile || 'peerstore'),
+      path: peerstorePath(folder, config.cluster),
       log: logger.forComponent('pstoremgr')
     }
     const knownAddresses = [...joinThrough, ...await readPeerstore(peerstore.path, peerstore.log)]

@@ -10,6 +10,7 @@ import { configText, encodeConfig } from '../../src/config/encode.ts'
 import type { JsonObject } from '../../src/config/json.ts'
 import { secretOf } from '../../src/config/rotation.ts'
 import type { Findings } from '../../src/config/schema/diagnostics.ts'
+import type { ClusterConfig } from '../../src/config/sections/cluster.ts'
 import { fetchSource, parseDocument, sourceOf } from '../../src/config/source.ts'
 import { isObject, lowerFields } from '../../src/encoding/object-fields.ts'
 import { InvalidConfigError } from '../../src/errors.ts'
@@ -35,6 +36,9 @@ export const folderAt = (path: string): Folder => {
     at: (relative) => resolve(absolute, relative)
   }
 }
+
+export const peerstorePath = (folder: Folder, { peerstoreFile }: ClusterConfig): string =>
+  folder.at(peerstoreFile || 'peerstore')
 
 /** Returns `IPFS_CLUSTER_PATH` if set, or else `~/.ipfs-cluster`. */
 export const defaultFolder = (environment: Environment): string => {

@@ -7,7 +7,7 @@ import { publicKeyOf } from '../../src/membership/list-signer.ts'
 import { type ListStorage, MemberList } from '../../src/membership/member-list.ts'
 import { writeDurable } from '../system/durable-write.ts'
 import { readIfExists } from '../system/files.ts'
-import type { Folder } from './folder.ts'
+import { type Folder, peerstorePath } from './folder.ts'
 import { checkedKey } from './identity.ts'
 
 const listPath = (folder: Folder, key: string): string => folder.at(`members-${key}.json`)
@@ -56,8 +56,8 @@ export async function createManagerKey (folder: Folder): Promise<string> {
 }
 
 /** Returns true if the peerstore is still as set-up wrote it. A folder that was rebuilt from a few files has none. */
-export const hasNoPeers = async (folder: Folder, { peerstoreFile }: ClusterConfig): Promise<boolean> =>
-  await readIfExists(folder.at(peerstoreFile || 'peerstore')) === ''
+export const hasNoPeers = async (folder: Folder, cluster: ClusterConfig): Promise<boolean> =>
+  await readIfExists(peerstorePath(folder, cluster)) === ''
 
 /** Throws if a manager lacks the file of its list, because it would then run an open cluster. */
 export async function requireManagersList (folder: Folder, cluster: ClusterConfig): Promise<void> {

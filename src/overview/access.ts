@@ -43,6 +43,8 @@ export const nameOf = ({ id, name }: ListedPeer): string => machineName(id, name
 export const roleText = ({ role, access }: ListedPeer): string =>
   role === 'reader' && access === 'write' ? 'reader (not enforced)' : role ?? 'unlisted'
 
+export const managerBackupNote = 'Back up identity.json, service.json, manager.key and members-*.json.'
+
 export const unenforcedNote =
   'An open cluster does not enforce the role reader, so that machine can still change files.'
 

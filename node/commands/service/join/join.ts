@@ -11,7 +11,7 @@ import type { JsonObject } from '../../../../src/config/json.ts'
 import { replicationChanges } from '../../../../src/config/replication.ts'
 import { readRaftInfo } from '../../../../src/consensus/raft/offline.ts'
 import type { Folder } from '../../../folder/folder.ts'
-import { readDocument } from '../../../folder/folder.ts'
+import { peerstorePath, readDocument } from '../../../folder/folder.ts'
 import { refuseForeign } from '../../../folder/foreign-store.ts'
 import { FolderLockedError, lockFolder } from '../../../folder/lock.ts'
 import { loadMemberList } from '../../../folder/member-list.ts'
@@ -86,9 +86,6 @@ async function freeName (folder: Folder, name: string, first: number): Promise<s
   for (let number = first;; number++) if (!await exists(folder.at(`${name}-${number}`))) return `${name}-${number}`
 }
 
-const peerstoreOf = (folder: Folder, { cluster: { peerstoreFile } }: Config): string =>
-  folder.at(peerstoreFile === '' ? 'peerstore' : peerstoreFile)
-
 /** Pasted input is considered complete after this many ms without a new line. */
 const pasteGap = 300
 /** Maximum line length that Linux terminals accept, in characters. */
@@ -157,7 +154,7 @@ async function backUp (
 ): Promise<void> {
   const { folder, err } = context
   const aside = folder.at(await freeName(folder, 'before-join', 1))
-  const peerstore = peerstoreOf(folder, config)
+  const peerstore = peerstorePath(folder, config.cluster)
   await doing('creating a backup', async () => {
     await mkdir(aside, { mode: 0o700 })
     await copyFile(folder.config, joinPath(aside, 'service.json'))
@@ -246,7 +243,7 @@ async function save (
     if (raft !== undefined) await new RaftFolder(folder, raft, logger.forComponent('raft')).setMembership('invited')
     await writeAtomic(folder.config, configText(document), 0o600)
     await writeAtomic(
-      peerstoreOf(folder, config),
+      peerstorePath(folder, config.cluster),
       peerAddresses.map((address) => `${address.toString()}\n`).join(''),
       0o644
     )

@@ -5,6 +5,7 @@ import { memberListApi } from '../../../../src/api/definitions/member-list.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import { modes } from '../../../../src/membership/records.ts'
+import { managerBackupNote } from '../../../../src/overview/access.ts'
 import { joinAddresses } from '../../../apis/invitation.ts'
 import { localApi } from '../../../apis/local-api.ts'
 import type { Loaded } from '../../../folder/folder.ts'
@@ -17,7 +18,6 @@ import { loadConfig, withLock } from '../folder-access.ts'
 import { runningClient } from './running-peer.ts'
 
 const creating = 'creating the member list'
-const backupNote = 'Back up identity.json, service.json, manager.key and members-*.json.'
 
 const optionsOf = ({ folder, environment }: ServiceContext, config: Config): SignerOptions => ({
   folder,
@@ -42,7 +42,7 @@ export async function newMemberList (context: ServiceContext, flags: { readonly 
     }
     out(`${await doing(creating, async () => await createList(optionsOf(context, config), identity.peerId, mode))}\n`)
   })
-  err(`This machine is the manager of a new, ${mode} member list.\n${backupNote}\n`)
+  err(`This machine is the manager of a new, ${mode} member list.\n${managerBackupNote}\n`)
   err('Start it, and invite each other machine with `pinswarm invite`.\n')
 }
 
@@ -73,6 +73,6 @@ export async function createListIfNew (
     if (result === undefined) await createList(options, peerId, 'open')
     return result ?? true
   })
-  if (isCreated) context.err(`Created the member list. This machine is its manager.\n${backupNote}\n\n`)
+  if (isCreated) context.err(`Created the member list. This machine is its manager.\n${managerBackupNote}\n\n`)
   return isCreated
 }

@@ -1,7 +1,7 @@
 /** Implements the `state` commands for Raft consensus. The caller must hold the folder's lock. */
 import type { RaftConfig } from '../../../../src/config/sections/raft.ts'
 import { importRaftState, withRaftPinset } from '../../../../src/consensus/raft/offline.ts'
-import type { Loaded } from '../../../folder/folder.ts'
+import { type Loaded, peerstorePath } from '../../../folder/folder.ts'
 import { peerIdOf } from '../../../folder/setup.ts'
 import { RaftFolder } from '../../../raft/raft-folder.ts'
 import { readPeerstore } from '../../../transport/peerstore-file.ts'
@@ -28,7 +28,7 @@ export function raftState (
     },
     replace: async (fill) => {
       const former = await count()
-      const peerstore = folder.at(config.cluster.peerstoreFile || 'peerstore')
+      const peerstore = peerstorePath(folder, config.cluster)
       const known = (await readPeerstore(peerstore, log)).flatMap((address) => peerIdOf(address) ?? [])
       const voters = [...new Set([...known, identity.peerId].map(String))]
       await storage.replace(async (staging) => {

@@ -99,15 +99,22 @@ export async function copyDag (
   return { cid: root, size: dagSize(root, first) ?? counted }
 }
 
-/** Yields the entries of an upload, and stops waiting for the client once the signal aborts. */
-export async function* abortableEntries (entries: Entries | Iterable<AddEntry>, signal: AbortSignal): Entries {
-  for await (const entry of Symbol.asyncIterator in entries ? interruptible(entries, signal) : entries) {
-    yield entry.kind === 'file' ? { ...entry, content: interruptible(entry.content, signal) } : entry
+/** Applies `wrap` to everything that waits for the client: the entries of an upload, and the content of each file. */
+async function* wrapStreams (
+  entries: Entries | Iterable<AddEntry>,
+  wrap: <T>(stream: AsyncIterable<T>) => AsyncIterable<T>
+): Entries {
+  for await (const entry of Symbol.asyncIterator in entries ? wrap(entries) : entries) {
+    yield entry.kind === 'file' ? { ...entry, content: wrap(entry.content) } : entry
   }
 }
 
+/** Yields the entries of an upload, and stops waiting for the client once the signal aborts. */
+export const abortableEntries = (entries: Entries | Iterable<AddEntry>, signal: AbortSignal): Entries =>
+  wrapStreams(entries, (stream) => interruptible(stream, signal))
+
 /** Yields the items of `source`, and calls `watch` around each wait for one. */
-async function* watched<T> (source: AsyncIterable<T> | Iterable<T>, watch: () => () => void): AsyncGenerator<T> {
+async function* watched<T> (source: AsyncIterable<T>, watch: () => () => void): AsyncGenerator<T> {
   let stop = watch()
   try {
     for await (const item of source) {
@@ -121,11 +128,8 @@ async function* watched<T> (source: AsyncIterable<T> | Iterable<T>, watch: () =>
 }
 
 /** Starts a timer whenever an upload waits for its client. `start` returns the function that cancels the timer. */
-export async function* timedEntries (entries: Entries | Iterable<AddEntry>, start: () => () => void): Entries {
-  for await (const entry of watched(entries, start)) {
-    yield entry.kind === 'file' ? { ...entry, content: watched(entry.content, start) } : entry
-  }
-}
+export const timedEntries = (entries: Entries | Iterable<AddEntry>, start: () => () => void): Entries =>
+  wrapStreams(entries, (stream) => watched(stream, start))
 
 export async function importSingleFile (entries: Entries, put: PutBlock): Promise<Linked> {
   const invalid = invalidRequest('upload', 'must hold exactly one file')

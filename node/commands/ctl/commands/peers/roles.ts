@@ -1,7 +1,7 @@
 /** `peers set`, `peers mode` and `peers manage`. */
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { memberListApi } from '../../../../../src/api/definitions/member-list.ts'
-import { keyNotes, statusNotes } from '../../../../../src/overview/access.ts'
+import { keyNotes, managerBackupNote, statusNotes } from '../../../../../src/overview/access.ts'
 import { command, required, toggle, UsageError } from '../../command.ts'
 import { wrapped } from '../../format/table.ts'
 import { askToConfirm } from '../../lists/lists.ts'
@@ -84,7 +84,7 @@ export const peersManage = command({
       context,
       encode(await clientOf(memberListApi, client, { signal }).memberKey()),
       wrapped(
-        'This machine is now the manager. Back up identity.json, service.json, manager.key and members-*.json.',
+        `This machine is now the manager. ${managerBackupNote}`,
         'For each other machine, run `pinswarm invite` here. Then stop pinswarm there, and run the printed command.'
       )
     )
