@@ -45,8 +45,7 @@ export const roleText = ({ role, access }: ListedPeer): string =>
 
 export const managerBackupNote = 'Back up identity.json, service.json, manager.key and members-*.json.'
 
-export const unenforcedNote =
-  'An open cluster does not enforce the role reader, so that machine can still change files.'
+export const unenforcedNote = 'An open cluster does not enforce the role reader. The machine can still change files.'
 
 const namesOf = (peers: readonly ListedPeer[]): string => listText(peers.slice(0, 20).map(nameOf), peers.length)
 

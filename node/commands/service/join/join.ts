@@ -74,8 +74,11 @@ async function whileStopped<T> ({ folder }: ServiceContext, use: () => Promise<T
 }
 
 async function requireConsent (context: ServiceContext, { yes }: JoinFlags, question: string): Promise<void> {
-  if (yes === true || await confirm(context, question) === true) return
-  fail('cancelled: nothing was changed. Confirm with y, or use --yes')
+  const answer = yes === true || await confirm(context, question)
+  if (answer === true) return
+  if (answer === false) fail('cancelled: nothing was changed')
+  context.out('\n')
+  fail('cancelled: nothing was changed, because the question got no answer. Without a terminal, use --yes')
 }
 
 const ownDocument = async ({ folder }: ServiceContext): Promise<JsonObject> =>
@@ -214,7 +217,7 @@ async function replace (
   const place = isLeaving ? await freeName(folder, 'leveldb', 2) : undefined
   const changed = joined(document, next, place)
   if (configText(changed) === configText(document)) {
-    return err(`This peer is already a member of ${next.clusterName}. Nothing was changed.\n`)
+    return err(`This peer is already in ${next.clusterName}. Nothing was changed.\n`)
   }
   const { raft = config.consensus.raft } = (await doing(joining, () => decoded(changed))).consensus
   const raftLog = context.logger.forComponent('raft')
@@ -311,7 +314,9 @@ export async function join (
   // Using the invitation makes this peer a member. If it then kept its settings, it would be one without the list.
   const asksFirst = invitation !== undefined && await doing(joining, async () => await isRejoining(context, invitation))
   if (asksFirst) {
-    err('This machine is in that cluster already. It keeps its files, and takes the member list of the invitation.\n')
+    err(
+      "This machine is already in the inviter's cluster. It will keep its identity and its files, and follow the inviter's member list.\n"
+    )
     await requireConsent(context, flags, 'A backup of its settings will be saved.')
   }
   const link = invitation === undefined

@@ -90,7 +90,8 @@ export async function redeemInvitation (
     if (!(error instanceof InvitationError) || config === undefined) throw error
     const current = invitationOf(config, peerId, [])
     if (!await isUsed(context, invitation) || !isOwnCluster(config, invitation)) throw error
-    context.err('This machine has already joined with this invitation, and cannot use it now. It keeps its settings.\n')
+    const cause = error.reason === 'unreachable' ? 'The inviter cannot be reached' : 'The invitation cannot be used now'
+    context.err(`${cause}, but this machine has already joined. It keeps its settings.\n`)
     return { ...current, addresses: config.cluster.peerAddresses, trustedPeers: config.consensus.crdt.trustedPeers }
   }
 }

@@ -102,7 +102,7 @@ describe('join', () => {
     })
     expect((await readFile(join(home, 'b/peerstore'), 'utf8')).trim()).toBe(b.cluster.peer_addresses[0])
     expect((await service('b', ['join', await invitation('a')])).stderr).toContain(
-      'is already a member of photos. Nothing was changed'
+      'is already in photos. Nothing was changed'
     )
     const mail = `Hi, come in:\n> ${(await invitation('a')).replaceAll(/.{70}/g, '$&\n> ')}\nSee you`
     expect((await service('d', ['join', '-'], { stdin: mail })).stderr).toContain('Joined photos')

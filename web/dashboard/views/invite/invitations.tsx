@@ -70,7 +70,7 @@ function TermsForm ({ defaultRole, isEnforced, isBusy, onCreate }: FormProps): J
         {role === 'member'
           ? 'Members can open, add and remove all files.'
           : 'Readers can open all files, but cannot change them.'}
-        {!isEnforced && ' This cluster is open, so only trusted_peers on its machines enforces roles.'}
+        {!isEnforced && ' This cluster is open, so roles are not enforced.'}
       </p>
       <div class="view-actions">
         <Button tone="primary" busy={isBusy} onClick={() => onCreate({ role, uses: Number(uses), expires })}>

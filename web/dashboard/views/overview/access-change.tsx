@@ -61,7 +61,11 @@ const roleEffects = {
 function roleNotes (change: AccessChange, { mode }: MemberListChange): readonly string[] {
   if (!('role' in change)) return []
   const isEnforced = change.role !== 'reader' || mode !== 'open'
-  return [isEnforced ? roleEffects[change.role] : `${unenforcedNote} To enforce it, also switch to restricted.`]
+  return [
+    isEnforced
+      ? roleEffects[change.role]
+      : `${unenforcedNote} To prevent that, switch the cluster to restricted afterwards.`
+  ]
 }
 
 const titleOf = (change: AccessChange): string =>
