@@ -28,6 +28,8 @@ export interface ExistingPin {
   readonly name: string
   readonly shared: boolean
   readonly sharded: boolean
+  /** True if the given expiry was not applied, because it would have shortened the life of the pin. */
+  readonly keptExpiry?: boolean | undefined
 }
 
 export interface AddedPinOptions extends AbortOptions {
@@ -81,8 +83,8 @@ export interface AddEntries extends AsyncIterable<AddEntry> {
 export interface AddOptions extends AbortOptions, KeepOptions {
   readonly pin: PinOptions
   /**
-   * If the content is already pinned, keep its holders and the options that are not given, except for the expiry and
-   * the mode. Metadata is merged by key. If false, the pin is replaced, as in Go.
+   * If the content is already pinned, keep its holders and the options that are not given, except for the mode. Of
+   * two expiries, the later one applies. Metadata is merged by key. If false, the pin is replaced, as in Go.
    * @default true, but false in the REST API and its client
    */
   readonly keepOptions?: boolean | undefined

@@ -3,7 +3,15 @@ import type { PinOptions } from './pin.ts'
 
 type Kept = Pick<PinOptions, 'name' | 'metadata' | 'origins' | 'replicationFactorMin' | 'replicationFactorMax'>
 
-/** Completes the `given` options with those of the existing pin. The expiry and the mode are never kept. */
+/** Returns the later of two expiries, so that adding a file again never shortens its life. Undefined means never. */
+export const laterExpiry = (one: number | undefined, other: number | undefined): number | undefined =>
+  one === undefined || other === undefined ? undefined : Math.max(one, other)
+
+/** Explains `ExistingPin.keptExpiry`. */
+export const keptExpiryNote = (cid: string): string =>
+  `The expiry was not applied, because this content was already stored for longer. To shorten its life, run: pinswarm pin set --expire-in DURATION ${cid}`
+
+/** Completes the `given` options with those of the existing pin, except for the expiry and the mode. */
 export function keptOptions (given: Kept, existing: Kept, keepName = false): Kept {
   let min = given.replicationFactorMin || existing.replicationFactorMin
   let max = given.replicationFactorMax || existing.replicationFactorMax

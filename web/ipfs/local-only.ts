@@ -9,6 +9,7 @@ import type { UploadEntries } from '../../src/api/client/upload.ts'
 import { hasOwnPin } from '../../src/api/client/wait.ts'
 import { withTimeout } from '../../src/async/signals.ts'
 import { systemClock } from '../../src/component.ts'
+import { keptExpiryNote } from '../../src/pin/kept-options.ts'
 
 /** An entry added in this browser. */
 export interface AddedHere extends Added {
@@ -57,7 +58,8 @@ export class LocalOnlyContent {
     const sharded = new Set<string>()
     const onExisting: typeof options.onExisting = (existing) => {
       if (existing.sharded) sharded.add(existing.cid)
-      options.onExisting?.(existing)
+      if (options.onExisting !== undefined) options.onExisting(existing)
+      else if (existing.keptExpiry === true) console.warn(`pinswarm: ${keptExpiryNote(existing.cid)}`)
     }
     const roots = () =>
       [...pinned.values(), last?.cid].flatMap((cid) => cid ?? []).filter((cid) => !sharded.has(cid.toString()))

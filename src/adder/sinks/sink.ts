@@ -1,9 +1,10 @@
 /** The destination for the blocks of one add operation. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { keptExpiryNote, laterExpiry } from '../../pin/kept-options.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isShared } from '../../pin/sharing.ts'
-import type { AddOptions, KeepOptions } from '../adder.ts'
+import type { AddOptions, ExistingPin, KeepOptions } from '../adder.ts'
 import type { AdderComponents, ChoosePeers } from '../components.ts'
 import type { PutBlock } from '../directory.ts'
 import { BlockStreamer } from './block-streamer.ts'
@@ -34,10 +35,24 @@ export const noSink: BlockSink = {
 export const keepOf = ({ keepOptions = true, keepName, restrict }: AddOptions): KeepOptions | undefined =>
   keepOptions ? { keepName, restrict } : undefined
 
-/** Reports the pin that a root had before the add, if any. */
-export function reportExisting ({ onExisting }: AddOptions, pin: Pin | undefined): void {
+/** Describes the pin that content had before an add. */
+export const existingPin = (
+  pin: Pin,
+  { keepOptions = true, expireAt }: Pick<AddOptions, 'keepOptions'> & Pick<Pin, 'expireAt'>
+): ExistingPin => ({
+  cid: pin.cid.toString(),
+  name: pin.name,
+  shared: isShared(pin),
+  sharded: pin.type === 'meta-pin',
+  ...keepOptions && laterExpiry(expireAt, pin.expireAt) !== expireAt && { keptExpiry: true }
+})
+
+/** Reports the pin that a root had before the add, if any. Without a listener, an ignored expiry is logged. */
+export function reportExisting ({ logger }: AdderComponents, options: AddOptions, pin: Pin | undefined): void {
   if (pin === undefined) return
-  onExisting?.({ cid: pin.cid.toString(), name: pin.name, shared: isShared(pin), sharded: pin.type === 'meta-pin' })
+  const existing = existingPin(pin, { keepOptions: options.keepOptions, expireAt: options.pin.expireAt })
+  if (options.onExisting !== undefined) options.onExisting(existing)
+  else if (existing.keptExpiry === true) logger.forComponent('adder').warn(keptExpiryNote(existing.cid))
 }
 
 /** The peers allocated to some blocks, and the streamer that sends those blocks. */

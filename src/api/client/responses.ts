@@ -32,8 +32,14 @@ const candidatesOf = (value: Json | undefined): readonly Candidates[] | undefine
   })
 
 export function existingFromJson (value: Json): ExistingPin {
-  const { cid, name, shared, sharded } = asObject(value, 'existing')
-  return { cid: asText(cid, 'cid'), name: asText(name, 'name'), shared: shared === true, sharded: sharded === true }
+  const { cid, name, shared, sharded, kept_expiry: keptExpiry } = asObject(value, 'existing')
+  return {
+    cid: asText(cid, 'cid'),
+    name: asText(name, 'name'),
+    shared: shared === true,
+    sharded: sharded === true,
+    ...keptExpiry === true && { keptExpiry }
+  }
 }
 
 function errorOf ({ code, message, error_code: errorCode, candidates }: JsonObject): ApiError {

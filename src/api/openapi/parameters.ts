@@ -87,7 +87,8 @@ const uploadFlags = {
   progress: 'stream progress updates',
   local: 'send blocks only to the peer that receives the request',
   shard: 'split the content into shards across peers',
-  'keep-options': 'an existing pin keeps its holders and the options that are not given, except for expiry and mode',
+  'keep-options':
+    'an existing pin keeps its holders and the options that are not given, except for the mode. The later expiry applies',
   'keep-name': 'with `keep-options`, use `name` only for a new pin',
   'report-existing': 'after the entries, send an `existing` object for each root that was already pinned',
   'preserve-mode': 'store the mode in the field name of each part, as in `file?mode=0644`',

@@ -167,7 +167,11 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
   const { streamed: asStream, ...parsed } = addOptions(query, clock.now(), request.signal)
   const reports: Json[] = []
   const options: AddOptions = flag(query, 'report-existing') === true
-    ? { ...parsed, onExisting: (existing) => void reports.push({ existing: { ...existing } }) }
+    ? {
+      ...parsed,
+      onExisting: ({ keptExpiry, ...existing }) =>
+        void reports.push({ existing: { ...existing, kept_expiry: keptExpiry } })
+    }
     : parsed
   const errorResponse = (error: unknown): ApiResponse =>
     failure(

@@ -8,7 +8,7 @@ import type { Delivery, KeepOptions } from '../../adder/adder.ts'
 import { forEachConcurrently } from '../../async/concurrently.ts'
 import { type AbortOptions, monotonicTime } from '../../component.ts'
 import { PinRefusedError } from '../../errors.ts'
-import { keptOptions } from '../../pin/kept-options.ts'
+import { keptOptions, laterExpiry } from '../../pin/kept-options.ts'
 import { isEverywhere, type Pin } from '../../pin/pin.ts'
 import { unshared } from '../../pin/sharing.ts'
 import { confirmationLifetime } from '../../replication/timing.ts'
@@ -36,15 +36,16 @@ export const union = (...lists: ReadonlyArray<readonly PeerId[]>): readonly Peer
 
 /** Completes the pin of an upload with the options of the existing pin. Sharded content stays sharded. */
 export function mergedPin (requested: Pin, existing: Pin, { keepName, restrict }: KeepOptions): Pin {
+  const expireAt = laterExpiry(requested.expireAt, existing.expireAt)
   // A part may belong to other content. It gets its other options when the root is known.
   if (requested.type === 'shard-pin' || requested.type === 'clusterdag-pin') {
-    const { type, expireAt, allocations, userAllocations } = requested
+    const { type, allocations, userAllocations } = requested
     const raised = keptOptions(requested, existing)
     const { replicationFactorMin, replicationFactorMax } = hasHigherFactor(raised, existing) ? raised : existing
     return { ...existing, type, expireAt, allocations, userAllocations, replicationFactorMin, replicationFactorMax }
   }
   const base = existing.type === 'meta-pin' && requested.type === 'pin' ? existing : requested
-  const pin = { ...base, ...keptOptions(requested, existing, keepName), expireAt: requested.expireAt }
+  const pin = { ...base, ...keptOptions(requested, existing, keepName), expireAt }
   return restrict?.(pin, existing) ?? pin
 }
 

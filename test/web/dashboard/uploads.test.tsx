@@ -41,7 +41,9 @@ class BreakingSession extends TestSession {
 it('keeps the options of content that is already stored, and shows its name', async () => {
   const session = new class extends TestSession {
     override readonly add: Session['add'] = (entries, options) => {
-      if (options.keepOptions === true) options.onExisting?.({ cid: '', name: 'www', shared: true, sharded: false })
+      if (options.keepOptions === true) {
+        options.onExisting?.({ cid: '', name: 'www', shared: true, sharded: false, keptExpiry: true })
+      }
       return this.client.add(entries, options)
     }
   }()
@@ -50,6 +52,7 @@ it('keeps the options of content that is already stored, and shows its name', as
   render(<UploadList session={session} />, root)
   uploadsOf(session).add(itemOf('a.txt', new Blob(['a'])), {})
   await expect.poll(() => root.textContent).toContain('already stored as www')
+  expect(root.textContent).toContain('The expiry was not applied')
 })
 
 it('shows a limited number of rows for thousands of files, and still shows failed uploads', async () => {

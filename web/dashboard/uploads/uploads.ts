@@ -1,4 +1,5 @@
 /** The upload queue. Uploads continue while other views are shown and resume after a peer restart. */
+import type { ExistingPin } from '../../../src/adder/adder.ts'
 import type { AddCallOptions, PinRequest, UploadEntry } from '../../../src/api/client.ts'
 import { pauseFor, withTimeout } from '../../../src/async/signals.ts'
 import { systemClock } from '../../../src/component.ts'
@@ -14,8 +15,8 @@ import { confirmUnload } from './before-unload.ts'
  */
 export type UploadState =
   | { readonly kind: 'waiting' | 'sending' | 'paused' | 'cancelled' }
-  /** `storedAs` is the name that the content had if it was already pinned. `cid` is empty for a version of a name. */
-  | { readonly kind: 'done', readonly cid: string, readonly storedAs?: string | undefined }
+  /** `existing` is set if the content was already pinned. `cid` is empty for a version of a name. */
+  | { readonly kind: 'done', readonly cid: string, readonly existing?: ExistingPin | undefined }
   | { readonly kind: 'failed', readonly error: string, readonly canRetry: boolean }
 
 /** An upload that results in one pin: a file, a folder, or several items combined. */
@@ -218,7 +219,7 @@ export class Uploads {
 
   /** Sends the upload and returns its final state. */
   async #upload ({ id, item, request, abort }: Task): Promise<UploadState> {
-    let storedAs: string | undefined
+    let existing: ExistingPin | undefined
     let cid = ''
     let addedEntries = 0
     let size: number | undefined
@@ -234,7 +235,7 @@ export class Uploads {
       cidVersion: 1,
       size: item.bytes,
       keepOptions: true,
-      onExisting: ({ name }) => void (storedAs = name),
+      onExisting: (pin) => void (existing = pin),
       onUpload,
       signal: abort.signal
     }
@@ -245,7 +246,7 @@ export class Uploads {
       this.#set(id, { addedEntries: ++addedEntries })
     }
     if (size !== undefined) pinListOf(this.#session).estimateSize(cid, size)
-    return { kind: 'done', cid, storedAs }
+    return { kind: 'done', cid, existing }
   }
 
   #fail (id: number, error: string, canRetry = true): void {

@@ -9,6 +9,7 @@ import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asText } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import { listText } from '../../../../src/format-list.ts'
+import { keptExpiryNote } from '../../../../src/pin/kept-options.ts'
 import { namesTogether } from '../../../../src/pin/names.ts'
 import { isShared } from '../../../../src/pin/sharing.ts'
 import type { CommandContext, Values } from '../command.ts'
@@ -18,6 +19,7 @@ import { prettyJson } from '../output.ts'
 import { duration, pinFlags, pinRequest } from '../pin-options.ts'
 import { isInteractive, progressBar } from '../progress.ts'
 import { exclusionsOf, filterFlags, Skipped } from '../upload/filter.ts'
+import { olderText, releaseOf, requireAttributes } from '../upload/release.ts'
 import { entriesOf, isUrl, sizeOf, sourcesOf } from '../upload/upload.ts'
 import { waitUntil } from '../wait.ts'
 
@@ -96,20 +98,6 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
   }
 }
 
-/**
- * Returns whether the peer knows `keep-options` and the attributes, which were introduced together. Returns undefined
- * if the credentials do not allow reading.
- */
-async function isCurrentPeer ({ client, signal }: CommandContext<typeof flags>): Promise<boolean | undefined> {
-  try {
-    return JSON.stringify(await client.openApi({ signal })).includes('"keep-options"')
-  } catch (error) {
-    const status = error instanceof Error && 'code' in error ? error.code : 0
-    if (status !== 403 && status !== 404) throw error
-    return status === 404 ? false : undefined
-  }
-}
-
 /** Adapts the request to a peer that would ignore some of it. `entries` is undefined if they can be read only once. */
 async function forPeer (
   context: CommandContext<typeof flags>,
@@ -118,26 +106,24 @@ async function forPeer (
 ): Promise<AddRequest> {
   const hasAttributes = storesAttributes(request)
   if (request.keepOptions !== true && !hasAttributes) return request
-  const isCurrent = await isCurrentPeer(context)
-  if (isCurrent === undefined && hasAttributes) {
-    context.err('warning: without the scope read, it is unknown whether this machine stores modes and times\n')
-  }
-  if (isCurrent !== false) return request
-  const cause = 'this machine runs Go IPFS Cluster or an older pinswarm'
-  if (hasAttributes) {
-    throw new UsageError(`${cause}, and cannot store modes or times. Use --host to contact another one`)
-  }
+  const release = await releaseOf(context)
+  if (hasAttributes) requireAttributes(context, release, ['older'])
+  const mayShorten = release === '0.4.0' && request.expireAt !== undefined
+  if (request.keepOptions !== true || (release !== 'older' && !mayShorten)) return request
   if (entries === undefined) {
-    context.err(`warning: ${cause}. If the content is already stored, its options are replaced\n`)
+    const loss = mayShorten ? 'its expiry is replaced' : 'its options are replaced'
+    context.err(`warning: ${olderText}. If the content is already stored, ${loss}\n`)
     return request
   }
   const { withExistingOptions } = await import('../upload/fallback.ts')
   return await withExistingOptions(context, entries, request)
 }
 
-function alreadyStored ({ name }: ExistingPin, newName: string): string {
+function alreadyStored ({ cid, name, keptExpiry }: ExistingPin, newName: string): string {
   const renamed = newName === '' || newName === name ? '' : `, now named ${newName}`
-  return `${printable(`already stored${name === '' ? '' : ` as ${name}`}${renamed}`)}\n`
+  return `${printable(`already stored${name === '' ? '' : ` as ${name}`}${renamed}`)}\n${
+    keptExpiry === true ? `${printable(keptExpiryNote(cid))}\n` : ''
+  }`
 }
 
 /** Maximum number of paths listed in an error message. */
@@ -163,7 +149,7 @@ A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin.
 Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` program leaves it unnamed, as in Go.
 
 If the content is already stored, \`pinswarm add\` keeps its name, metadata, sharing and copies, unless flags change
-them. Without --expire-in, it no longer expires. The \`ctl\` program replaces all options, as in Go.`,
+them. It never shortens the file's life: without --expire-in, the file no longer expires, and otherwise the later expiry applies. The \`ctl\` program replaces all options, as in Go.`,
   examples: [
     ['add report.pdf', 'add a file'],
     ['add -r --name photos ~/photos', 'add a directory, and name the pin'],

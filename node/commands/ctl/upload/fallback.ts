@@ -1,14 +1,17 @@
-/** Keeps the options of an existing pin through Go peers and pinswarm up to 0.3.0, which ignore `keep-options`. */
+/**
+ * Keeps the options of an existing pin through Go peers and pinswarm up to 0.3.0, which ignore `keep-options`, and its
+ * later expiry through 0.4.0.
+ */
 import type { CID } from 'multiformats/cid'
 import { CarImport } from '../../../../src/adder/car-import.ts'
+import { existingPin } from '../../../../src/adder/sinks/sink.ts'
 import { UnixFsImport } from '../../../../src/adder/unixfs-import.ts'
 import type { AddRequest } from '../../../../src/api/client/query.ts'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { errorCodeOf } from '../../../../src/error-codes.ts'
-import { keptOptions } from '../../../../src/pin/kept-options.ts'
+import { keptOptions, laterExpiry } from '../../../../src/pin/kept-options.ts'
 import { pinFromJson } from '../../../../src/pin/pin-json.ts'
 import { defaultPinOptions } from '../../../../src/pin/pin.ts'
-import { isShared } from '../../../../src/pin/sharing.ts'
 import type { CtlContext } from '../command.ts'
 import { chunksOf } from './files.ts'
 
@@ -40,11 +43,13 @@ export async function withExistingOptions (
   const pin = root && await client.allocation(root, { signal }).then(pinFromJson, (error: unknown) => {
     if (errorCodeOf(error) !== 'pin_not_found') throw error
   })
-  if (pin?.type !== 'pin') return request
-  request.onExisting?.({ cid: pin.cid.toString(), name: pin.name, shared: isShared(pin), sharded: false })
+  if (pin?.type !== 'pin' && pin?.type !== 'meta-pin') return request
+  request.onExisting?.(existingPin(pin, request))
+  const withExpiry = { ...request, onExisting: undefined, expireAt: laterExpiry(request.expireAt, pin.expireAt) }
+  if (pin.type === 'meta-pin') return withExpiry
   const { name = '', metadata = {}, replicationFactorMin = 0, replicationFactorMax = 0, userAllocations = [] } = request
   return {
-    ...request,
+    ...withExpiry,
     ...keptOptions({ name, metadata, origins: [], replicationFactorMin, replicationFactorMax }, pin, request.keepName),
     userAllocations: userAllocations.length > 0 ? userAllocations : pin.allocations
   }

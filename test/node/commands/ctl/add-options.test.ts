@@ -60,17 +60,40 @@ describe('content that is already stored', () => {
 
   test.for([false, true])('keeps the options that are not given (older peer: %s)', async (isOld) => {
     const { add, pin, cid, metadata } = await shared({ isOld })
-    expect(await add('-Q', '--expire-in', '999999h')).toEqual({
+    expect(await add('-Q')).toEqual({
       code: 0,
       stdout: `${cid}\n`,
       stderr: 'already stored as www\n'
     })
     expect(await pin()).toMatchObject({ name: 'www', metadata, mode: 'recursive', ...factors })
-    expect((await pin())?.expireAt).toBeDefined()
     const { stderr } = await add('--no-stream', '--name', 'new', '--metadata', 'a=b')
     expect(stderr).toBe('already stored as www, now named new\n')
     expect(await pin()).toMatchObject({ name: 'new', metadata: { ...metadata, a: 'b' }, ...factors })
-    expect((await pin())?.expireAt).toBeUndefined()
+  })
+
+  test.for(['current', '0.4.0', 'older'])('never expires earlier because of an add (release: %s)', async (release) => {
+    const { add, pin, peer, run, site } = await setUp('echo hi > index.html', { isOld: release === 'older' })
+    if (release === '0.4.0') {
+      const current = peer.add.bind(peer)
+      vi.spyOn(peer, 'version').mockReturnValue('1.1.6+pinswarm.0.4.0')
+      vi.spyOn(peer, 'add').mockImplementation((entries, options) =>
+        current(entries, { ...options, restrict: (merged) => ({ ...merged, expireAt: options.pin.expireAt }) })
+      )
+    }
+    const outcomes: Array<readonly [days: number, isKept: boolean]> = []
+    for (const days of [20, 10, 30, undefined, 40]) {
+      const { code, stderr } = await add(
+        '--name',
+        `for ${days}`,
+        ...days === undefined ? [] : ['--expire-in', `${days}d`]
+      )
+      expect(code).toBe(0)
+      const left = ((await pin())?.expireAt ?? Infinity) - Date.now()
+      outcomes.push([Math.round(left / 86_400_000), stderr.includes('pinswarm pin set --expire-in')])
+    }
+    expect(outcomes).toEqual([[20, false], [20, true], [30, false], [Infinity, false], [Infinity, true]])
+    await run('ipfs-cluster-ctl', 'add', '-r', '--expire-in', '1d', site)
+    expect((await pin())?.expireAt).toBeDefined()
   })
 
   test('is replaced by ctl, which warns only when that ends a share', async () => {

@@ -1,5 +1,6 @@
 /** The list of uploads and their progress. */
 import type { JSX } from 'preact'
+import { keptExpiryNote } from '../../../../src/pin/kept-options.ts'
 import { hrefOf } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
 import { Badge, Button, formatBytes, formatCount, Icon, MiddleText, Progress } from '../../ui/index.ts'
@@ -29,11 +30,14 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
         return <a class="upload-name" href={hrefOf('names', publishedAs)}>published to {publishedAs}</a>
       }
       return (
-        <a href={hrefOf('pins', state.cid)}>
-          {state.storedAs === undefined
-            ? <MiddleText text={state.cid} />
-            : `already stored${state.storedAs && ` as ${state.storedAs}`}`}
-        </a>
+        <>
+          <a href={hrefOf('pins', state.cid)}>
+            {state.existing === undefined
+              ? <MiddleText text={state.cid} />
+              : `already stored${state.existing.name && ` as ${state.existing.name}`}`}
+          </a>
+          {state.existing?.keptExpiry === true && <p class="upload-note">{keptExpiryNote(state.cid)}</p>}
+        </>
       )
     case 'sending':
       return (

@@ -1,0 +1,30 @@
+/** Finds out whether the contacted machine would silently ignore a part of an upload. */
+import { asText } from '../../../../src/encoding/go/json.ts'
+import { type CtlContext, UsageError } from '../command.ts'
+
+/** `older` is Go, or pinswarm up to 0.3.0. `unknown` means that the credentials do not allow reading. */
+export type Release = 'current' | '0.4.0' | 'older' | 'unknown'
+
+export const olderText = 'this machine runs Go IPFS Cluster or an older pinswarm'
+
+export async function releaseOf ({ client, signal }: CtlContext): Promise<Release> {
+  try {
+    // The version does not identify the releases up to 0.3.0.
+    if (!JSON.stringify(await client.openApi({ signal })).includes('"keep-options"')) return 'older'
+    return asText((await client.version({ signal }))['version'], 'version').endsWith('.0.4.0') ? '0.4.0' : 'current'
+  } catch (error) {
+    const status = error instanceof Error && 'code' in error ? error.code : 0
+    if (status !== 403 && status !== 404) throw error
+    return status === 404 ? 'older' : 'unknown'
+  }
+}
+
+/** Throws if the machine runs one of the `lacking` releases, which would drop the modes and times. */
+export function requireAttributes ({ err }: CtlContext, release: Release, lacking: readonly Release[]): void {
+  if (release === 'unknown') {
+    err('warning: without the scope read, it is unknown whether this machine stores modes and times\n')
+  }
+  if (lacking.includes(release)) {
+    throw new UsageError(`${olderText}, and cannot store modes or times. Use --host to contact another one`)
+  }
+}
