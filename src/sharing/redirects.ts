@@ -10,13 +10,32 @@ const isExternal = (to: string): boolean => /^(?:https?|ipfs|ipns):\/\//.test(to
 
 export const isRedirect = (status: number): boolean => status >= 300 && status < 400
 
-export interface RedirectRule {
-  /** The segments to match. `:name` matches any one segment, and a final `*` matches the rest. */
-  readonly from: readonly string[]
-  /** A path or URL, which may contain the placeholders of `from`. `:splat` is the rest. */
+export interface Redirect {
+  /** A path or URL. In a rule, it may contain the placeholders of `from`, and `:splat` for the rest. */
   readonly to: string
   /** A 3xx status redirects the client. With any other status, the file at `to` is served. */
   readonly status: number
+}
+
+export interface RedirectRule extends Redirect {
+  /** The segments to match. `:name` matches any one segment, and a final `*` matches the rest. */
+  readonly from: readonly string[]
+  /** The only host to which the rule applies, if it was written with a URL. */
+  readonly host: string | undefined
+  /** True if the rule also applies to a path that exists. */
+  readonly isForced: boolean
+}
+
+/** The requested host and path. */
+interface Requested {
+  readonly host: string
+  readonly segments: readonly string[]
+}
+
+/** Splits an HTTP URL or a path. The scheme and the port are dropped, because a proxy may have changed them. */
+function splitHost (url: string): { readonly host: string | undefined, readonly path: string } {
+  const [, host, path] = /^https?:\/\/([^/:?#]+)(?::\d+)?(.*)$/i.exec(url) ?? []
+  return { host: host?.toLowerCase(), path: path === undefined ? url : path || '/' }
 }
 
 /** Splits a URL path into decoded segments. Returns undefined if it has an invalid escape. */
@@ -29,15 +48,16 @@ const unparsable = (reason: string): DecodeError => new DecodeError(`could not p
 
 function parseRule (line: string, number: number): RedirectRule {
   const invalid = (reason: string): DecodeError => unparsable(`line ${number}: ${reason}`)
-  const [path = '', to = '', code = '301', ...rest] = line.split(/\s+/)
-  const [from, status] = [segmentsOf(path), Number(code)]
+  const [source = '', to = '', code = '301', ...rest] = line.split(/\s+/)
+  const { host, path } = splitHost(source)
+  const [from, status] = [segmentsOf(path), Number(code.replace(/!$/, ''))]
   if (to === '') throw invalid('the target is missing. Write the rule as "from to [status]"')
   if (rest.length > 0) {
     throw invalid('conditions and query matches are not supported. Write the rule as "from to [status]"')
   }
-  if (code.endsWith('!')) throw invalid('forced rules are not supported. Remove the "!", and any file at that path')
   if (!statuses.includes(status)) throw invalid(`the status must be one of ${statuses.join(', ')}`)
-  if (!path.startsWith('/') || from === undefined) throw invalid('"from" must be a path that begins with /')
+  if (!path.startsWith('/') || from === undefined) throw invalid('"from" must be a path that begins with /, or a URL')
+  if (host?.includes('*') === true) throw invalid('a host cannot contain *. Write one rule for each host')
   if (path.includes('*') && (!path.endsWith('/*') || path.indexOf('*') < path.length - 1)) {
     throw invalid('* must be the last segment, as in /blog/*')
   }
@@ -46,7 +66,7 @@ function parseRule (line: string, number: number): RedirectRule {
   if (!to.startsWith('/') && !(isExternal(to) && isRedirect(status))) {
     throw invalid('"to" must be a path that begins with /, or a URL with a 3xx status')
   }
-  return { from, to, status }
+  return { from, host, to, status, isForced: code.endsWith('!') }
 }
 
 /** Throws DecodeError for an oversized file or the first invalid line. Pass up to `maxRedirectsSize + 1` bytes. */
@@ -72,14 +92,19 @@ function placeholders (from: readonly string[], segments: readonly string[]): Re
   return from.length === segments.length ? values : undefined
 }
 
-/** Applies the first rule that matches a path. */
-export function applyRedirects (
-  rules: readonly RedirectRule[],
-  segments: readonly string[]
-): Omit<RedirectRule, 'from'> | undefined {
-  for (const { from, to, status } of rules) {
-    const values = placeholders(from, segments)
-    if (values !== undefined) return { to: to.replaceAll(/:\w+/g, (name) => values.get(name) ?? name), status }
+/** Returns true if a redirect leads back to the request, as one that only adds a slash or changes the scheme does. */
+function isLoop ({ to, status }: Redirect, { host, segments }: Requested): boolean {
+  const target = splitHost(to.replace(/[?#].*/, ''))
+  return isRedirect(status) && (target.host ?? host) === host
+    && segmentsOf(target.path)?.join('/') === segments.join('/')
+}
+
+/** Applies the first rule that matches a request. */
+export function applyRedirects (rules: readonly RedirectRule[], request: Requested): Redirect | undefined {
+  for (const { from, host = request.host, to, status } of rules) {
+    const values = host === request.host ? placeholders(from, request.segments) : undefined
+    const result = values && { to: to.replaceAll(/:\w+/g, (name) => values.get(name) ?? name), status }
+    if (result !== undefined && !isLoop(result, request)) return result
   }
   return undefined
 }

@@ -781,8 +781,12 @@ const texts: readonly Decoder[] = [
   {
     name: 'redirects',
     errors: decodeError,
-    seeds: () => [encoder.encode('# a\n/a/:b /c/:b?d=:b 302\n/e/* https://example.com/:splat\n/* /index.html 200\n')],
-    decode: (bytes) => applyRedirects(parseRedirects(bytes), ['a', 'b'])
+    seeds: () => [
+      encoder.encode(
+        '# a\n/a/:b /c/:b?d=:b 302\n/e/* https://example.com/:splat\nhttp://example.com/* /index.html 200!\n'
+      )
+    ],
+    decode: (bytes) => applyRedirects(parseRedirects(bytes), { host: 'example.com', segments: ['a', 'b'] })
   },
   ofText(
     'car-request',

@@ -86,6 +86,11 @@ export class TestContent {
     return await this.block(dagPb.encode({ Data, Links }), dagPb.code)
   }
 
+  async symlink (target: string): Promise<CID> {
+    const Data = new UnixFS({ type: 'symlink', data: new TextEncoder().encode(target) }).marshal()
+    return await this.block(dagPb.encode({ Data, Links: [] }), dagPb.code)
+  }
+
   async directory (entries: Readonly<Record<string, string | CID>>): Promise<CID> {
     const Links = await Promise.all(
       Object.entries(entries).map(async ([Name, value]) =>

@@ -42,9 +42,27 @@ it('applies the first matching rule to paths that do not exist', async () => {
   expect([headers.get('cache-control'), headers.get('content-security-policy')]).toEqual(['no-cache', null])
 })
 
+it('applies forced rules to files that exist, and skips redirects to the same page', async () => {
+  const { visit } = await siteWith(`http://example.com/* https://example.com/:splat 301!
+https://old.example.com/* https://example.com/:splat 301!
+https://Example.com/moved https://example.org/ 302!
+/gone /gone/ 301!
+/_redirects /nothing 404!
+/index.html /elsewhere 301
+/* /index.html 200
+/gone.html /index.html 200!
+`)
+  expect(
+    await Promise.all(['/', '/index.html', '/gone', '/gone.html', '/moved'].map(async (path) => await visit(path)))
+  )
+    .toEqual(['200 app', '200 app', '200 gone', '200 app', '302 https://example.org/'])
+  expect(await visit('/_redirects')).toMatch(/^404 not found/)
+})
+
 it.each([
   ['/a', 'line 1: the target is missing'],
-  ['\n/a /b 301!', 'line 2: forced rules are not supported'],
+  ['\n/a /b 301!!', 'line 2: the status must be one of'],
+  ['https://*.example.com/* /b', 'a host cannot contain *'],
   ['/a /b 302 Country=de', 'conditions and query matches are not supported'],
   ['/a /b 418', 'the status must be one of'],
   ['a /b', '"from" must be a path'],

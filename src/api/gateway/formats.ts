@@ -31,6 +31,10 @@ export interface Format {
   readonly parameters: URLSearchParams
 }
 
+/** Returns true if the client wants blocks or a CAR file, which it can verify against the path. */
+export const asksForBlocks = (query: URLSearchParams, accept: string | null): boolean =>
+  (['raw', 'car'] as const).some((name) => query.get('format') === name || accept?.includes(formatTypes[name]) === true)
+
 /** Returns the format in which to serve a block. Throws ApiError if that would need a conversion between codecs. */
 export function formatFor ({ code }: CID, query: URLSearchParams, accept: string | null): Format {
   const ranges = mediaRanges(accept ?? '')

@@ -4,7 +4,7 @@ import type { ApiResponse, HeaderList } from '../http/response.ts'
 import { notFound, pathBelowName } from './mount.ts'
 import type { Exchange } from './responses.ts'
 import { contentResponse } from './responses.ts'
-import { findPage, missingPageResponse } from './site.ts'
+import { requestedPage, siteResponse } from './site.ts'
 import { findTarget, joinTargets } from './target.ts'
 
 /**
@@ -29,14 +29,14 @@ export async function serveMount (exchange: Exchange): Promise<ApiResponse> {
   const above = base.length === 0 ? undefined : await findTarget(mount.root, base, read)
   const top = base.length === 0 ? mount.root : above?.cid
   if (top === undefined) throw notFound()
-  const find = isSite && !path.endsWith('/') ? findPage : findTarget
-  const found = await find(top, segments.slice(prefixLength), read)
+  const page = isSite ? await requestedPage(top, exchange) : undefined
+  const found = isSite ? page?.target : await findTarget(top, segments.slice(prefixLength), read)
   // A client can verify a CAR file against an IPNS record only if it has the blocks of the record's path too.
   const target = found && above && ipfsPath !== undefined ? joinTargets(above, found) : found
-  if (target === undefined && !isSite) throw notFound()
-  const response = target === undefined
-    ? await missingPageResponse(top, exchange)
-    : await contentResponse({ ...target, name: target.name || fileName }, exchange)
+  const named = target && { ...target, name: target.name || fileName }
+  const response = isSite
+    ? await siteResponse(top, named && { ...page, target: named }, exchange)
+    : named && await contentResponse(named, exchange)
   if (response === undefined) throw notFound()
   const ipfsHeaders: HeaderList = ipfsPath === undefined
     ? []

@@ -1,7 +1,10 @@
-/** The rules of websites for paths that do not name a file: `.html` pages, `_redirects` and `404.html`, in that order. */
+/** Serves a website: its symbolic links, its `.html` pages, its `_redirects` and its `404.html`. */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
-import type { RedirectRule } from '../../sharing/redirects.ts'
+import { LruMap } from '../../collections/bounded-map.ts'
+import { DecodeError } from '../../errors.ts'
+import { unixFsNode } from '../../ipfs/dag/unixfs-node.ts'
+import type { Redirect, RedirectRule } from '../../sharing/redirects.ts'
 import {
   applyRedirects,
   isRedirect,
@@ -10,37 +13,89 @@ import {
   segmentsOf,
   withQuery
 } from '../../sharing/redirects.ts'
+import { headersFile } from '../../sharing/site-headers.ts'
+import { followLinks, type SiteEntry } from '../../sharing/site-links.ts'
 import { ApiResponse } from '../http/response.ts'
+import { asksForBlocks } from './formats.ts'
 import { redirect } from './mount.ts'
 import type { Exchange } from './responses.ts'
 import { contentResponse, nodeOf, startOf } from './responses.ts'
 import type { Read, Target } from './target.ts'
 import { findTarget, urlPath } from './target.ts'
 
-/**
- * Like `findTarget`, but `/about` also finds `about.html`. That page is preferred to a directory `about` without an
- * index, because site generators put the pages below `/about` into such a directory.
- */
-export async function findPage (root: CID, path: readonly string[], read: Read): Promise<Target | undefined> {
-  const exact = await findTarget(root, path, read)
-  if (path.length === 0 || (exact !== undefined && !await isUnindexedDirectory(exact, read))) return exact
-  return await findTarget(root, path.with(-1, `${path.at(-1)}.html`), read) ?? exact
+/** What a path of a site stands for. */
+export interface Page {
+  readonly target: Target
+  /** Set if the page must be requested at this path instead, because its relative links depend on it. */
+  readonly location?: string
 }
 
-const isUnindexedDirectory = async (target: Target, read: Read): Promise<boolean> =>
-  target.cid.code === dagPb.code && (await nodeOf(target, read)).kind === 'directory'
-  && await findTarget(target.cid, ['index.html'], read) === undefined
+/** Every request needs the rules of its site, so they are kept by the CID of their file. */
+const knownRules = new LruMap<string, readonly RedirectRule[] | DecodeError>(16)
 
-async function rulesOf (root: CID, read: Read): Promise<readonly RedirectRule[]> {
+const kindOf = async ({ cid }: Target, read: Read): Promise<string> =>
+  cid.code === dagPb.code ? await read.map(cid, (bytes) => unixFsNode(cid, bytes).kind) : 'other'
+
+async function entryIn (folder: CID, name: string, read: Read): Promise<SiteEntry<CID> | undefined> {
+  const target = folder.code === dagPb.code ? await findTarget(folder, [name], read) : undefined
+  const node = target?.cid.code === dagPb.code ? await nodeOf(target, read) : undefined
+  return target && { node: target.cid, link: node?.kind === 'symlink' ? node.target : undefined }
+}
+
+/** Like `findTarget`, but follows the links within the site, and does not find its `_headers`. */
+async function findInSite (root: CID, path: readonly string[], read: Read): Promise<Target | undefined> {
+  if (path.join('/') === headersFile) return undefined
+  const direct = await findTarget(root, path, read)
+  if (direct !== undefined && await kindOf(direct, read) !== 'symlink') return direct
+  const real = await followLinks(root, path, async (folder, name) => await entryIn(folder, name, read))
+  return real === undefined || real.join('/') === headersFile ? undefined : await findTarget(root, real, read)
+}
+
+/**
+ * Finds the page of a path. `/about` also finds `about.html`, which is preferred to a directory `about` without an
+ * index, because site generators put the pages below `/about` into such a directory.
+ */
+async function findPage (root: CID, path: readonly string[], hasSlash: boolean, read: Read): Promise<Page | undefined> {
+  const exact = await findInSite(root, path, read)
+  if (exact !== undefined) {
+    if (!['directory', 'shard'].includes(await kindOf(exact, read))) return { target: exact }
+    const index = await findInSite(root, [...path, 'index.html'], read)
+    // An index that is a link can change while its directory does not, so it needs an ETag of its own.
+    const isLinked = index !== undefined && !index.cid.equals((await findTarget(exact.cid, ['index.html'], read))?.cid)
+    if (index !== undefined) return { target: isLinked && hasSlash ? index : exact }
+  }
+  const page = path.length === 0 ? undefined : await findInSite(root, path.with(-1, `${path.at(-1)}.html`), read)
+  return page === undefined ? exact && { target: exact } : { target: page, ...hasSlash && { location: urlPath(path) } }
+}
+
+/** Returns the page that a request asks for. A client that verifies blocks gets a link instead of its target. */
+export async function requestedPage (root: CID, exchange: Exchange): Promise<Page | undefined> {
+  const { path, segments, query, headers, read } = exchange
+  const isExact = asksForBlocks(query, headers.get('accept')) && segments.join('/') !== headersFile
+  const target = isExact ? await findTarget(root, segments, read) : undefined
+  return target === undefined ? await findPage(root, segments, path.endsWith('/'), read) : { target }
+}
+
+async function rulesOf (root: CID, read: Read): Promise<readonly RedirectRule[] | DecodeError> {
   const found = await findTarget(root, ['_redirects'], read)
-  const file = found && await nodeOf(found, read)
-  return file?.kind === 'file' ? parseRedirects(await startOf(file, maxRedirectsSize + 1)) : []
+  if (found === undefined) return []
+  let rules = knownRules.get(found.cid.toString())
+  if (rules !== undefined) return rules
+  const file = await nodeOf(found, read)
+  try {
+    rules = file.kind === 'file' ? parseRedirects(await startOf(file, maxRedirectsSize + 1)) : []
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error
+    rules = error
+  }
+  knownRules.set(found.cid.toString(), rules)
+  return rules
 }
 
 /** Serves the page at `to` in place of the requested one. Returns undefined if it does not exist. */
-async function rewrite (root: CID, to: string, status: number, exchange: Exchange): Promise<ApiResponse | undefined> {
+async function rewrite (root: CID, { to, status }: Redirect, exchange: Exchange): Promise<ApiResponse | undefined> {
   const segments = segmentsOf(to.replace(/[?#].*/, ''))
-  const target = segments && await findPage(root, segments, exchange.read)
+  const target = segments && (await findPage(root, segments, true, exchange.read))?.target
   if (segments === undefined || target === undefined) return undefined
   const rewritten = { ...exchange, segments, path: urlPath([...segments, '']) }
   if (status === 200) return await contentResponse(target, rewritten)
@@ -49,10 +104,25 @@ async function rewrite (root: CID, to: string, status: number, exchange: Exchang
   return new ApiResponse({ status, headers: page.headers, body: page.body })
 }
 
-/** Responds to a path that does not exist. Returns undefined if the site has neither a rule nor an error page for it. */
-export async function missingPageResponse (root: CID, exchange: Exchange): Promise<ApiResponse | undefined> {
-  const rule = applyRedirects(await rulesOf(root, exchange.read), exchange.segments)
+/**
+ * Responds with a page, unless a forced rule replaces it. Without a page, applies the first matching rule or
+ * `404.html`. Returns undefined if the site has nothing to show.
+ */
+export async function siteResponse (
+  root: CID,
+  page: Page | undefined,
+  exchange: Exchange
+): Promise<ApiResponse | undefined> {
+  const parsed = await rulesOf(root, exchange.read)
+  if (parsed instanceof DecodeError && page === undefined) throw parsed
+  const rules = parsed instanceof DecodeError ? [] : parsed
+  const rule = applyRedirects(page === undefined ? rules : rules.filter(({ isForced }) => isForced), exchange)
+  if (rule === undefined && page !== undefined) {
+    return page.location === undefined
+      ? await contentResponse(page.target, exchange)
+      : redirect(301, withQuery(page.location, exchange.query))
+  }
   if (rule !== undefined && isRedirect(rule.status)) return redirect(rule.status, withQuery(rule.to, exchange.query))
-  const response = rule && await rewrite(root, rule.to, rule.status, exchange)
-  return response ?? await rewrite(root, '/404.html', 404, exchange)
+  const response = rule && await rewrite(root, rule, exchange)
+  return response ?? await rewrite(root, { to: '/404.html', status: 404 }, exchange)
 }

@@ -1,0 +1,39 @@
+/** Follows the symbolic links of a website. The gateway serves by this rule, and `publish` warns by it. */
+
+/** An entry of a site. `link` is the target if it is a symbolic link. */
+export interface SiteEntry<T> {
+  readonly node: T
+  readonly link?: string | undefined
+}
+
+/** The most names to look up for the targets of one path's links. This also ends loops. */
+const maxSteps = 128
+
+/**
+ * Returns the path without links that `path` stands for. Returns undefined if it does not exist or leaves the site.
+ * `lookUp` finds a name in a folder.
+ */
+export async function followLinks<T> (
+  root: T,
+  path: readonly string[],
+  lookUp: (folder: T, name: string) => Promise<SiteEntry<T> | undefined> | SiteEntry<T> | undefined
+): Promise<readonly string[] | undefined> {
+  // Only a link may refer to a parent folder.
+  if (path.includes('..')) return undefined
+  const [pending, found] = [path.toReversed(), [] as Array<{ readonly name: string, readonly node: T }>]
+  for (let name = pending.pop(), steps = 0; name !== undefined; name = pending.pop()) {
+    if (name === '..') {
+      if (found.pop() === undefined) return undefined
+      continue
+    }
+    const entry = await lookUp(found.at(-1)?.node ?? root, name)
+    if (entry === undefined || entry.link?.startsWith('/') === true) return undefined
+    if (entry.link === undefined) found.push({ name, node: entry.node })
+    else {
+      const target = entry.link.split('/', maxSteps + 1)
+      if ((steps += target.length) > maxSteps) return undefined
+      pending.push(...target.filter((each) => each !== '' && each !== '.').reverse())
+    }
+  }
+  return found.map(({ name }) => name)
+}
