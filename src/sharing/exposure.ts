@@ -7,6 +7,7 @@ import { timeSince } from '../component.ts'
 import { CodedError, errorCodeOf } from '../error-codes.ts'
 import { blockKey, inlineBlock, mayHaveLinks } from '../ipfs/block.ts'
 import { walkDag } from '../ipfs/dag/dag-walk.ts'
+import { pathsBelow } from '../ipfs/dag/folder-paths.ts'
 import type { BlockGet } from '../ipfs/dag/resolve.ts'
 import { resolvePath } from '../ipfs/dag/resolve.ts'
 import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
@@ -33,9 +34,16 @@ export interface SharedParents {
   readonly unchecked: number
 }
 
-/** The time limits for reading one block, and for searching all shared pins, in ms. */
+export interface HiddenPaths {
+  readonly paths: readonly string[]
+  readonly isComplete: boolean
+}
+
+/** The time limits for reading one block, for searching all shared pins, and for searching for dotfiles, in ms. */
 const blockTimeout = 10_000
 const searchTimeout = 20_000
+const hiddenTimeout = 5000
+const maxHidden = 10
 
 const invalid = (message: string): Error => new CodedError(message, { errorCode: 'invalid_request' })
 
@@ -66,6 +74,27 @@ export class Exposure {
     } catch (error) {
       if (errorCodeOf(error) === 'path_not_found') return { path }
       throw error
+    }
+  }
+
+  /**
+   * Returns the first dotfiles and dot folders below `content`, other than `.well-known`. `isComplete` is false if the
+   * search took too long, or a folder could not be read.
+   */
+  async hiddenPaths (pin: Pin, content: CID, options: AbortOptions): Promise<HiddenPaths> {
+    const paths: string[] = []
+    const isHidden = (path: string): boolean => /(?:^|\/)\.(?!well-known$)[^/]*$/.test(path)
+    try {
+      await withTimeout(this.#components.clock, hiddenTimeout, options, async ({ signal }) => {
+        const walk = { signal, enters: (path: string) => !isHidden(path) }
+        for await (const { path } of pathsBelow({ path: '', cid: content }, this.#readerOf(pin), walk)) {
+          if (isHidden(path) && paths.push(path.toWellFormed()) === maxHidden) break
+        }
+      })
+      return { paths, isComplete: true }
+    } catch {
+      options.signal?.throwIfAborted()
+      return { paths, isComplete: false }
     }
   }
 

@@ -213,6 +213,13 @@ it('shares the content of a name, and never its record', async () => {
   expect(await Promise.all(links.map(statusOf))).toEqual([404, 404, 404])
 })
 
+it('warns that a link to a folder also opens its dotfiles', async () => {
+  const peer = await start(withGateway)
+  await publish(peer, 'app', ['.env', '.well-known/a', 'src/.git/.keep', 'src/main.js', 'public/index.html'])
+  expect((await pinswarm(peer, 'share', '--private', 'app')).stderr).toContain('secrets: .env, src/.git. If')
+  expect((await pinswarm(peer, 'share', '--private', 'app/public')).stderr).not.toContain('hidden')
+})
+
 it('starts and stops the gateway while it runs, and closes the API to its pages for good', async () => {
   const peer = await start({})
   const configure = (gateway: JsonObject) =>

@@ -89,8 +89,25 @@ export const uncheckedNotes = (unchecked: number): readonly string[] =>
 const machines = (names: readonly string[]): string =>
   names.length > 5 ? plural(names.length, 'machine') : new Intl.ListFormat('en').format(names)
 
+function hiddenNotes ({ paths, isComplete }: NonNullable<NewLink['hidden']>): readonly string[] {
+  if (paths.length === 0) {
+    return isComplete
+      ? []
+      : ['Not all of this content could be searched for hidden files such as .env, which the link also opens.']
+  }
+  return [
+    `The link also opens hidden files, which often hold secrets: ${
+      paths.join(', ')
+    }. If they must stay private, revoke it.`
+  ]
+}
+
 /** Returns the warnings about a new private link. */
-export const privateLinkNotes = (info: SharingInfo, { kubo, unchecked, unconfirmed }: NewLink): readonly string[] => [
+export const privateLinkNotes = (
+  info: SharingInfo,
+  { kubo, unchecked, unconfirmed, hidden }: NewLink
+): readonly string[] => [
+  ...hidden === undefined ? [] : hiddenNotes(hidden),
   ...addressNotes(info),
   ...kubo
     ? [

@@ -43,6 +43,10 @@ export const linksApi = define({
       urlPath: text.about('the link without the address of a gateway. It contains the token, and is not stored'),
       unconfirmed,
       unchecked,
+      hidden: optional(struct({
+        paths: listOf(text).about('up to 10 dotfiles and dot folders that the link also opens'),
+        isComplete: boolean.about('false if the search for them ended early')
+      })),
       kubo: boolean.about('a member of the cluster uses kubo, which serves any CID that it stores')
     }),
     noStore: true

@@ -102,6 +102,7 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
           `a link would not be private, because this content is public through ${title}. Stop sharing that first`
         throw new ApiError(409, message, { errorCode: 'conflict' })
       }
+      const hidden = await exposure.hiddenPaths(pin, content, { signal })
       const expiresAt = expiresIn === undefined ? undefined : Math.floor(clock.now() + expiresIn * 1000)
       const create = async () =>
         await links.create({ ...target, content, pin: pin.cid, label, expiresAt }, grant?.owner)
@@ -110,7 +111,7 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
         : await create()
       const info = infoOf(id, link, pin, grant)
       const urlPath = `/${linkSegment}/${token}${fileNameQuery(info)}`
-      return { ...info, kubo, unconfirmed: serverNames(unconfirmed, grant), unchecked, urlPath }
+      return { ...info, kubo, unconfirmed: serverNames(unconfirmed, grant), unchecked, urlPath, hidden }
     }),
 
     handle(linksApi.linkRevoke, async (context, { id }) => {
