@@ -24,6 +24,7 @@ import type { TakenOver } from '../src/config/take-over.ts'
 import { reloadConfig } from '../src/config/take-over.ts'
 import type { InformerFactory } from '../src/informer/index.ts'
 import type { ContentNode } from '../src/ipfs/dag/content-reader.ts'
+import { keptExpiryNote } from '../src/pin/kept-options.ts'
 import type { GlobalPinInfo } from '../src/pin/pin-info.ts'
 import type { Pin, PinOptions } from '../src/pin/pin.ts'
 import { defaultPinOptions } from '../src/pin/pin.ts'
@@ -384,7 +385,10 @@ class ServerPeer implements NodePeer {
   }
   add (entries: AddInput, options: NodeAddOptions = {}): AsyncIterable<Added> {
     const pin = { ...defaultPinOptions, ...options.pin }
-    const results = this.#peer.add(withStreams(entriesOf(entries)), { ...options, pin })
+    const onExisting = options.onExisting ?? (({ cid, keptExpiry }) => {
+      if (keptExpiry === true) process.emitWarning(keptExpiryNote(cid))
+    })
+    const results = this.#peer.add(withStreams(entriesOf(entries)), { ...options, pin, onExisting })
     return warnIfOnlyAwaited(results, (message) => process.emitWarning(message))
   }
   async get (path: CID | string, options?: AbortOptions): Promise<ContentNode> {

@@ -120,6 +120,16 @@ test('two peers replicate added content and still have it after a restart', asyn
   }, waitOptions)
 })
 
+test('keeps a permanent file that is added again with an expiry, and warns of that', async () => {
+  const peer = await start('a')
+  const cid = await addText(peer, 'permanent')
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
+  for await (const _ of peer.add([file('again.txt', 'permanent')], { pin: { expireAt: Date.now() + 60_000 } }));
+  expect((await peer.cluster.pinGet(cid)).expireAt).toBeUndefined()
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining(`pin set --expire-in DURATION ${cid.toString()}`))
+})
+
 test('pins a CID with options, and rejects the unpin of an unknown CID', async () => {
   const peer = await start('alpha')
   const cid = await addText(peer, 'x')

@@ -59,6 +59,7 @@ export class LocalOnlyContent {
     const onExisting: typeof options.onExisting = (existing) => {
       if (existing.sharded) sharded.add(existing.cid)
       if (options.onExisting !== undefined) options.onExisting(existing)
+      // oxlint-disable-next-line no-console -- the developer must see this, and the default logger is silent
       else if (existing.keptExpiry === true) console.warn(`pinswarm: ${keptExpiryNote(existing.cid)}`)
     }
     const roots = () =>

@@ -176,7 +176,7 @@ export class ShardSink implements BlockSink {
     const replaced = await this.#commit({ ...everywhere, cid: root, type: 'meta-pin', reference: cid })
     for (const key of this.#ownParts.keys()) this.#pending.delete(key)
     this.#ownParts.clear()
-    reportExisting(this.#components, this.#options, replaced)
+    reportExisting(this.#options, replaced)
     await this.#emit({ name, cid, size: this.#totalSize, allocations: [] })
     if (this.#copiesError !== undefined) throw this.#copiesError
   }

@@ -80,7 +80,7 @@ export class SingleSink implements BlockSink {
             signal: this.#signal,
             delivery,
             keep: keepOf(this.#options),
-            onCommitted: (_, replaced) => reportExisting(this.#components, this.#options, replaced)
+            onCommitted: (_, replaced) => reportExisting(this.#options, replaced)
           }
         )
       } catch (error) {

@@ -1,7 +1,7 @@
 /** The destination for the blocks of one add operation. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { keptExpiryNote, laterExpiry } from '../../pin/kept-options.ts'
+import { laterExpiry } from '../../pin/kept-options.ts'
 import type { Pin } from '../../pin/pin.ts'
 import { isShared } from '../../pin/sharing.ts'
 import type { AddOptions, ExistingPin, KeepOptions } from '../adder.ts'
@@ -47,12 +47,12 @@ export const existingPin = (
   ...keepOptions && laterExpiry(expireAt, pin.expireAt) !== expireAt && { keptExpiry: true }
 })
 
-/** Reports the pin that a root had before the add, if any. Without a listener, an ignored expiry is logged. */
-export function reportExisting ({ logger }: AdderComponents, options: AddOptions, pin: Pin | undefined): void {
-  if (pin === undefined) return
-  const existing = existingPin(pin, { keepOptions: options.keepOptions, expireAt: options.pin.expireAt })
-  if (options.onExisting !== undefined) options.onExisting(existing)
-  else if (existing.keptExpiry === true) logger.forComponent('adder').warn(keptExpiryNote(existing.cid))
+/** Reports the pin that a root had before the add, if any. */
+export function reportExisting (
+  { onExisting, keepOptions, pin: { expireAt } }: AddOptions,
+  pin: Pin | undefined
+): void {
+  if (pin !== undefined) onExisting?.(existingPin(pin, { keepOptions, expireAt }))
 }
 
 /** The peers allocated to some blocks, and the streamer that sends those blocks. */

@@ -50,6 +50,14 @@ test('explains common mistakes', async ({ browser, cluster, tabs }) => {
   const warning = page.waitForEvent('console', (message) => message.text().includes('adds nothing'))
   await page.evaluate(async () => void await Promise.resolve(lab.peer.add('never read')))
   await warning
+  const keptExpiry = page.waitForEvent('console', (message) => message.text().includes('The expiry was not applied'))
+  expect(
+    await page.evaluate(async () => {
+      await lab.peer.put('permanent')
+      return (await lab.peer.client.pinGet(await lab.peer.put('permanent', { expireAt: Date.now() + 60_000 }))).expireAt
+    })
+  ).toBeUndefined()
+  await keptExpiry
   const errors = await page.evaluate(async () => {
     const { peer, peer: { client } } = lab
     let folder = ''
