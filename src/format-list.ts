@@ -3,3 +3,11 @@
 /** Formats a list as `beta, gamma and 3 more`. `count` is the total, including the named items. */
 export const listText = (named: readonly string[], count: number): string =>
   named.join(', ') + (count > named.length ? ` and ${count - named.length} more` : '')
+
+const maxListed = 20
+
+/** Formats the first of some paths, in alphabetical order, and counts the others. */
+export function shortList (paths: Iterable<string>): string {
+  const all = [...paths].sort()
+  return listText(all.slice(0, maxListed), all.length).toWellFormed()
+}

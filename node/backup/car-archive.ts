@@ -134,6 +134,17 @@ export class CarArchive implements BlockArchive {
     return damaged
   }
 
+  /** Makes the blocks that were written so far durable. */
+  async flush (): Promise<void> {
+    await this.#mutex.run(async () => {
+      if (this.#failure !== undefined) throw this.#failure.error
+      await this.#finishCurrent().catch((error: unknown) => {
+        this.#failure = { error }
+        throw error
+      })
+    })
+  }
+
   /** Makes all written blocks durable. */
   async close (): Promise<void> {
     await this.#mutex.run(async () => {

@@ -11,6 +11,7 @@ import { pipeline } from 'node:stream/promises'
 import { type BackupFile, decodeFile, encodeFile } from '../../src/backup/archive.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 import { rename } from '../system/rename.ts'
+import { recordNewList } from './uncopied.ts'
 
 export interface FileList {
   readonly path: string
@@ -71,7 +72,9 @@ export async function saveList (
     const number = String((last?.number ?? 0) + 1).padStart(6, '0')
     // FAT and Windows do not allow colons in names.
     const time = `${new Date().toISOString().slice(0, 19).replaceAll(':', '.')}Z`
-    await rename(partial, join(folder, `${[number, time, scope, count, checksum].join('_')}.jsonl`))
+    const path = join(folder, `${[number, time, scope, count, checksum].join('_')}.jsonl`)
+    await recordNewList({ path })
+    await rename(partial, path)
     await syncFolder(folder)
     return (await listsIn(folder)).at(-1)
   } finally {
@@ -85,6 +88,24 @@ export function snapshotAt (lists: readonly FileList[], number = Infinity): read
   return earlier.slice(Math.max(0, earlier.findLastIndex(({ scope }) => scope === 'all'))).toReversed()
 }
 
+export async function* linesOf ({ path }: FileList): AsyncGenerator<string> {
+  const input = createReadStream(path)
+  try {
+    yield* createInterface({ input })
+  } finally {
+    input.destroy()
+  }
+}
+
+/** Decodes a line of a list. Returns undefined if it is damaged. */
+export function fileOf (line: string): BackupFile | undefined {
+  try {
+    return decodeFile(line)
+  } catch {
+    return undefined
+  }
+}
+
 /** Yields each file of a snapshot once. Calls `onDamage` for a list that has changed, and yields what it can read. */
 export async function* filesOf (
   snapshot: readonly FileList[],
@@ -93,21 +114,13 @@ export async function* filesOf (
   const seen = new Set<string>()
   for (const list of snapshot) {
     if (!await isIntact(list)) onDamage(list)
-    const input = createReadStream(list.path)
-    try {
-      for await (const line of createInterface({ input })) {
-        let file: BackupFile
-        try {
-          file = decodeFile(line)
-        } catch {
-          onDamage(list)
-          continue
-        }
-        if (!seen.has(file.pin.cid.toString())) yield file
+    for await (const line of linesOf(list)) {
+      const file = fileOf(line)
+      if (file === undefined) onDamage(list)
+      else if (!seen.has(file.pin.cid.toString())) {
         if (list !== snapshot.at(-1)) seen.add(file.pin.cid.toString())
+        yield file
       }
-    } finally {
-      input.destroy()
     }
   }
 }

@@ -5,6 +5,7 @@ import { asList, asObject, encodeJson, parseJson } from '../encoding/go/json.ts'
 import { DecodeError } from '../errors.ts'
 import { inlineBlock, isSupportedCodec } from '../ipfs/block.ts'
 import { walkDag } from '../ipfs/dag/dag-walk.ts'
+import type { BlockGet } from '../ipfs/dag/resolve.ts'
 import { UnsupportedCodecError } from '../ipfs/errors.ts'
 import type { Block } from '../ipfs/ipfs.ts'
 import { pinFromJson, pinToJson } from '../pin/pin-json.ts'
@@ -30,8 +31,14 @@ export class IncompleteFileError extends Error {
   override name = 'IncompleteFileError'
 }
 
-export const missingFromBackup = (cid: CID): IncompleteFileError =>
+const missingFromBackup = (cid: CID): IncompleteFileError =>
   new IncompleteFileError(`block ${cid.toString()} is missing or damaged in the backup`)
+
+/** Returns a reader that rejects with IncompleteFileError if a block is missing or damaged. */
+export const blocksIn = (archive: BlockArchive): BlockGet => async (cid, { signal }) => {
+  signal?.throwIfAborted()
+  return inlineBlock(cid) ?? await archive.get(cid) ?? await Promise.reject(missingFromBackup(cid))
+}
 
 /** Allocations are left out, because they mean nothing to another cluster, and change without the file changing. */
 const portable = (pin: Pin) => ({ ...pinToJson({ ...pin, allocations: [] }) })
@@ -73,9 +80,4 @@ export async function walkArchived (
     throw cause instanceof DecodeError ? new IncompleteFileError(cause.message, { cause }) : cause
   })
   return size
-}
-
-/** Rejects with IncompleteFileError unless the archive has every block of a file. Hashes only the blocks with links. */
-export async function requireComplete (file: BackupFile, archive: BlockArchive, options: AbortOptions): Promise<void> {
-  for (const pin of contentPins(file)) await walkArchived(pin, archive, options)
 }

@@ -8,7 +8,7 @@ import type { Block } from '../ipfs/ipfs.ts'
 import type { ImportResult, PinImport } from '../pin/editing.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { BackupFile, BlockArchive } from './archive.ts'
-import { contentPins, IncompleteFileError, missingFromBackup, walkArchived } from './archive.ts'
+import { blocksIn, contentPins, IncompleteFileError, walkArchived } from './archive.ts'
 import { backupFileOf, type BackupSource } from './back-up.ts'
 
 export interface RestoreTarget extends BackupSource {
@@ -22,12 +22,11 @@ export type RestoreOutcome = 'restored' | 'too_few_copies' | 'repaired' | 'exist
 
 async function* blocksOf ({ cid: root, maxDepth, type }: Pin, archive: BlockArchive): AsyncGenerator<Block> {
   if (type === 'meta-pin') return
-  const get = async (cid: CID): Promise<Uint8Array> =>
-    inlineBlock(cid) ?? await archive.get(cid) ?? await Promise.reject(missingFromBackup(cid))
+  const get = blocksIn(archive)
   let count = 0
   const blocks = depthFirst<WalkStep>(
     { cid: root, depth: 0 },
-    await get(root),
+    await get(root, {}),
     {
       children: ({ cid, depth }, bytes) =>
         depth === maxDepth ? [] : linksOf(cid, bytes).map((link) => ({ cid: link, depth: depth + 1 })),

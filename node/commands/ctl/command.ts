@@ -4,6 +4,7 @@ import type { LocalApi } from '../../apis/local-api.ts'
 import type { Definition, Input } from '../cli/command.ts'
 import { isPinswarm } from '../cli/command.ts'
 import type { Flags } from '../cli/flags.ts'
+import type { OpenBackup } from './content-source.ts'
 import type { Output } from './output.ts'
 
 export * from '../cli/flags.ts'
@@ -24,6 +25,8 @@ export interface CtlContext {
   readonly program: string
   /** The API of the peer in a local folder. Undefined if the peer was selected by its address. */
   readonly local?: LocalApi | undefined
+  /** The backup that the command reads instead of the cluster. */
+  readonly backup?: OpenBackup | undefined
 }
 
 export type CommandContext<F extends Flags> = CtlContext & Input<F>

@@ -5,8 +5,6 @@ import { chmod, lstat, lutimes, mkdir, readdir, rm, symlink } from 'node:fs/prom
 import { dirname, join, relative, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import type { ContentOptions, RemoteNode } from '../../../src/api/client/content.ts'
-import { nodeOf } from '../../../src/api/client/content.ts'
-import type { JsonClient } from '../../../src/api/client/json-client.ts'
 import { forEachConcurrently } from '../../../src/async/concurrently.ts'
 import { abortWith } from '../../../src/async/signals.ts'
 import { nameOfBytes } from '../../../src/encoding/file-names.ts'
@@ -14,6 +12,7 @@ import type { FileMetadata } from '../../../src/ipfs/dag/unixfs-node.ts'
 import { codeOf } from '../../system/files.ts'
 import { retryWhileInUse } from '../../system/rename.ts'
 import { UsageError } from './command.ts'
+import type { ContentSource } from './content-source.ts'
 import type { Decrypt } from './encryption.ts'
 import { onDisk } from './upload/files.ts'
 
@@ -92,7 +91,7 @@ async function makeFolder ({ path, existed }: Destination, { mode }: FileMetadat
  * entries that were skipped because of a name conflict. With `byPath`, entries are requested by path, not by CID.
  */
 export async function download (
-  client: Pick<JsonClient, 'content'>,
+  from: Pick<ContentSource, 'node'>,
   target: string,
   path: string,
   options: ContentOptions & {
@@ -111,7 +110,7 @@ export async function download (
   // The caller's timeout applies only to the request for the root. Requests for the entries below the root are limited
   // only by the peer's own timeout.
   const nodeAt = async (remote: string, timeout: number | undefined): Promise<RemoteNode> =>
-    await nodeOf(await client.content(remote, { signal, timeout }))
+    await from.node(remote, { signal, timeout })
 
   /** Writes a node. For a directory, creates its subdirectories and yields the entries that remain to be downloaded. */
   async function* write (node: RemoteNode, to: Destination): AsyncGenerator<Destination> {

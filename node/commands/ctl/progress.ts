@@ -50,6 +50,13 @@ export function progressBar (
   }
 }
 
+/** Returns the bar of an upload, or undefined if there is no terminal or nothing to show. */
+export const uploadBar = (
+  total: number | undefined,
+  write: (text: string) => void,
+  isQuiet = false
+): Progress | undefined => isInteractive() && !isQuiet && total !== 0 ? progressBar(total, write) : undefined
+
 /** Creates a progress bar that shows the completed items, the rate and the remaining time. */
 export function countBar (
   total: number,

@@ -38,12 +38,17 @@ export type RemoteNode =
     | { readonly kind: 'symlink', readonly target: string }
   )
 
-function entryOf (value: Json): DirectoryEntry {
-  const entry = asObject(value, 'entry')
-  const name = asText(entry['name'], 'name')
+/** Returns the name of a directory entry. Throws if it is not one path segment, because it could then escape a folder. */
+export function entryName (name: string): string {
   if (name === '' || name === '.' || name === '..' || /[/\0]/.test(name)) {
     throw new ApiError(0, `invalid directory entry name ${JSON.stringify(name)}`)
   }
+  return name
+}
+
+function entryOf (value: Json): DirectoryEntry {
+  const entry = asObject(value, 'entry')
+  const name = entryName(asText(entry['name'], 'name'))
   const type = asText(entry['type'], 'type')
   return {
     name,

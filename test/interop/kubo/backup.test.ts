@@ -66,6 +66,6 @@ describe.runIf(has('kubo'))(`backup${needs('kubo')}`, { timeout: 240_000 }, () =
     expect(await pinsOf(client)).toEqual(pins)
     await expectBytes()
     await pinswarm('--host', host, 'backup', again, 'sharded')
-    expect(await readdir(join(again, 'pins'))).toEqual([expect.stringContaining('_selection_1_')])
+    expect(await readdir(join(again, 'pins'))).toContainEqual(expect.stringMatching(/_selection_1_\w+\.jsonl$/))
   })
 })

@@ -89,7 +89,7 @@ it('names a file that the cluster cannot supply, and never restores its pin', as
     await ctl('backup', '--verify', folder),
     await target.ctl('restore', folder)
   ]
-  expect(results.map(({ code, error }) => [code, error.split('@')[0]])).toEqual([[1, 'lost'], [4, 'lost'], [1, 'lost']])
+  expect(results.map(({ code, error }) => [code, error.split('@')[0]])).toEqual([[1, 'lost'], [0, 'lost'], [1, 'lost']])
   expect(await target.names()).toEqual(['a', 'b'])
   expect((await ctl('restore', '--list', folder)).out.match(/\w+(?=@.*incomplete)/g)).toEqual(['lost'])
 })

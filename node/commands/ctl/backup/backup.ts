@@ -2,31 +2,33 @@
 import { resolve } from 'node:path'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
-import { type BackupFile, requireComplete } from '../../../../src/backup/archive.ts'
+import type { BackupFile } from '../../../../src/backup/archive.ts'
 import { backUpFile, backupFileOf } from '../../../../src/backup/back-up.ts'
-import { systemClock } from '../../../../src/component.ts'
 import { plural } from '../../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import { pinFromJson } from '../../../../src/pin/pin-json.ts'
-import { catchesUp } from '../../../../src/records/progress.ts'
 import { listFolderOf, withArchive } from '../../../backup/backup-folder.ts'
-import { isIntact, listsIn, saveList } from '../../../backup/file-lists.ts'
+import { type FileList, listsIn, saveList, snapshotAt } from '../../../backup/file-lists.ts'
+import { recordFailures } from '../../../backup/uncopied.ts'
 import { codeOf } from '../../../system/files.ts'
-import { command, type CommandContext, DamageError, toggle, UsageError } from '../command.ts'
+import { command, type CommandContext, toggle, UsageError } from '../command.ts'
 import { timeoutOf } from '../commands/cat.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { resolveCids } from '../names/resolve.ts'
 import { duration } from '../pin-options.ts'
 import { filterFlags, filterOf } from '../selection.ts'
-import { chooseSnapshot, forEachFile, snapshotFlag, withStatus } from './each-file.ts'
-import { remoteCluster, rethrow } from './remote-cluster.ts'
+import { snapshotFlag } from './backup-flags.ts'
+import { forEachFile, withStatus } from './each-file.ts'
+import { hasFileList, remoteCluster, rethrow, stillReceiving } from './remote-cluster.ts'
+import { isMuchLarger, nounOf, sizeOf } from './snapshots.ts'
+import { verify } from './verify.ts'
 
 const backupFlags = {
   ...filterFlags,
   searchTimeout: duration('how long to search for each block, such as 5m (default: 60s)'),
   verify: toggle('hash the backup instead of adding to it; this needs no running cluster'),
-  snapshot: { ...snapshotFlag, help: `with --verify, ${snapshotFlag.help}` }
+  snapshot: { ...snapshotFlag, help: 'with --verify, the number of the only snapshot whose files to check' }
 } as const
 type Context = CommandContext<typeof backupFlags>
 
@@ -37,13 +39,22 @@ async function* selectedPins ({ client, flags, signal }: Context, cids: readonly
 
 /** Returns the cause and the remedy if the pinset has lost changes, or does not receive some within a few seconds. */
 async function whyIncomplete ({ client, signal, program }: Context): Promise<string | undefined> {
-  const read = async () => await clientOf(healthApi, client, { signal }).sync().catch(rethrow)
-  if (!await catchesUp(read, systemClock, { signal })) {
-    return `this machine is still receiving the file list. Follow it with "${program} health sync"`
-  }
-  return (await read()).lostChanges === true
+  if (!await hasFileList(client, signal)) return `${stillReceiving}. Follow it with "${program} health sync"`
+  return (await clientOf(healthApi, client, { signal }).sync().catch(rethrow)).lostChanges === true
     ? `the file list of this machine has lost changes. Follow the advice of "${program} health replication"`
     : undefined
+}
+
+/** Warns if a complete list has less than half of the files of the snapshot before it, as that of a rebuilt server does. */
+function warnOfShrinking (context: Context, list: FileList, lists: readonly FileList[]): void {
+  const previous = snapshotAt(lists, list.number - 1)
+  const [number, size] = [previous[0]?.number, sizeOf(previous)]
+  if (list.scope !== 'all' || !isMuchLarger(size, list.count)) return
+  context.err(
+    `warning: snapshot ${list.number} has only ${
+      plural(list.count, nounOf(context))
+    }, but snapshot ${number} has ${size}. If this cluster has lost them, bring them back with "${context.program} restore --snapshot ${number}"\n`
+  )
 }
 
 async function write (context: Context, folder: string, names: readonly string[]): Promise<void> {
@@ -51,6 +62,7 @@ async function write (context: Context, folder: string, names: readonly string[]
   const connect = (signal: AbortSignal) => remoteCluster(client, signal, timeoutOf(flags))
   const [doubt, cids] = [await whyIncomplete(context), await resolveCids(context, names)]
   const scope = names.length > 0 || filterOf(flags) !== undefined ? 'selection' : 'all'
+  const noun = nounOf(context)
   let listed = 0
   async function* files (): AsyncGenerator<BackupFile> {
     const source = connect(context.signal)
@@ -61,11 +73,12 @@ async function write (context: Context, folder: string, names: readonly string[]
   }
   const result = await withArchive(folder, 'write', context, async (archive) => {
     const lists = await listFolderOf(folder)
-    if ((await listsIn(lists)).length === 0) context.err(`Starting a new backup in ${printable(resolve(folder))}\n`)
+    const earlier = await listsIn(lists)
+    if (earlier.length === 0) context.err(`Starting a new backup in ${printable(resolve(folder))}\n`)
     // A list that may lack files must not hide those of the earlier snapshots.
     const list = await withStatus(
       context,
-      () => `listing ${plural(listed, 'file')}`,
+      () => `listing ${plural(listed, noun)}`,
       async () => await saveList(lists, files(), doubt === undefined ? scope : 'selection')
     )
     if (list === undefined) {
@@ -73,19 +86,20 @@ async function write (context: Context, folder: string, names: readonly string[]
         `nothing was backed up: ${scope === 'all' ? 'the cluster has no files' : 'no file matches the filter'}`
       )
     }
-    const { done, failed } = await forEachFile(
-      context,
-      [list],
-      () => `${humanBytes(archive.bytes.written)} new`,
-      (signal) => {
+    warnOfShrinking(context, list, earlier)
+    const { done, failed } = await forEachFile(context, [list], {
+      progress: () => `${humanBytes(archive.bytes.written)} new`,
+      createJob: (signal) => {
         const source = connect(signal)
         return async (file) => await backUpFile(file, source, archive, { signal })
       }
-    )
+    })
+    await archive.flush()
+    await recordFailures(list, failed)
     return {
       snapshot: list.number,
       complete: done,
-      incomplete: Math.max(failed, list.count - done),
+      incomplete: Math.max(failed.length, list.count - done),
       new_bytes: archive.bytes.written
     }
   }).catch((cause: unknown) => {
@@ -95,70 +109,28 @@ async function write (context: Context, folder: string, names: readonly string[]
   const news = result.new_bytes === 0 ? 'no new content' : `${humanBytes(result.new_bytes)} of new content`
   await out.value(
     result,
-    () => `Backed up ${plural(result.complete, 'file')} as snapshot ${result.snapshot}, with ${news}.\n`
+    () => `Backed up ${plural(result.complete, noun)} as snapshot ${result.snapshot}, with ${news}.\n`
   )
   if (result.incomplete > 0) {
     throw new Error(
       `${
-        plural(result.incomplete, 'file is', 'files are')
+        plural(result.incomplete, `${noun} is`, `${noun}s are`)
       } incomplete. Check "${program} status", and run the backup again`
     )
   }
   if (doubt !== undefined) throw new Error(`files may be missing, because ${doubt}, and run the backup again`)
 }
 
-async function verify (context: Context, folder: string): Promise<void> {
-  const { flags, out, err } = context
-  const snapshot = await chooseSnapshot(folder, flags.snapshot)
-  for (const list of await listsIn(await listFolderOf(folder))) {
-    const isOther = !snapshot.some(({ path }) => path === list.path)
-    if (isOther && !await isIntact(list)) err(`warning: the file list of snapshot ${list.number} is damaged\n`)
-  }
-  await withArchive(folder, 'check', context, async (archive) => {
-    const progress = (): string => `${humanBytes(archive.bytes.read)} read`
-    const damaged = await withStatus(context, progress, async () => await archive.verify())
-    const bytes = archive.bytes.read
-    for (const { path, lost } of damaged) {
-      const state = lost === 0
-        ? 'but the backup has all of its blocks intact'
-        : `and ${plural(lost, 'block is', 'blocks are')} lost`
-      err(`${printable(path)} is damaged or missing, ${state}\n`)
-    }
-    const { done, failed, hasDamagedList } = await forEachFile(
-      context,
-      snapshot,
-      progress,
-      (signal) => async (file) => await requireComplete(file, archive, { signal })
-    )
-    const [number = 0, lost] = [snapshot[0]?.number, damaged.reduce((sum, car) => sum + car.lost, 0)]
-    await out.value(
-      { snapshot: number, complete: done, incomplete: failed, hashed_bytes: bytes, lost_blocks: lost },
-      () =>
-        `Hashed ${humanBytes(bytes)}. Snapshot ${number} has ${plural(done, 'complete file')}${
-          failed > 0 ? ` and ${plural(failed, 'incomplete file')}` : ''
-        }.\n`
-    )
-    if (failed > 0 || hasDamagedList) {
-      throw new DamageError(
-        'the backup is incomplete. Run it again without --verify to copy what the cluster still has'
-      )
-    }
-    if (lost > 0) {
-      throw new DamageError('other snapshots have lost content. Check the disk, and back up to a new folder')
-    }
-  })
-}
-
 export const backup = command({
   usage: '<folder> [NAME|CID]…',
   description:
     `Copies all files of the cluster, or the selected ones, into a folder, with their names, numbers of copies and metadata.
-"restore" brings them back. The content is stored in standard CAR files, without encryption.
+"restore" brings them back, and "get --backup" reads one without a cluster. The content is stored in standard CAR files, without encryption.
 
 Another run copies only what is new, and continues an interrupted one. If the list of files has changed, it is saved as a
 new snapshot. Nothing is ever deleted from a backup.
 
-The exit code is 0 only if every file is complete. With --verify, damage gives the exit code 4.`,
+The exit code is 0 only if every file is complete. --verify checks all snapshots, and exits with 4 if anything that was copied cannot be read.`,
   examples: [
     ['backup /mnt/usb/cluster', 'back up everything'],
     ['backup /mnt/usb/cluster photos', 'back up one folder'],
@@ -175,6 +147,6 @@ The exit code is 0 only if every file is complete. With --verify, damage gives t
       throw new UsageError('--verify checks the whole backup, and takes no selection')
     }
     if (!flags.verify && flags.snapshot !== 0) throw new UsageError('--snapshot needs --verify')
-    await (flags.verify ? verify(context, folder) : write(context, folder, names))
+    await (flags.verify ? verify(context, folder, flags.snapshot) : write(context, folder, names))
   }
 })

@@ -1,35 +1,16 @@
-/** What `backup` and `restore` have in common: choosing a snapshot, and working through its files. */
+/** Works through the files of a snapshot, for `backup` and `restore`. */
 import { mapConcurrently } from '../../../../src/async/concurrently.ts'
 import { abortWith } from '../../../../src/async/signals.ts'
 import { TaskGroup } from '../../../../src/async/task-group.ts'
 import { type BackupFile, IncompleteFileError } from '../../../../src/backup/archive.ts'
 import { formatCount, plural } from '../../../../src/encoding/counts.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
-import { versionOf } from '../../../../src/names/record.ts'
-import { type Pin } from '../../../../src/pin/pin.ts'
-import { listFolderOf } from '../../../backup/backup-folder.ts'
-import { type FileList, filesOf, listsIn, snapshotAt } from '../../../backup/file-lists.ts'
-import { type CtlContext, integer, UsageError } from '../command.ts'
-import { withTag } from '../names/resolve.ts'
+import { type FileList, filesOf } from '../../../backup/file-lists.ts'
+import type { CtlContext } from '../command.ts'
 import { isInteractive, statusLine } from '../progress.ts'
+import { labelOf, nounOf } from './snapshots.ts'
 
 const concurrency = 16
-
-export const snapshotFlag = integer('the number of an earlier snapshot to use instead of the latest')
-
-/** Returns an argument that selects this file or version, even if others have its name. */
-export const labelOf = (pin: Pin): string =>
-  pin.name === '' ? pin.cid.toString() : withTag(versionOf(pin) ?? { name: pin.name, cid: pin.cid.toString() })
-
-/** Returns the lists of a snapshot, or of the latest one for the number 0. */
-export async function chooseSnapshot (folder: string, number: number): Promise<readonly FileList[]> {
-  const lists = await listsIn(await listFolderOf(folder))
-  if (lists.length === 0) throw new UsageError(`${folder} has no snapshot, because no file was ever backed up to it`)
-  if (number !== 0 && !lists.some((list) => list.number === number)) {
-    throw new UsageError(`${folder} has no snapshot ${number}. To list them, use "restore --snapshots"`)
-  }
-  return snapshotAt(lists, number || Infinity)
-}
 
 /** Runs `work` while a terminal shows `describe()`. `report` prints a line above it, on stderr. */
 export async function withStatus<T> (
@@ -51,47 +32,65 @@ export async function withStatus<T> (
 }
 
 export interface Tally {
-  /** The files that did not fail. */
+  /** The number of files that did not fail. */
   done: number
-  failed: number
+  /** The CIDs of those that did. */
+  readonly failed: string[]
   /** True if a list does not match its checksum, so that files may be missing from it or have wrong options. */
   hasDamagedList: boolean
 }
 
-/** Runs a job on every file, and reports the files that fail. `createJob` receives the signal that ends the run. */
+/** Files that are processed one after another. */
+export type FileGroup = readonly BackupFile[]
+
+export interface FileWork {
+  readonly progress: () => string
+  /** Receives the signal that ends the run. */
+  readonly createJob: (signal: AbortSignal) => (file: BackupFile, group: FileGroup) => Promise<void>
+  /** @default a group for each file */
+  readonly groupsOf?: (files: AsyncIterable<BackupFile>) => AsyncIterable<FileGroup>
+}
+
+async function* singleFiles (files: AsyncIterable<BackupFile>): AsyncGenerator<FileGroup> {
+  for await (const file of files) yield [file]
+}
+
+/** Runs a job on every file, and reports the files that fail. */
 export async function forEachFile (
-  context: Pick<CtlContext, 'err' | 'signal'>,
+  context: CtlContext,
   snapshot: readonly FileList[],
-  progress: () => string,
-  createJob: (signal: AbortSignal) => (file: BackupFile) => Promise<void>
+  { progress, createJob, groupsOf = singleFiles }: FileWork
 ): Promise<Tally> {
-  const tally: Tally = { done: 0, failed: 0, hasDamagedList: false }
-  const total = plural(snapshot.reduce((sum, { count }) => sum + count, 0), 'file')
+  const tally: Tally = { done: 0, failed: [], hasDamagedList: false }
+  const total = plural(snapshot.reduce((sum, { count }) => sum + count, 0), nounOf(context))
   const tasks = new TaskGroup()
   const [unlink, job] = [abortWith(tasks, context.signal), createJob(tasks.signal)]
   try {
     await withStatus(
       context,
-      () => `${formatCount(tally.done + tally.failed)} of ${total}, ${progress()}`,
+      () => `${formatCount(tally.done + tally.failed.length)} of ${total}, ${progress()}`,
       async (report) => {
         const files = filesOf(snapshot, ({ path }) => {
           if (!tally.hasDamagedList) report(`${path} is damaged, so files may be missing or have wrong options`)
           tally.hasDamagedList = true
         })
-        for await (
-          const outcome of mapConcurrently(
-            files,
-            concurrency,
-            async (file) => await tasks.track(job(file)),
-            'completion'
-          )
-        ) {
+        const run = async (group: FileGroup): Promise<void> => {
+          for (const file of group) {
+            try {
+              await job(file, group)
+              tally.done++
+            } catch (error) {
+              tasks.signal.throwIfAborted()
+              if (!(error instanceof IncompleteFileError)) throw error
+              report(`${labelOf(file.pin)}: ${error.message}`)
+              tally.failed.push(file.pin.cid.toString())
+            }
+          }
+        }
+        const tracked = async (group: FileGroup): Promise<void> => await tasks.track(run(group))
+        for await (const outcome of mapConcurrently(groupsOf(files), concurrency, tracked, 'completion')) {
           tasks.signal.throwIfAborted()
-          if (!('error' in outcome)) tally.done++
-          else if (outcome.error instanceof IncompleteFileError) {
-            report(`${labelOf(outcome.item.pin)}: ${outcome.error.message}`)
-            tally.failed++
-          } else throw outcome.error
+          if ('error' in outcome) throw outcome.error
         }
       }
     )

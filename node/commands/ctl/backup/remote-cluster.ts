@@ -1,18 +1,23 @@
 /** Connects backup and restore to the REST API of a peer. */
+import { clientOf } from '../../../../src/api/client/client-of.ts'
 import type { JsonClient } from '../../../../src/api/client/json-client.ts'
 import { valueOf } from '../../../../src/api/client/responses.ts'
 import { decoded, requestOf } from '../../../../src/api/client/route-call.ts'
 import { backupApi } from '../../../../src/api/definitions/backup.ts'
+import { healthApi } from '../../../../src/api/definitions/health.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
 import { carType } from '../../../../src/api/http/media-types.ts'
 import { encodeImport } from '../../../../src/api/pin-import.ts'
 import { Semaphore } from '../../../../src/async/semaphore.ts'
+import { toArray } from '../../../../src/async/to-array.ts'
 import { IncompleteFileError } from '../../../../src/backup/archive.ts'
-import type { RestoreTarget } from '../../../../src/backup/restore.ts'
+import type { NameTarget } from '../../../../src/backup/restore-name.ts'
+import { systemClock } from '../../../../src/component.ts'
 import { concat } from '../../../../src/encoding/bytes.ts'
 import { asObject } from '../../../../src/encoding/go/json.ts'
 import { type ErrorCode, errorCodeOf } from '../../../../src/error-codes.ts'
 import { pinFromJson } from '../../../../src/pin/pin-json.ts'
+import { catchesUp } from '../../../../src/records/progress.ts'
 import { UsageError } from '../command.ts'
 
 /** The failures that every further file would meet too. */
@@ -39,14 +44,29 @@ export function rethrow (cause: unknown, describe = (error: ApiError): string =>
   throw new IncompleteFileError(describe(cause), { cause })
 }
 
+export const stillReceiving = 'this machine is still receiving the file list'
+
+/** Returns false if the peer lacks changes, and does not receive them within a few seconds. */
+export const hasFileList = async (client: JsonClient, signal: AbortSignal): Promise<boolean> =>
+  await catchesUp(async () => await clientOf(healthApi, client, { signal }).sync().catch(rethrow), systemClock, {
+    signal
+  })
+
 /** `timeout` is how long the peer searches for each block, in ms. */
 export function remoteCluster (
   client: JsonClient,
   signal: AbortSignal,
   timeout?: number
-): RestoreTarget {
+): NameTarget {
   const downloads = new Semaphore(16)
+  let catchingUp: Promise<boolean> | undefined
   return {
+    pinsNamed: async (name) => {
+      if (!await (catchingUp ??= hasFileList(client, signal))) {
+        throw new UsageError(`${stillReceiving}. Try again when it has finished`)
+      }
+      return (await toArray(client.allocations({ name, filter: 'all', signal }))).map((pin) => pinFromJson(pin))
+    },
     pinGet: async (cid) =>
       await client.allocation(cid, { signal }).then(pinFromJson, (error: unknown) => {
         if (errorCodeOf(error) === 'pin_not_found') return undefined

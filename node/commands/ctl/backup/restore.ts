@@ -1,25 +1,23 @@
 /** `pinswarm restore`. */
 import { selectionQuery } from '../../../../src/api/client/query.ts'
 import { pinSelection } from '../../../../src/api/query.ts'
-import { IncompleteFileError, requireComplete } from '../../../../src/backup/archive.ts'
-import { restoreFile } from '../../../../src/backup/restore.ts'
+import { ArchiveCheck } from '../../../../src/backup/archive-check.ts'
 import { plural } from '../../../../src/encoding/counts.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
-import { isVersion, versionOf } from '../../../../src/names/record.ts'
+import { versionOf } from '../../../../src/names/record.ts'
 import { pinToJson } from '../../../../src/pin/pin-json.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import { meets } from '../../../../src/pin/selection.ts'
-import { isShared } from '../../../../src/pin/sharing.ts'
 import { listFolderOf, withArchive } from '../../../backup/backup-folder.ts'
 import { type FileList, filesOf, listsIn } from '../../../backup/file-lists.ts'
-import { command, type CommandContext, DamageError, toggle, UsageError } from '../command.ts'
-import { humanBytes } from '../format/humanize.ts'
+import { command, type CommandContext, toggle, UsageError } from '../command.ts'
 import { formatDate } from '../format/table.ts'
 import { parseCid } from '../ids.ts'
 import { isName, publishedPrefix } from '../names/resolve.ts'
 import { filterFlags, filterOf } from '../selection.ts'
-import { chooseSnapshot, forEachFile, labelOf, snapshotFlag } from './each-file.ts'
-import { remoteCluster } from './remote-cluster.ts'
+import { snapshotFlag } from './backup-flags.ts'
+import { restoreFiles, type Selection } from './restore-files.ts'
+import { chooseSnapshot, damagedList, labelOf, nounOf, warnOfLarger } from './snapshots.ts'
 
 const restoreFlags = {
   ...filterFlags,
@@ -29,7 +27,6 @@ const restoreFlags = {
   snapshot: snapshotFlag
 } as const
 type Context = CommandContext<typeof restoreFlags>
-type Selector = (pin: Pin) => boolean
 
 /** Lists the names that select a pin. A published name selects all of its versions. */
 function argumentsOf (pin: Pin): readonly string[] {
@@ -41,10 +38,10 @@ function argumentsOf (pin: Pin): readonly string[] {
   ]
 }
 
-/** Returns the test for the selected files. Throws unless each name, and the filter, matches at least one. */
-async function selectorOf ({ args: [, ...names], flags }: Context, snapshot: readonly FileList[]): Promise<Selector> {
+/** Throws unless each name, and the filter, matches at least one. */
+async function selectionOf ({ args: [, ...names], flags }: Context, snapshot: readonly FileList[]): Promise<Selection> {
   const filter = filterOf(flags)
-  if (names.length === 0 && filter === undefined) return () => true
+  if (names.length === 0 && filter === undefined) return { selects: () => true, isRequested: () => false }
   const conditions = pinSelection(selectionQuery(filter ?? {})) ?? {}
   const wanted = new Set(names.map((text) => isName(text) ? text.normalize() : parseCid(text)))
   // A name that looks like a CID never selects a file.
@@ -52,51 +49,51 @@ async function selectorOf ({ args: [, ...names], flags }: Context, snapshot: rea
     pin.cid.toString(),
     ...argumentsOf(pin).map((text) => text.normalize()).filter((text) => wanted.has(text) && isName(text))
   ]
-  const selects: Selector = (pin) =>
+  const selects = (pin: Pin): boolean =>
     meets(conditions, pin) && (wanted.size === 0 || keysOf(pin).some((key) => wanted.has(key)))
+  const isRequested = (pin: Pin): boolean =>
+    [pin.cid.toString(), labelOf(pin), publishedPrefix + labelOf(pin)].some((text) => wanted.has(text.normalize()))
   const missing = new Set(wanted)
   for await (const { pin } of filesOf(snapshot, () => {})) {
     if (!selects(pin)) continue
     for (const key of keysOf(pin)) missing.delete(key)
-    if (missing.size === 0) return selects
+    if (missing.size === 0) return { selects, isRequested }
   }
   const [name] = missing
   throw new UsageError(
     `snapshot ${snapshot[0]?.number} has no file ${
       name === undefined ? 'that matches the filter' : JSON.stringify(name)
     }. ${
-      name?.includes('/') === true ? 'A folder is restored only as a whole. ' : ''
+      name?.includes('/') === true
+        ? 'A folder is restored only as a whole. To read a part of it, use "get --backup". '
+        : ''
     }See its files with --list, and the earlier snapshots with --snapshots`
   )
 }
 
-async function listSnapshots ({ out }: Context, folder: string): Promise<void> {
+async function listSnapshots (context: Context, folder: string): Promise<void> {
   for (const { number, time, scope, count } of await listsIn(await listFolderOf(folder))) {
-    const files = `${plural(count, 'file')}${scope === 'all' ? '' : ' (a selection)'}`
-    await out.value(
+    const files = `${plural(count, nounOf(context))}${scope === 'all' ? '' : ' (a selection)'}`
+    await context.out.value(
       { snapshot: number, time, scope, files: count },
       () => `snapshot ${number}  ${formatDate(Date.parse(time), 'seconds')}  ${files}\n`
     )
   }
 }
 
-const damagedList = (): DamageError => new DamageError('the file list is damaged. Try an earlier one with --snapshot')
-
 async function listFiles (
   context: Context,
   folder: string,
   snapshot: readonly FileList[],
-  selects: Selector
+  { selects }: Selection
 ): Promise<void> {
   const damaged = new Set<FileList>()
   await withArchive(folder, 'read', context, async (archive) => {
+    const check = new ArchiveCheck(archive, context)
     for await (const file of filesOf(snapshot, (list) => damaged.add(list))) {
       const { pin } = file
       if (!selects(pin)) continue
-      const complete = await requireComplete(file, archive, context).then(() => true, (error: unknown) => {
-        if (error instanceof IncompleteFileError) return false
-        throw error
-      })
+      const complete = await check.lossOf(file) === undefined
       await context.out.value(
         { ...pinToJson(pin), complete },
         () =>
@@ -109,67 +106,6 @@ async function listFiles (
   if (damaged.size > 0) throw damagedList()
 }
 
-async function restoreFiles (
-  context: Context,
-  folder: string,
-  snapshot: readonly FileList[],
-  selects: Selector
-): Promise<void> {
-  const { client, flags, out, err, program } = context
-  const counts = { restored: 0, repaired: 0, exists: 0, expired: 0, too_few_copies: 0 }
-  /** The files and names that were shared. All versions of a name count as one. */
-  const unshared = new Set<string>()
-  const { failed, hasDamagedList } = await withArchive(
-    folder,
-    'read',
-    context,
-    async (archive) =>
-      await forEachFile(context, snapshot, () => `${humanBytes(archive.bytes.read)} read`, (signal) => {
-        const target = remoteCluster(client, signal)
-        return async ({ pin, parts }) => {
-          if (!selects(pin)) return
-          const hasExpired = ({ expireAt = Infinity }: Pin): boolean => expireAt <= Date.now()
-          const renewed = (each: Pin): Pin => hasExpired(each) ? { ...each, expireAt: undefined } : each
-          const outcome = hasExpired(pin) && !flags.includeExpired
-            ? 'expired'
-            : await restoreFile({ pin: renewed(pin), parts: parts.map(renewed) }, archive, target, { signal })
-          counts[outcome]++
-          if (isShared(pin) && (outcome === 'restored' || outcome === 'too_few_copies')) {
-            unshared.add(isVersion(pin) ? pin.name : pin.cid.toString())
-          }
-        }
-      })
-  )
-  const result = {
-    snapshot: snapshot[0]?.number ?? 0,
-    ...counts,
-    restored: counts.restored + counts.too_few_copies,
-    failed
-  }
-  const line = (count: number, one: string, many: string, rest: string): string =>
-    count === 0 ? '' : `${plural(count, one, many)} ${rest}\n`
-  const changes = result.restored === 0 && counts.repaired > 0
-    ? `Restored the content of ${plural(counts.repaired, 'file')} from snapshot ${result.snapshot}.\n`
-    : `Restored ${plural(result.restored, 'file')} from snapshot ${result.snapshot}.\n`
-      + line(counts.repaired, 'file had no copy, and has', 'files had no copy, and have', 'been repaired.')
-  await out.value(result, () =>
-    changes
-    + line(counts.exists, 'file was', 'files were', 'already in the cluster.')
-    + line(counts.expired, 'expired file was', 'expired files were', 'skipped. See --include-expired.'))
-  err(line(unshared.size, 'shared file is', 'shared files are', `private now. To share again, use "${program} share".`))
-  if (failed > 0) {
-    throw new Error(`${plural(failed, 'file was', 'files were')} not restored, for the reasons above`)
-  }
-  if (hasDamagedList) throw damagedList()
-  if (counts.too_few_copies > 0) {
-    throw new DamageError(
-      `${
-        plural(counts.too_few_copies, 'restored file has', 'restored files have')
-      } too few copies, because too few machines are online and have space. Add machines with "${program} invite". Repair then adds the copies, which can take 20 minutes to start`
-    )
-  }
-}
-
 export const restore = command({
   usage: '<folder> [NAME|CID]…',
   description:
@@ -179,6 +115,10 @@ A name selects every file, whole folder or version that has it, and NAME@TAG one
 Files that the cluster has keep their options, and get their content back if no copy is left. Restored files are not
 shared. With too few machines, files are restored with fewer copies, and the exit code is 4.
 
+A published name that the cluster has keeps its current version and its sharing. Versions that would change it are
+skipped, unless you give them as NAME@VERSION. One that would become current is then restored as a separate file.
+
+To read a single file of a backup, also on a machine without a cluster, use "ls --backup" and "get --backup".
 To undo a recent removal without a backup, use "pin restore".`,
   examples: [
     ['restore /mnt/usb/cluster', 'restore the latest snapshot'],
@@ -192,9 +132,10 @@ To undo a recent removal without a backup, use "pin restore".`,
     if (folder === '') throw new UsageError('give the folder of the backup, as in: restore /mnt/usb/cluster')
     if (flags.snapshots) return await listSnapshots(context, folder)
     const snapshot = await chooseSnapshot(folder, flags.snapshot)
-    const selects = await selectorOf(context, snapshot)
+    if (flags.snapshot === 0) await warnOfLarger(context, folder, snapshot)
+    const selection = await selectionOf(context, snapshot)
     await (flags.list
-      ? listFiles(context, folder, snapshot, selects)
-      : restoreFiles(context, folder, snapshot, selects))
+      ? listFiles(context, folder, snapshot, selection)
+      : restoreFiles(context, folder, snapshot, { ...selection, includeExpired: flags.includeExpired }))
   }
 })

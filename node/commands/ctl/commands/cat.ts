@@ -1,8 +1,9 @@
 /** `ipfs-cluster-ctl cat`. */
-import { nodeOf } from '../../../../src/api/client/content.ts'
-import { command, repeated, UsageError } from '../command.ts'
+import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
+import { command, type CtlContext, repeated, UsageError } from '../command.ts'
+import { sourceOf } from '../content-source.ts'
 import type { Decrypt } from '../encryption.ts'
-import { explainMissing, namesNote, resolveReadable } from '../names/resolve.ts'
+import { explainMissing, namesNote, resolveReadable, type Target } from '../names/resolve.ts'
 import { duration } from '../pin-options.ts'
 
 export const searchTimeout = duration('how long the peer searches for the content, such as 90s or 5m (default: 20s)')
@@ -13,30 +14,44 @@ export const identity = repeated('file', 'decrypt with the age keys in this file
 export const decryptionOf = async (flags: { readonly identity: readonly string[] }): Promise<Decrypt | undefined> =>
   flags.identity.length === 0 ? undefined : await (await import('../encryption.ts')).decryptionWith(flags.identity)
 
+/** Writes a file to stdout. `argument` is how the user named it, and `remedy` says what to do with a folder. */
+export async function printFile (
+  context: CtlContext,
+  { path, pin, reader }: Target,
+  { argument, remedy, timeout, decrypt }: {
+    readonly argument: string,
+    readonly remedy: string,
+    readonly timeout: number | undefined,
+    readonly decrypt: Decrypt | undefined
+  }
+): Promise<void> {
+  const node = await sourceOf(context, reader).node(path, { signal: context.signal, timeout })
+    .catch((error: unknown) => explainMissing(error, { path, pin }, argument))
+  if (node.kind !== 'file') {
+    throw new UsageError(`${pin === undefined ? path : argument} is a ${node.kind}, not a file. ${remedy}`)
+  }
+  for await (const chunk of decrypt?.(node.content, argument) ?? node.content) await context.out.bytes(chunk)
+}
+
+const catFlags = { identity, searchTimeout, ...backupFlags } as const
+
 export const cat = command({
   usage: '<NAME|CID>[/path]…',
-  description: 'Prints the contents of files in the cluster, in the given order.',
+  description: 'Prints the contents of files in the cluster or in a backup, in the given order.',
   notes: namesNote,
   examples: [
     ['cat notes.txt', 'print a file'],
     ['cat QmZ5Ya…/docs/readme.md', 'print a file inside a directory'],
-    ['cat bafy… | tar x', 'pipe a file to another program']
+    ['cat bafy… | tar x', 'pipe a file to another program'],
+    ['cat --backup /mnt/usb/cluster notes.txt', 'print a file from a backup']
   ],
-  flags: { identity, searchTimeout },
-  run: async (context) => {
-    const { client, args, flags, out, signal } = context
-    const decrypt = await decryptionOf(flags)
+  flags: catFlags,
+  ...readingBackup<typeof catFlags>(async (context) => {
+    const { args, flags } = context
+    const options = { decrypt: await decryptionOf(flags), timeout: timeoutOf(flags), remedy: 'Use the get command' }
     const targets = await resolveReadable(context, args.length === 0 ? [''] : args)
-    for (const [at, { path, pin, reader = client }] of targets.entries()) {
-      const response = await reader.content(path, { signal, timeout: timeoutOf(flags) })
-        .catch((error: unknown) => explainMissing(error, { path, pin }, args[at]))
-      const node = await nodeOf(response)
-      if (node.kind !== 'file') {
-        throw new UsageError(
-          `${pin === undefined ? path : args[at]} is a ${node.kind}, not a file. Use the get command`
-        )
-      }
-      for await (const chunk of decrypt?.(node.content, args[at] ?? path) ?? node.content) await out.bytes(chunk)
+    for (const [at, target] of targets.entries()) {
+      await printFile(context, target, { ...options, argument: args[at] ?? '' })
     }
-  }
+  })
 })

@@ -1,15 +1,16 @@
 /** `ipfs-cluster-ctl get`. */
 import { lstat, rm, writeFile } from 'node:fs/promises'
 import { join, relative } from 'node:path'
-import { escapedPath } from '../../../../src/api/client/json-client.ts'
 import { errorText } from '../../../../src/component.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
-import { command, type CtlContext, isForPerson, text, UsageError } from '../command.ts'
+import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
+import { command, isForPerson, text, UsageError } from '../command.ts'
+import { sourceOf } from '../content-source.ts'
 import { type Destination, download } from '../download.ts'
 import { storedPath } from '../names/named-pins.ts'
 import { explainMissing, namesNote, resolveReadable, type Target } from '../names/resolve.ts'
 import { createNew, safeFileName } from '../new-file.ts'
-import { decryptionOf, identity, searchTimeout, timeoutOf } from './cat.ts'
+import { decryptionOf, identity, printFile, searchTimeout, timeoutOf } from './cat.ts'
 
 /** Returns the last segment of a path. Replaces `.` and `..`, so that the name cannot escape the output folder. */
 function nameOf (target: string): string {
@@ -30,12 +31,7 @@ const newNameOf = ({ path, pin }: Target, extension = ''): string =>
 const carPath = ({ path, pin }: Target): string =>
   pin?.version === undefined ? path : path.replace(storedPath(pin), `/ipfs/${pin.version.content}`)
 
-async function saveCar ({ client, signal }: CtlContext, target: string, file: string, timeout?: number): Promise<void> {
-  const query = new URLSearchParams({
-    format: 'car',
-    ...timeout === undefined ? {} : { timeout: `${Math.ceil(timeout)}ms` }
-  })
-  const { body } = await client.requestBytes('GET', escapedPath(target), { signal, query })
+async function saveCar (body: AsyncIterable<Uint8Array>, file: string, signal: AbortSignal): Promise<void> {
   try {
     await writeFile(file, body, { signal, flush: true })
   } catch (cause) {
@@ -44,31 +40,41 @@ async function saveCar ({ client, signal }: CtlContext, target: string, file: st
   }
 }
 
+const getFlags = {
+  output: text(
+    'path',
+    'output path, or - for stdout; if it is an existing directory, the content is saved inside it',
+    'o'
+  ),
+  format: text('format', 'unixfs for files and directories (default), or car for one CAR file'),
+  identity,
+  searchTimeout,
+  ...backupFlags
+} as const
+
 export const get = command({
   usage: '<NAME|CID>[/path]',
   notes: namesNote,
   description:
-    `Downloads a file or directory from the cluster, under its name, its CID or the last segment of its path. A file appears only
-once it is complete. Names and link targets are preserved byte for byte, and stored modes and modification times are
+    `Downloads a file or directory from the cluster or from a backup, under its name, its CID or the last segment of its path.
+A file appears only once it is complete. Names and link targets are preserved byte for byte, and stored modes and modification times are
 restored. If the file system treats two names as equal, one entry is skipped and reported, and the exit code is 1.
 
-With a NAME or with --format car, an existing file or directory is never changed.`,
+With a NAME or with --format car, an existing file or directory is never changed.
+
+With --backup, \`ls\` lists the files of a backup, and \`name log\` the versions of a name with their dates.`,
   examples: [
     ['get photos', 'save a directory as ./photos'],
     ['get photos/2024/cat.jpg', 'save one of its files as ./cat.jpg'],
     ['get photos@k3x7qa -o old', 'save an earlier version as ./old'],
+    ['get --backup /mnt/usb/cluster photos@k3x7qa/cat.jpg', 'save one file of a version from a backup'],
     ['get QmZ5Ya… -o restored', 'save a CID as ./restored'],
     ['get --identity key.txt taxes.pdf', 'decrypt what was added with --encrypt-to'],
     ['get --format car photos', 'save all blocks as ./photos.car']
   ],
-  flags: {
-    output: text('path', 'output path; if it is an existing directory, the content is saved inside it', 'o'),
-    format: text('format', 'unixfs for files and directories (default), or car for one CAR file'),
-    identity,
-    searchTimeout
-  },
-  run: async (context) => {
-    const { client, args, flags, signal, err } = context
+  flags: getFlags,
+  ...readingBackup<typeof getFlags>(async (context) => {
+    const { args, flags, signal, out, err } = context
     if (!['', 'unixfs', 'car'].includes(flags.format)) throw new UsageError('--format must be unixfs or car')
     if (flags.format === 'car' && flags.identity.length > 0) {
       throw new UsageError('--identity cannot be combined with --format car, which saves the blocks as they are stored')
@@ -77,13 +83,21 @@ With a NAME or with --format car, an existing file or directory is never changed
     const [target] = await resolveReadable(context, args)
     if (target === undefined) throw new UsageError('get needs a name, CID or path, as in: get bafy… -o photos')
     const [isCar, timeout, wanted] = [flags.format === 'car', timeoutOf(flags), flags.output || '.']
+    const source = sourceOf(context, target.reader)
+    const openCar = async () => await source.car(carPath(target), { signal, timeout })
+    if (wanted === '-') {
+      const remedy = 'Give a path to -o, or use --format car'
+      if (!isCar) return await printFile(context, target, { argument: args[0] ?? '', remedy, timeout, decrypt })
+      for await (const chunk of await openCar()) await out.bytes(chunk)
+      return
+    }
     const isNew = isCar || target.pin !== undefined
     const name = isNew ? newNameOf(target, isCar ? '.car' : '') : nameOf(target.path)
     const path = await isFolder(wanted) ? join(wanted, name) : wanted
     const save = async (to: string): Promise<readonly Destination[]> => {
-      if (isCar) return await saveCar(context, carPath(target), to, timeout).then(() => [])
+      if (isCar) return await saveCar(await openCar(), to, signal).then(() => [])
       const byPath = target.reader !== undefined
-      const entries = await download(target.reader ?? client, target.path, to, { signal, timeout, decrypt, byPath })
+      const entries = await download(source, target.path, to, { signal, timeout, decrypt, byPath })
       return entries.map((entry) => ({ ...entry, path: join(path, relative(to, entry.path)) }))
     }
     const skipped = await (isNew ? createNew(path, save, err) : save(path))
@@ -97,5 +111,5 @@ With a NAME or with --format car, an existing file or directory is never changed
         `entries skipped because of a name conflict: ${skipped.length}. Download each with: get <CID> -o <path>`
       )
     }
-  }
+  })
 })

@@ -1,8 +1,8 @@
 /** `pinswarm ls`. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
-import { nodeOf } from '../../../../src/api/client/content.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
 import { replicationApi } from '../../../../src/api/definitions/replication.ts'
+import { mapInOrder } from '../../../../src/async/concurrently.ts'
 import { toArray } from '../../../../src/async/to-array.ts'
 import { errorText } from '../../../../src/component.ts'
 import { readContentName } from '../../../../src/encoding/content-name.ts'
@@ -10,7 +10,9 @@ import { printable } from '../../../../src/encoding/printable.ts'
 import { formatBytes } from '../../../../src/overview/format.ts'
 import { folded } from '../../../../src/pin/names.ts'
 import type { FileState, InventoryFile } from '../../../../src/replication/inventory/report.ts'
-import { command, type CommandContext, text, toggle } from '../command.ts'
+import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
+import { command, type CommandContext, isForPerson, text, toggle } from '../command.ts'
+import { sourceOf } from '../content-source.ts'
 import { formatDate, table } from '../format/table.ts'
 import { parseTarget } from '../ids.ts'
 import { PartlyFailedError } from '../many.ts'
@@ -22,7 +24,8 @@ import { searchTimeout, timeoutOf } from './cat.ts'
 const flags = {
   search: text('text', 'only names that contain this text, in any letter case', 's'),
   recursive: toggle('also list or search everything inside folders', 'r'),
-  searchTimeout
+  searchTimeout,
+  ...backupFlags
 } as const
 type Context = CommandContext<typeof flags>
 
@@ -72,29 +75,34 @@ async function noFilesText ({ client, signal, program }: Context): Promise<strin
 }
 
 /** Adds the sizes and copies, which Go peers do not report, and sorts by name with the newest version first. */
-async function itemsOf ({ client, signal }: Context, pins: readonly NamedPin[]): Promise<readonly Item[]> {
+async function itemsOf ({ client, signal, backup }: Context, pins: readonly NamedPin[]): Promise<readonly Item[]> {
   const api = clientOf(replicationApi, client, { signal })
   const files = new Map<string, InventoryFile | undefined>(pins.map(({ cid }) => [cid, undefined]))
   // Only the request for the totals brings the inventory up to date.
-  if (pins.length > 0 && await unlessUnsupported(api.inventory()) !== undefined) {
+  if (pins.length > 0 && backup === undefined && await unlessUnsupported(api.inventory()) !== undefined) {
     for await (const file of api.inventoryFiles()) if (files.has(file.cid)) files.set(file.cid, file)
   }
   const selectorOf = selectorsOf(pins)
-  return pins.toSorted((one, other) => collator.compare(one.name, other.name) || other.time - one.time).map((pin) => {
-    const stored = files.get(pin.cid)
-    const { cid, time, version, published } = pin
-    const item = { cid, name: selectorOf(pin), time, kind: stored?.kind ?? null, size: stored?.size ?? null, stored }
-    if (version === undefined) return item
-    // The inventory describes the content of the current version only.
-    const content = stored?.named === undefined ? { kind: null, size: version.size } : {}
-    return {
-      ...item,
-      ...content,
-      cid: version.content,
-      version: cid,
-      ...published && { conflicts: published.conflicts.length }
+  const items = pins.toSorted((one, other) => collator.compare(one.name, other.name) || other.time - one.time).map(
+    (pin): Item => {
+      const stored = files.get(pin.cid)
+      const { cid, time, version, published } = pin
+      const item = { cid, name: selectorOf(pin), time, kind: stored?.kind ?? null, size: stored?.size ?? null, stored }
+      if (version === undefined) return item
+      // The inventory describes the content of the current version only.
+      const content = stored?.named === undefined ? { kind: null, size: version.size } : {}
+      return {
+        ...item,
+        ...content,
+        cid: version.content,
+        version: cid,
+        ...published && { conflicts: published.conflicts.length }
+      }
     }
-  })
+  )
+  return backup === undefined
+    ? items
+    : await toArray(mapInOrder(items, async (item) => ({ ...item, ...await backup.describe(item.cid) })))
 }
 
 class Listing {
@@ -177,14 +185,13 @@ class Listing {
 
   /** Yields the entries of a folder. For anything else, returns its description. */
   async *#open (item: Item, path: string, isRecursive: boolean): AsyncGenerator<Item, Item | undefined> {
-    const { client, signal } = this.#context
-    const response = await client.content(path, { signal, timeout: timeoutOf(this.#context.flags) })
-    const node = await nodeOf(response)
+    const { signal } = this.#context
+    const node = await sourceOf(this.#context).node(path, { signal, timeout: timeoutOf(this.#context.flags) })
     if (node.kind !== 'directory') {
       // Cancel the download, to release the connection.
       if (node.kind === 'file') { for await (const _ of node.content) break }
       const size = node.kind === 'file' && node.size !== undefined ? Number(node.size) : null
-      return { ...item, cid: response.header('etag')?.split('"')[1] ?? '', kind: node.kind, size }
+      return { ...item, cid: node.cid, kind: node.kind, size }
     }
     const entries = await toArray(node.entries)
     for (const { name, cid, type, size } of entries.sort((one, other) => collator.compare(one.name, other.name))) {
@@ -206,11 +213,13 @@ class Listing {
 const mayBeFolder = ({ kind }: Item): boolean => kind === 'folder' || kind === null
 
 /** Prints the items, and returns their number. */
-async function print ({ out }: Context, items: AsyncIterable<Item>): Promise<number> {
+async function print ({ out, backup }: Context, items: AsyncIterable<Item>): Promise<number> {
   const rows: Array<readonly string[]> = []
+  // A backup has no copies, and no state of them.
+  const columnsOf = (row: readonly string[]): readonly string[] => backup === undefined ? row : row.toSpliced(2, 2)
   let count = 0
   const flush = async (): Promise<void> => {
-    const lines = [...table(['NAME', 'SIZE', 'COPIES', 'STATE', 'ADDED'], rows.splice(0))]
+    const lines = [...table(columnsOf(['NAME', 'SIZE', 'COPIES', 'STATE', 'ADDED']), rows.splice(0).map(columnsOf))]
     await out.text(lines.slice(count > pageSize ? 1 : 0).join(''))
   }
   for await (const item of items) {
@@ -240,19 +249,21 @@ A published name has one row, which reads /name/NAME if a file has that name too
     ['ls', 'list all files'],
     ['ls photos/2024', 'list a folder'],
     ['ls photos --search cat', 'search a folder and its subfolders'],
-    ['ls -r --search cat', 'search inside all folders']
+    ['ls -r --search cat', 'search inside all folders'],
+    ['ls --backup /mnt/usb/cluster photos', 'list a folder in a backup, without a cluster']
   ],
   flags,
-  run: async (context) => {
-    const { args: [argument], flags: { search, recursive }, err } = context
+  ...readingBackup<typeof flags>(async (context) => {
+    const { args: [argument], flags: { search, recursive }, err, backup } = context
     const listing = new Listing(context)
     const count = await print(context, listing.of(argument))
     if (listing.failures > 0) {
       throw new PartlyFailedError('the list may be incomplete, because some content could not be read')
     }
+    if (backup !== undefined && isForPerson(context)) err(`${backup.hint}\n`)
     if (count > 0) return
     const hint = argument === undefined && !recursive ? ' To search inside folders too, add -r.' : ''
     if (search !== '') err(`No name contains ${JSON.stringify(search)}.${hint}\n`)
-    else if (argument === undefined) err(await noFilesText(context))
-  }
+    else if (argument === undefined && backup === undefined) err(await noFilesText(context))
+  })
 })

@@ -7,8 +7,8 @@ import type { NameState, NameVersion } from '../../../../src/names/names.ts'
 import { versionPrefix } from '../../../../src/names/syntax.ts'
 import type { CtlContext } from '../command.ts'
 
-export interface PinSource extends Pick<CtlContext, 'client' | 'signal'> {
-  /** Lists the pins among which names are looked up. @default the pinset */
+export interface PinSource extends Pick<CtlContext, 'client' | 'signal' | 'backup'> {
+  /** Lists the pins among which names are looked up. @default those of the backup, or the pinset */
   readonly listPins?: (filter: SelectionRequest) => AsyncIterable<JsonObject>
 }
 
@@ -55,7 +55,10 @@ async function combined (listed: readonly JsonObject[]): Promise<readonly NamedP
   return published === undefined ? others : [...others, { ...versionPin(published.current), published }]
 }
 
-async function* query ({ client, signal, listPins }: PinSource, filter: SelectionRequest): AsyncGenerator<NamedPin> {
+async function* query (
+  { client, signal, backup, listPins = backup?.listPins }: PinSource,
+  filter: SelectionRequest
+): AsyncGenerator<NamedPin> {
   const groups = new Map<string, JsonObject[]>()
   for await (const json of listPins?.(filter) ?? client.allocations({ ...filter, filter: 'pin,meta-pin', signal })) {
     const pin = namedPinOf(json)
@@ -79,5 +82,8 @@ export async function* namedPins (
 }
 
 /** Describes a CID, which need not be pinned. */
-export const pinOf = async ({ client, signal }: PinSource, cid: string): Promise<NamedPin> =>
-  namedPinOf(await client.allocation(cid, { signal }).catch(absent) ?? { cid })
+export async function pinOf ({ client, signal, backup }: PinSource, cid: string): Promise<NamedPin> {
+  for await (const pin of backup?.listPins({}) ?? []) if (pin['cid'] === cid) return namedPinOf(pin)
+  const pin = backup === undefined ? await client.allocation(cid, { signal }).catch(absent) : undefined
+  return namedPinOf(pin ?? { cid })
+}

@@ -6,8 +6,14 @@ import { backoffTime } from '../../../../src/async/backoff.ts'
 import { systemClock } from '../../../../src/component.ts'
 import type { NameSource, NameState, PublishResult } from '../../../../src/names/names.ts'
 import { type CtlContext, UsageError } from '../command.ts'
-import { isInteractive, progressBar } from '../progress.ts'
+import { uploadBar } from '../progress.ts'
+import { namedPins } from './named-pins.ts'
 import { withoutPrefix } from './resolve.ts'
+
+export interface PublishContext extends CtlContext {
+  /** Print only the CID, and no progress. @default false */
+  readonly isQuiet?: boolean
+}
 
 const maxAttempts = 4
 
@@ -20,8 +26,12 @@ export function explainUnsupported (cause: unknown): never {
   )
 }
 
-export const findName = async ({ client, signal }: CtlContext, name: string): Promise<NameState | undefined> =>
-  await nameCalls(client).get(name, { signal }).catch(explainUnsupported)
+export async function findName (context: CtlContext, name: string): Promise<NameState | undefined> {
+  const { client, signal, backup } = context
+  if (backup === undefined) return await nameCalls(client).get(name, { signal }).catch(explainUnsupported)
+  for await (const { published } of namedPins(context, { name })) if (published !== undefined) return published
+  return undefined
+}
 
 /** Returns the state of the name in an argument, which may start with `/name/`. Throws if it does not exist. */
 export async function requireName (context: CtlContext, text = ''): Promise<NameState> {
@@ -29,7 +39,9 @@ export async function requireName (context: CtlContext, text = ''): Promise<Name
   const state = await findName(context, text) ?? (bare === text ? undefined : await findName(context, bare))
   if (state !== undefined) return state
   throw new UsageError(
-    `the name ${JSON.stringify(text)} does not exist. To list the names, run: ${context.program} name ls`
+    `the name ${JSON.stringify(text)} does not exist. ${
+      context.backup?.hint ?? `To list the names, run: ${context.program} name ls`
+    }`
   )
 }
 
@@ -39,14 +51,14 @@ const isOutcomeUnknown = ({ code, errorCode }: ApiError): boolean =>
 
 /** Publishes a version. Each attempt calls `openSource`, and all have one request ID, so at most one creates a version. */
 export async function sendVersion (
-  { client, signal, err, program }: CtlContext,
+  { client, signal, err, program, isQuiet }: PublishContext,
   name: string,
   openSource: () => NameSource<UploadEntries>,
   options: PublishCallOptions
 ): Promise<PublishResult> {
   const request = crypto.randomUUID()
   for (let attempt = 1;; attempt++) {
-    const bar = isInteractive() && options.size !== 0 ? progressBar(options.size, err) : undefined
+    const bar = uploadBar(options.size, err, isQuiet)
     try {
       return await nameCalls(client).publish(name, openSource(), { ...options, request, signal, onUpload: bar?.update })
         .finally(bar?.clear)

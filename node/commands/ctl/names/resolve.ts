@@ -9,6 +9,7 @@ import { toArray } from '../../../../src/async/to-array.ts'
 import { readContentName } from '../../../../src/encoding/content-name.ts'
 import { formatCount } from '../../../../src/encoding/counts.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
+import { errorCodeOf } from '../../../../src/error-codes.ts'
 import type { NameState, NameVersion } from '../../../../src/names/names.ts'
 import { tagLength } from '../../../../src/names/version-ids.ts'
 import { isPinswarm } from '../../cli/command.ts'
@@ -18,7 +19,7 @@ import { formatDate, table } from '../format/table.ts'
 import { parseCid, parseTarget } from '../ids.ts'
 import { type NamedPin, namedPins, type PinSource, storedPath, versionPin } from './named-pins.ts'
 
-export type NameContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program'>
+export type NameContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program' | 'backup'>
 
 type Named = Pick<NamedPin, 'name' | 'cid' | 'published'>
 
@@ -129,7 +130,7 @@ export async function matchNames (
 
 /** Returns the only pin of a match. Otherwise lists the candidates on stderr, and throws UsageError. */
 export function onlyPin (
-  { err, program }: NameContext,
+  { err, program, backup }: NameContext,
   text: string,
   { pins, segments }: Match,
   listCommand?: string
@@ -139,7 +140,9 @@ export function onlyPin (
   if (newest === undefined) {
     // For a mistyped CID or content path, the reason why it is invalid helps more.
     if (/^(?:Qm\w{30}|baf\w{30}|\/ip(?:fs|ns|ld)\/)/i.test(text)) parseTarget(text)
-    throw new UsageError(`no file is named ${JSON.stringify(text)}. To search, run: ${program} ls --search TEXT`)
+    throw new UsageError(
+      `no file is named ${JSON.stringify(text)}. ${backup?.hint ?? `To search, run: ${program} ls --search TEXT`}`
+    )
   }
   if (pins.length === 1) return newest
   const selectorOf = selectorsOf(pins)
@@ -163,8 +166,9 @@ export function targetOf (context: NameContext, text: string, match: Match): Tar
 
 /** Rethrows an error. A path that a version lacks is shown as the user gave it, not as it is stored. */
 export function explainMissing (cause: unknown, { pin }: Target, argument = ''): never {
-  if (pin?.version === undefined || !(cause instanceof ApiError) || cause.errorCode !== 'path_not_found') throw cause
-  throw new ApiError(cause.code, `${argument} was not found`, { cause })
+  if (pin?.version === undefined || errorCodeOf(cause) !== 'path_not_found') throw cause
+  const message = `${argument} was not found`
+  throw cause instanceof ApiError ? new ApiError(cause.code, message, { cause }) : new UsageError(message, { cause })
 }
 
 /** `ipfs-cluster-ctl` takes no names, as in the Go implementation. */

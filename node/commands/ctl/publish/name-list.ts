@@ -11,6 +11,7 @@ import type { NameState, NameSummary, NameVersion } from '../../../../src/names/
 import { sameContentId, versionId } from '../../../../src/names/version-ids.ts'
 import { formatBytes } from '../../../../src/overview/format.ts'
 import { quoted } from '../../invocation.ts'
+import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command } from '../command.ts'
 import { formatDate, table } from '../format/table.ts'
 import { explainUnsupported, requireName } from '../names/requests.ts'
@@ -77,8 +78,12 @@ export const log = command({
     `Lists the versions of a name, the newest first. \`ls\`, \`get\` and \`cat\` read one of them as NAME@VERSION.
 
 A conflict is a version that was published at the same time as the current one, through another peer. It is kept until a publish or a rollback replaces both.`,
-  examples: [['name log photos', 'list the versions']],
-  run: async (context) => {
+  examples: [
+    ['name log photos', 'list the versions'],
+    ['name log --backup /mnt/usb/cluster photos', 'list the versions in a backup']
+  ],
+  flags: backupFlags,
+  ...readingBackup<typeof backupFlags>(async (context) => {
     const { args: [name], out, err, program } = context
     const state = await requireName(context, name)
     if (out.encoding === 'json') {
@@ -91,9 +96,10 @@ A conflict is a version that was published at the same time as the current one, 
     }
     const rows = state.versions.map((version) => versionRow(state, version))
     await out.text([...table(['VERSION', 'PUBLISHED', 'SIZE', 'STATE'], rows)].join(''))
+    if (context.backup !== undefined) return err(`${context.backup.hint}\n`)
     err(settingsText(state))
     if (state.conflicts.length > 0) {
       err(`To resolve the conflict, run: ${program} name rollback ${printable(quoted(state.name))} VERSION\n`)
     }
-  }
+  })
 })

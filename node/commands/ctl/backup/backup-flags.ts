@@ -1,0 +1,22 @@
+/** The flags with which a command reads a backup instead of the cluster. */
+import { type CommandContext, integer, optional, UsageError, type Values } from '../command.ts'
+
+export const snapshotFlag = integer('the number of an earlier snapshot to use instead of the latest')
+
+export const backupFlags = {
+  backup: optional('folder', 'read this backup instead of the cluster; no machine needs to run'),
+  snapshot: { ...snapshotFlag, help: `with --backup, ${snapshotFlag.help}` }
+} as const
+
+/** Returns the parts of a command that open the backup, if one is given, and pass it to `run` in the context. */
+export const readingBackup = <F extends typeof backupFlags>(run: (context: CommandContext<F>) => Promise<void>) => ({
+  isOffline: ({ backup }: Values<typeof backupFlags>): boolean => backup !== undefined,
+  run: async (context: CommandContext<F>): Promise<void> => {
+    const { backup: folder, snapshot } = context.flags as Values<typeof backupFlags>
+    if (folder === '') throw new UsageError('--backup needs the folder of a backup')
+    if (folder === undefined && snapshot !== 0) throw new UsageError('--snapshot needs --backup')
+    if (folder === undefined) return await run(context)
+    const { withBackup } = await import('./open-backup.ts')
+    await withBackup(context, folder, snapshot, async (backup) => await run({ ...context, backup }))
+  }
+})

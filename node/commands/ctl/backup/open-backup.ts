@@ -1,0 +1,82 @@
+/** Reads the files of a backup without a cluster. */
+import * as dagPb from '@ipld/dag-pb'
+import { CID } from 'multiformats/cid'
+import { type DirectoryEntry, entryName } from '../../../../src/api/client/content.ts'
+import { selectionQuery } from '../../../../src/api/client/query.ts'
+import { pinSelection } from '../../../../src/api/query.ts'
+import { carOf } from '../../../../src/api/routes/content-formats.ts'
+import { type BlockArchive, blocksIn, IncompleteFileError } from '../../../../src/backup/archive.ts'
+import { type ContentNode, readContent } from '../../../../src/ipfs/dag/content-reader.ts'
+import { dagSize } from '../../../../src/ipfs/dag/dag-size.ts'
+import { pinToJson } from '../../../../src/pin/pin-json.ts'
+import type { Pin } from '../../../../src/pin/pin.ts'
+import { meets } from '../../../../src/pin/selection.ts'
+import { withArchive } from '../../../backup/backup-folder.ts'
+import { filesOf } from '../../../backup/file-lists.ts'
+import { quoted } from '../../invocation.ts'
+import type { CtlContext } from '../command.ts'
+import type { ContentSource, OpenBackup } from '../content-source.ts'
+import { chooseSnapshot, damagedList, warnOfLarger } from './snapshots.ts'
+
+async function* entriesOf (
+  folder: Extract<ContentNode, { readonly kind: 'directory' }>
+): AsyncGenerator<DirectoryEntry> {
+  for await (const { name, cid, size, kind } of folder.entries()) {
+    yield { name: entryName(name), cid: cid.toString(), size, type: kind }
+  }
+}
+
+const contentIn = (archive: BlockArchive): ContentSource => ({
+  node: async (path, { signal }) => {
+    const node = await readContent(path, blocksIn(archive), { signal })
+    const cid = node.cid.toString()
+    if (node.kind === 'directory') return { ...node, cid, entries: entriesOf(node) }
+    return node.kind === 'file' ? { ...node, cid, content: node.content() } : { ...node, cid }
+  },
+  car: async (path, { signal }) =>
+    (await carOf(path, { name: 'car', scope: 'all' }, blocksIn(archive), { signal })).body
+})
+
+async function describe (archive: BlockArchive, cid: CID): ReturnType<OpenBackup['describe']> {
+  const known = archive.stat(cid)
+  if (known !== undefined && cid.code !== dagPb.code) return { kind: 'file', size: known.size }
+  try {
+    const node = await readContent(cid.toString(), blocksIn(archive))
+    if (node.kind !== 'directory') return { kind: 'file', size: node.kind === 'file' ? Number(node.size) : null }
+    return { kind: 'folder', size: dagSize(cid, await blocksIn(archive)(cid, {})) ?? null }
+  } catch (error) {
+    if (error instanceof IncompleteFileError) return { kind: null, size: null }
+    throw error
+  }
+}
+
+/** Opens a snapshot, or the latest one for the number 0, for the duration of `use`. */
+export async function withBackup (
+  context: CtlContext,
+  folder: string,
+  number: number,
+  use: (backup: OpenBackup) => Promise<void>
+): Promise<void> {
+  const snapshot = await chooseSnapshot(folder, number)
+  if (number === 0) await warnOfLarger(context, folder, snapshot)
+  const pins: Pin[] = []
+  let isDamaged = false
+  for await (const { pin } of filesOf(snapshot, () => isDamaged = true)) pins.push(pin)
+  const [{ program }, at] = [context, quoted(folder)]
+  await withArchive(folder, 'read', context, async (archive) =>
+    await use({
+      ...contentIn(archive),
+      blockGet: blocksIn(archive),
+      describe: async (cid) => await describe(archive, CID.parse(cid)),
+      async *listPins (filter) {
+        const conditions = pinSelection(selectionQuery(filter)) ?? {}
+        for (const pin of pins) if (meets(conditions, pin)) yield { ...pinToJson(pin) }
+      },
+      hint: `This is snapshot ${
+        snapshot[0]?.number
+      }. To read another, add --snapshot with a number from "${program} restore --snapshots ${at}"`
+    })).finally(() => {
+      // A damaged list may also be the reason why a file was not found.
+      if (isDamaged) throw damagedList()
+    })
+}

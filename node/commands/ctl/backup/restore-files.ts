@@ -1,0 +1,154 @@
+/** Restores the selected files of a snapshot, and reports the result. */
+import type { BackupFile } from '../../../../src/backup/archive.ts'
+import { inRestoreOrder, isNameVersion, NameRestore } from '../../../../src/backup/restore-name.ts'
+import { restoreFile } from '../../../../src/backup/restore.ts'
+import { plural } from '../../../../src/encoding/counts.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import { shortList } from '../../../../src/format-list.ts'
+import type { NameVersion } from '../../../../src/names/names.ts'
+import type { Pin } from '../../../../src/pin/pin.ts'
+import { isShared } from '../../../../src/pin/sharing.ts'
+import { withArchive } from '../../../backup/backup-folder.ts'
+import type { FileList } from '../../../backup/file-lists.ts'
+import { quoted } from '../../invocation.ts'
+import { type CtlContext, DamageError } from '../command.ts'
+import { humanBytes } from '../format/humanize.ts'
+import { withTag } from '../names/resolve.ts'
+import { type FileGroup, forEachFile } from './each-file.ts'
+import { remoteCluster } from './remote-cluster.ts'
+import { damagedList, labelOf, nounOf } from './snapshots.ts'
+
+export interface Selection {
+  readonly selects: (pin: Pin) => boolean
+  /** Returns true if an argument names exactly this pin, and not only the name that it shares with others. */
+  readonly isRequested: (pin: Pin) => boolean
+}
+
+/** Yields each file by itself, and then the versions of each name together. */
+async function* groupsOf (files: AsyncIterable<BackupFile>): AsyncGenerator<FileGroup> {
+  const names = new Map<string, BackupFile[]>()
+  for await (const file of files) {
+    if (!isNameVersion(file.pin)) yield [file]
+    else if (names.get(file.pin.name)?.push(file) === undefined) names.set(file.pin.name, [file])
+  }
+  for (const versions of names.values()) yield inRestoreOrder(versions)
+}
+
+/** Returns what the user must know about the versions. `source` are the arguments that select the snapshot. */
+function versionNotes (
+  { program }: CtlContext,
+  { skipped, separate, conflicts, expiring }:
+    & { readonly skipped: readonly Pin[] }
+    & Readonly<Record<'separate' | 'conflicts' | 'expiring', readonly NameVersion[]>>,
+  source: string
+): readonly string[] {
+  const listed = (versions: readonly NameVersion[]): string => shortList(versions.map((version) => withTag(version)))
+  return [
+    ...skipped.length === 0 ? [] : [
+      `Skipped ${plural(skipped.length, 'version')} that would change a name of the cluster: ${
+        shortList(skipped.map(labelOf))
+      }`,
+      `To bring one back, run: ${program} restore ${source} NAME@VERSION`
+    ],
+    ...separate.flatMap((version) => [
+      `${withTag(version)} would change its name, so its content is stored as a separate file.`,
+      `To make it current, run: ${program} publish ${version.content} --name ${quoted(version.name)}${
+        version.shared ? ' --share' : ''
+      }`
+    ]),
+    ...conflicts.length === 0
+      ? []
+      : [`Restored as conflicts, which "${program} name log" explains: ${listed(conflicts)}`],
+    ...expiring.length === 0 ? [] : [
+      `warning: retention will remove ${plural(expiring.length, 'restored version')} again, by default in an hour: ${
+        listed(expiring)
+      }`,
+      `To read one from the backup, run: ${program} get --backup ${source} NAME@VERSION`
+    ]
+  ]
+}
+
+export async function restoreFiles (
+  context: CtlContext,
+  folder: string,
+  snapshot: readonly FileList[],
+  { selects, isRequested, includeExpired }: Selection & { readonly includeExpired: boolean }
+): Promise<void> {
+  const { client, out, err, program } = context
+  const counts = { restored: 0, repaired: 0, exists: 0, expired: 0, too_few_copies: 0, skipped: 0 }
+  const names = new Map<FileGroup, NameRestore>()
+  let sharedFiles = 0
+  const { failed, hasDamagedList } = await withArchive(
+    folder,
+    'read',
+    context,
+    async (archive) =>
+      await forEachFile(context, snapshot, {
+        progress: () => `${humanBytes(archive.bytes.read)} read`,
+        groupsOf,
+        createJob: (signal) => {
+          const target = remoteCluster(client, signal)
+          return async ({ pin, parts }, group) => {
+            if (!selects(pin)) return
+            const hasExpired = ({ expireAt = Infinity }: Pin): boolean => expireAt <= Date.now()
+            const renewed = (each: Pin): Pin => hasExpired(each) ? { ...each, expireAt: undefined } : each
+            const file = { pin: renewed(pin), parts: parts.map(renewed) }
+            if (isNameVersion(pin) && !names.has(group)) names.set(group, new NameRestore(group, archive, target))
+            const outcome = hasExpired(pin) && !includeExpired
+              ? 'expired'
+              : await (names.get(group)?.restore(file, isRequested(pin), { signal })
+                ?? restoreFile(file, archive, target, { signal }))
+            counts[outcome]++
+            if (isShared(pin) && !names.has(group) && (outcome === 'restored' || outcome === 'too_few_copies')) {
+              sharedFiles++
+            }
+          }
+        }
+      })
+  )
+  const summaries = Array.from(names.values(), (name) => name.summary(Date.now()))
+  const versions = {
+    skipped: summaries.flatMap(({ skipped }) => skipped),
+    separate: summaries.flatMap(({ separate }) => separate),
+    conflicts: summaries.flatMap(({ conflicts }) => conflicts),
+    expiring: summaries.flatMap(({ expiring }) => expiring)
+  }
+  const [number, noun] = [snapshot[0]?.number ?? 0, nounOf(context)]
+  const result = {
+    snapshot: number,
+    ...counts,
+    restored: counts.restored + counts.too_few_copies,
+    failed: failed.length,
+    expiring: versions.expiring.length
+  }
+  /** Formats a count of files with the verb that follows it. */
+  const some = (count: number, one: string, many: string, adjective = ''): string =>
+    plural(count, `${adjective}${noun} ${one}`, `${adjective}${noun}s ${many}`)
+  const changes = result.restored === 0 && counts.repaired > 0
+    ? [`Restored the content of ${plural(counts.repaired, noun)} from snapshot ${number}.`]
+    : [
+      `Restored ${plural(result.restored, noun)} from snapshot ${number}.`,
+      counts.repaired > 0 && `${some(counts.repaired, 'had no copy, and has', 'had no copy, and have')} been repaired.`
+    ]
+  const linesOf = (lines: ReadonlyArray<string | false>): string =>
+    lines.map((line) => line === false ? '' : `${printable(line)}\n`).join('')
+  await out.value(result, () => linesOf([
+    ...changes,
+    counts.exists > 0 && `${some(counts.exists, 'was', 'were')} already in the cluster.`,
+    counts.expired > 0 && `${some(counts.expired, 'was', 'were', 'expired ')} skipped. See --include-expired.`
+  ]))
+  const unshared = sharedFiles + summaries.filter(({ wasShared }) => wasShared).length
+  err(linesOf([
+    ...versionNotes(context, versions, `${quoted(folder)} --snapshot ${number}`),
+    unshared > 0 && `${some(unshared, 'is', 'are', 'shared ')} private now. To share again, use "${program} share".`
+  ]))
+  if (failed.length > 0) throw new Error(`${some(failed.length, 'was', 'were')} not restored, for the reasons above`)
+  if (hasDamagedList) throw damagedList()
+  if (counts.too_few_copies > 0) {
+    throw new DamageError(
+      `${
+        some(counts.too_few_copies, 'has', 'have', 'restored ')
+      } too few copies, because too few machines are online and have space. Add machines with "${program} invite". Repair then adds the copies, which can take 20 minutes to start`
+    )
+  }
+}

@@ -1,0 +1,59 @@
+/** Chooses a snapshot of a backup, and describes its files. */
+import { plural } from '../../../../src/encoding/counts.ts'
+import { versionOf } from '../../../../src/names/record.ts'
+import type { Pin } from '../../../../src/pin/pin.ts'
+import { listFolderOf } from '../../../backup/backup-folder.ts'
+import { type FileList, listsIn, snapshotAt } from '../../../backup/file-lists.ts'
+import { type CtlContext, DamageError, isForPerson, UsageError } from '../command.ts'
+import { withTag } from '../names/resolve.ts'
+
+/** Returns an argument that selects this file or version, even if others have its name. */
+export const labelOf = (pin: Pin): string =>
+  pin.name === '' ? pin.cid.toString() : withTag(versionOf(pin) ?? { name: pin.name, cid: pin.cid.toString() })
+
+/** Returns the word for a pin in a report. A pin may be a whole folder, but scripts know the word "file". */
+export const nounOf = (context: CtlContext): string => isForPerson(context) ? 'item' : 'file'
+
+export const damagedList = (): DamageError =>
+  new DamageError('the file list is damaged. Try an earlier one with --snapshot')
+
+/** Returns the lists of a snapshot, or of the latest one for the number 0. */
+export async function chooseSnapshot (folder: string, number: number): Promise<readonly FileList[]> {
+  const lists = await listsIn(await listFolderOf(folder))
+  if (lists.length === 0) throw new UsageError(`${folder} has no snapshot, because no file was ever backed up to it`)
+  if (number !== 0 && !lists.some((list) => list.number === number)) {
+    throw new UsageError(`${folder} has no snapshot ${number}. To list them, use "restore --snapshots"`)
+  }
+  return snapshotAt(lists, number || Infinity)
+}
+
+/** Returns the number of files in the longest list of a snapshot. The lists of a selection may repeat each other. */
+export const sizeOf = (snapshot: readonly FileList[]): number => Math.max(0, ...snapshot.map(({ count }) => count))
+
+/** A snapshot with less than half of the files of an earlier one may be that of a rebuilt or emptied cluster. */
+export const isMuchLarger = (earlier: number, later: number): boolean => earlier > 2 * later
+
+/** Names the earlier snapshots that have over twice as many files. */
+export async function warnOfLarger (context: CtlContext, folder: string, snapshot: readonly FileList[]): Promise<void> {
+  const [size, first] = [sizeOf(snapshot), snapshot.at(-1)?.number ?? 0]
+  const larger = (await listsIn(await listFolderOf(folder)))
+    .filter(({ number, count }) => number < first && isMuchLarger(count, size))
+  const last = larger.pop()
+  if (last === undefined) return
+  const others = larger.length === 0 ? '' : ` Other large snapshots: ${numberRanges(larger)}.`
+  context.err(
+    `warning: snapshot ${snapshot[0]?.number} has only ${
+      plural(size, nounOf(context))
+    }, but snapshot ${last.number} has ${last.count}. To use that one, add --snapshot ${last.number}.${others}\n`
+  )
+}
+
+/** Formats the numbers of some lists as `1-3, 7`. */
+export function numberRanges (lists: readonly FileList[]): string {
+  const numbers = new Set(lists.map(({ number }) => number).sort((one, other) => one - other))
+  return [...numbers].filter((number) => !numbers.has(number - 1)).map((first) => {
+    let last = first
+    while (numbers.has(last + 1)) last++
+    return last === first ? `${first}` : `${first}-${last}`
+  }).join(', ')
+}

@@ -1,0 +1,81 @@
+/** `pinswarm backup --verify`. */
+import { ArchiveCheck } from '../../../../src/backup/archive-check.ts'
+import { plural } from '../../../../src/encoding/counts.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import { listText } from '../../../../src/format-list.ts'
+import { listFolderOf, withArchive } from '../../../backup/backup-folder.ts'
+import { checkLists, type IncompleteFile } from '../../../backup/check-lists.ts'
+import { type FileList, filesOf, listsIn } from '../../../backup/file-lists.ts'
+import { type CtlContext, DamageError } from '../command.ts'
+import { humanBytes } from '../format/humanize.ts'
+import { withStatus } from './each-file.ts'
+import { chooseSnapshot, labelOf, nounOf, numberRanges } from './snapshots.ts'
+
+function incompleteText ({ pin, loss: { paths, count }, lists, wasCopied }: IncompleteFile): string {
+  const where = `${lists.length === 1 ? 'snapshot' : 'snapshots'} ${numberRanges(lists)}`
+  if (!wasCopied) return `${labelOf(pin)}: listed in ${where}, but never copied completely`
+  const inside = paths.includes('') ? '' : `: ${listText(paths, count)}`
+  return `${labelOf(pin)}: ${inside === '' ? 'lost' : 'partly lost'} in ${where}${inside}`
+}
+
+/** Checks what the snapshot with this number needs, or what all snapshots need for the number 0. */
+export async function verify (context: CtlContext, folder: string, number: number): Promise<void> {
+  const { out, err, signal } = context
+  const [snapshot, all] = [await chooseSnapshot(folder, number), await listsIn(await listFolderOf(folder))]
+  const isChecked = (list: FileList): boolean => number === 0 || snapshot.some(({ path }) => path === list.path)
+  const warn = (line: string): void => err(`${printable(line.toWellFormed())}\n`)
+  await withArchive(folder, 'check', context, async (archive) => {
+    const progress = (): string => `${humanBytes(archive.bytes.read)} read`
+    const cars = await withStatus(context, progress, async () => await archive.verify())
+    const [bytes, check] = [archive.bytes.read, new ArchiveCheck(archive, { signal })]
+    for (const { path, lost } of cars) {
+      const state = lost === 0
+        ? 'but the backup has all of its blocks intact'
+        : `and ${plural(lost, 'block is', 'blocks are')} lost`
+      warn(`${path} is damaged or missing, ${state}`)
+    }
+    const { incomplete, damaged } = await withStatus(context, progress, async () => await checkLists(all, check))
+    for (const { list, copy } of damaged) {
+      const rest = copy === undefined
+        ? 'so files may be missing or have wrong options'
+        : `but snapshot ${copy.number} has the same files`
+      warn(`${list.path} is damaged, ${rest}`)
+    }
+    const found = incomplete.filter(({ lists }) => lists.some(isChecked))
+    for (const file of found) warn(incompleteText(file))
+
+    const counts = { complete: 0, incomplete: 0 }
+    for await (const file of filesOf(snapshot, () => {})) {
+      counts[await check.lossOf(file) === undefined ? 'complete' : 'incomplete']++
+    }
+    const [lostFiles, lostBlocks] = [
+      found.filter(({ wasCopied }) => wasCopied),
+      cars.reduce((sum, { lost }) => sum + lost, 0)
+    ]
+    const [shown, noun] = [snapshot[0]?.number ?? 0, nounOf(context)]
+    await out.value(
+      {
+        snapshot: shown,
+        ...counts,
+        hashed_bytes: bytes,
+        lost_blocks: lostBlocks,
+        lost_files: lostFiles.length,
+        never_copied: found.length - lostFiles.length
+      },
+      () =>
+        `Hashed ${humanBytes(bytes)}. Snapshot ${shown} has ${plural(counts.complete, `complete ${noun}`)}${
+          counts.incomplete > 0 ? ` and ${plural(counts.incomplete, `incomplete ${noun}`)}` : ''
+        }.\n`
+    )
+    const hasLostList = damaged.some(({ list, copy }) =>
+      isChecked(list) && (copy === undefined || snapshot.some(({ path }) => path === list.path))
+    )
+    if (lostFiles.length + lostBlocks > 0 || hasLostList) {
+      throw new DamageError(
+        'the backup has lost content. Check its disk, and run it again without --verify to copy what the cluster still has. If the loss remains, start a backup in a new folder'
+      )
+    }
+    const checked = all.filter(isChecked).length
+    if (number === 0 && checked > 1) err(`Everything that was copied for the ${checked} snapshots can be read.\n`)
+  })
+}

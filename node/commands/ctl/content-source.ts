@@ -1,0 +1,42 @@
+/** Where `ls`, `get`, `cat` and the commands that compare versions read content: in the cluster, or in a backup. */
+import { type ContentOptions, nodeOf, type RemoteNode } from '../../../src/api/client/content.ts'
+import { escapedPath, type JsonClient } from '../../../src/api/client/json-client.ts'
+import type { SelectionRequest } from '../../../src/api/client/query.ts'
+import type { JsonObject } from '../../../src/encoding/go/json.ts'
+import type { BlockGet } from '../../../src/ipfs/dag/resolve.ts'
+
+export interface ContentSource {
+  /** Opens a CID or a content path. */
+  readonly node: (path: string, options: ContentOptions) => Promise<RemoteNode & { readonly cid: string }>
+  /** Returns a CAR file with all blocks below a content path. */
+  readonly car: (path: string, options: ContentOptions) => Promise<AsyncIterable<Uint8Array>>
+}
+
+/** One snapshot of a backup. */
+export interface OpenBackup extends ContentSource {
+  readonly listPins: (filter: SelectionRequest) => AsyncIterable<JsonObject>
+  readonly blockGet: BlockGet
+  /** Returns the kind and the size of some content, or nulls if its first block is lost. */
+  readonly describe: (cid: string) => Promise<{ readonly kind: 'file' | 'folder' | null, readonly size: number | null }>
+  /** Says how to find a file that this snapshot lacks. */
+  readonly hint: string
+}
+
+/** `reader` replaces the client for files and folders, if the token cannot read by CID. */
+export const sourceOf = (
+  { client, backup }: { readonly client: JsonClient, readonly backup?: OpenBackup | undefined },
+  reader: Pick<JsonClient, 'content'> = client
+): ContentSource =>
+  backup ?? {
+    node: async (path, options) => {
+      const response = await reader.content(path, options)
+      return { ...await nodeOf(response), cid: response.header('etag')?.split('"')[1] ?? '' }
+    },
+    car: async (path, { signal, timeout }) => {
+      const query = new URLSearchParams({
+        format: 'car',
+        ...timeout !== undefined && { timeout: `${Math.ceil(timeout)}ms` }
+      })
+      return (await client.requestBytes('GET', escapedPath(path), { signal, query })).body
+    }
+  }
