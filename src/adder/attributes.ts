@@ -15,7 +15,10 @@ export const storesAttributes = (options: Pick<AddOptions, 'preserveMode' | 'pre
   options.preserveMode === true || options.preserveMtime === true
 
 /** Returns the protobuf fields to append to the UnixFS data of the entry's root node. */
-export function encodeAttributes ({ kind, mode = 0, mtimeNs }: AddEntry, options: AddOptions): Uint8Array {
+export function encodeAttributes (
+  { kind, mode = 0, mtimeNs }: Omit<AddEntry, 'path'>,
+  options: Pick<AddOptions, 'preserveMode' | 'preserveMtime'>
+): Uint8Array {
   if (!storesAttributes(options)) return noAttributes
   const writer = new BinaryWriter()
   const permissions = mode & 0o7777

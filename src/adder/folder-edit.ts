@@ -5,6 +5,7 @@ import { CodedError } from '../error-codes.ts'
 import { directoryLinks } from '../ipfs/dag/content-reader.ts'
 import type { BlockGet } from '../ipfs/dag/resolve.ts'
 import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
+import { encodeAttributes } from './attributes.ts'
 import type { CidMaker } from './cid-maker.ts'
 import type { Linked, PutBlock } from './directory.ts'
 import { type Folder, invalidPath, putFolder, segmentsOf } from './tree.ts'
@@ -38,8 +39,10 @@ export class FolderEdit {
     if (!parent.delete(segments.at(-1) ?? '')) throw editRefused(`cannot remove ${quoted(segments)}: it does not exist`)
   }
 
-  async addFolder (path: string): Promise<void> {
-    await this.#open(segmentsOf(path))
+  /** Adds a folder, or sets the attributes of one that exists. */
+  async addFolder (path: string, attributes: Uint8Array): Promise<void> {
+    const folder = await this.#open(segmentsOf(path))
+    folder.attributes = attributes
   }
 
   /** Adds a file, or replaces one that the folder had before the edit. Never replaces a folder. */
@@ -97,6 +100,8 @@ export class FolderEdit {
     const directory = unixFsNode(node.cid, await blockGet(node.cid, { signal }))
     if (directory.kind !== 'directory' && directory.kind !== 'shard') return undefined
     const folder: Folder = new Map()
+    // An edit outdates the folder's time, but not its mode.
+    folder.attributes = encodeAttributes({ kind: 'directory', mode: directory.metadata?.mode }, { preserveMode: true })
     for await (const { name, cid, size } of directoryLinks(directory, blockGet, { signal })) {
       // This also ends the walk of a sharded directory that repeats its shards.
       if (folder.has(name)) throw editRefused(`the folder has two entries named ${quoted([name])}`)

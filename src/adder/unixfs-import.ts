@@ -133,7 +133,7 @@ export class UnixFsImport {
 
   /** Imports a file or symbolic link for a caller that builds the directories itself. */
   async file (entry: Exclude<AddEntry, { readonly kind: 'directory' }>): Promise<Linked> {
-    return await this.#import(entry, [], this.#put)
+    return await this.#withAttributes(entry, [])
   }
 
   /** Returns true if the fast path applies: the file fits in one node, without progress, sharding or attributes. */
@@ -156,15 +156,11 @@ export class UnixFsImport {
     }
     this.#top = top
     await this.#mfs?.before(segments, entry.kind)
-    const attributes = encodeAttributes(entry, this.#options)
     if (entry.kind === 'directory') {
-      this.#tree.addFolder(segments, attributes)
+      this.#tree.addFolder(segments, encodeAttributes(entry, this.#options))
       return
     }
-    const run = async (put: PutBlock): Promise<Linked> => await this.#import(entry, segments, put)
-    const imported = attributes.length === 0
-      ? await run(this.#put)
-      : await importWithAttributes(attributes, { put: this.#put, cidOf: this.#cidOf }, run)
+    const imported = await this.#withAttributes(entry, segments)
     await this.#mfs?.after(segments, imported)
     // A file read from stdin has no name, so the wrapper directory lists it under its CID. Such a file is always the
     // only entry.
@@ -177,6 +173,17 @@ export class UnixFsImport {
     if (segments.length === 1 && this.#options.wrapWithDirectory !== true) {
       this.#roots.set(segments[0] ?? '', linked.cid)
     }
+  }
+
+  async #withAttributes (
+    entry: Exclude<AddEntry, { readonly kind: 'directory' }>,
+    segments: readonly string[]
+  ): Promise<Linked> {
+    const attributes = encodeAttributes(entry, this.#options)
+    const run = async (put: PutBlock): Promise<Linked> => await this.#import(entry, segments, put)
+    return attributes.length === 0
+      ? await run(this.#put)
+      : await importWithAttributes(attributes, { put: this.#put, cidOf: this.#cidOf }, run)
   }
 
   async #import (

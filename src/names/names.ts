@@ -90,6 +90,10 @@ export interface PublishOptions extends AbortOptions {
   readonly attempt?: number | undefined
   /** Refuses content that is smaller than half of the current version. @default false */
   readonly refuseShrink?: boolean | undefined
+  /** Stores the `mode` of the uploaded entries. This changes their CIDs. @default false */
+  readonly preserveMode?: boolean | undefined
+  /** Stores the `mtimeNs` of the uploaded entries. This changes their CIDs. @default false */
+  readonly preserveMtime?: boolean | undefined
   /** The most bytes to read from a `path` source. @default unlimited */
   readonly maxSize?: number | undefined
   /** The expected size of the upload in bytes. Peers with that much free space are preferred. @default unknown */

@@ -1,8 +1,19 @@
 /** Decodes the arguments of the RPC method `Names.Publish`. */
 import type { AddEntry } from '../adder/adder.ts'
-import { parseJson } from '../encoding/go/json.ts'
+import { asText, parseJson } from '../encoding/go/json.ts'
 import type { AnyCodec } from '../encoding/json-codec.ts'
-import { boolean, choice, fieldsOf, integer, listOf, object, optional, struct, text } from '../encoding/json-codec.ts'
+import {
+  boolean,
+  choice,
+  codec,
+  fieldsOf,
+  integer,
+  listOf,
+  object,
+  optional,
+  struct,
+  text
+} from '../encoding/json-codec.ts'
 import { DecodeError } from '../errors.ts'
 import type { PublishPart } from '../rpc/methods.ts'
 import type { NameSource, PublishOptions } from './names.ts'
@@ -13,7 +24,7 @@ const optionFields = {
     optional(integer)
   ),
   ...fieldsOf(['hidden', 'replaces'], optional(listOf(text))),
-  ...fieldsOf(['share', 'refuseShrink'], optional(boolean)),
+  ...fieldsOf(['share', 'refuseShrink', 'preserveMode', 'preserveMtime'], optional(boolean)),
   request: optional(text)
 } satisfies Record<Exclude<keyof PublishOptions, 'signal'>, AnyCodec>
 
@@ -26,7 +37,17 @@ const requestJson = struct({
   }),
   options: object(optionFields)
 })
-const entryJson = struct({ kind: choice(['file', 'directory', 'symlink', 'end']), path: text, target: text })
+const nanoseconds = codec((value, at) => {
+  if (!/^-?\d{1,27}$/.test(asText(value, at))) throw new DecodeError(`${at} must be a whole number in a string`)
+  return BigInt(asText(value, at))
+})
+const entryJson = struct({
+  kind: choice(['file', 'directory', 'symlink', 'end']),
+  path: text,
+  target: text,
+  mode: optional(integer),
+  mtimeNs: optional(nanoseconds)
+})
 
 async function* entriesOf (next: () => Promise<PublishPart>): AsyncGenerator<AddEntry> {
   let part = await next()
@@ -34,10 +55,10 @@ async function* entriesOf (next: () => Promise<PublishPart>): AsyncGenerator<Add
     for (; part.json === ''; part = await next()) yield part.data
   }
   for (;;) {
-    const { kind, path, target } = entryJson.decode(parseJson(part.json), 'entry')
+    const { kind, target, ...entry } = entryJson.decode(parseJson(part.json), 'entry')
     if (kind === 'end') return
     part = await next()
-    yield kind === 'file' ? { kind, path, content: content() } : { kind, path, target }
+    yield kind === 'file' ? { ...entry, kind, content: content() } : { ...entry, kind, target }
   }
 }
 

@@ -17,7 +17,14 @@ export async function* publishParts (
 ): AsyncGenerator<PublishPart> {
   yield described({ name, source: { ...source, entries: undefined }, options: { ...options, signal: undefined } })
   for await (const entry of source.kind === 'path' ? [] : source.entries) {
-    yield described({ kind: entry.kind, path: entry.path, ...entry.kind === 'symlink' && { target: entry.target } })
+    const { kind, path, mode, mtimeNs } = entry
+    yield described({
+      kind,
+      path,
+      mode,
+      mtimeNs: mtimeNs?.toString(),
+      ...kind === 'symlink' && { target: entry.target }
+    })
     for await (const chunk of entry.kind === 'file' ? entry.content : []) {
       for (let at = 0; at < chunk.length; at += maxData) yield { json: '', data: chunk.slice(at, at + maxData) }
     }

@@ -2,8 +2,8 @@ import type { CID } from 'multiformats/cid'
 import { expect, it } from 'vitest'
 import { FolderEdit } from '../../src/adder/folder-edit.ts'
 import { SharedContentCheck } from '../../src/cluster/editing/names/shared-content.ts'
-import { importFolder } from '../../src/cluster/editing/names/sources.ts'
 import { dagSize } from '../../src/ipfs/dag/dag-size.ts'
+import { importFolder } from '../../src/names/import-content.ts'
 import { RandomSource } from '../chaos/simulation/scenario.ts'
 import { each } from '../contract/ipfs-connector.ts'
 import { added, entriesOf, type Files } from './versions.ts'
@@ -20,7 +20,7 @@ async function edited (before: Files, files: Files, remove: readonly string[] = 
   const folder = new FolderEdit(await stored(before))
   for (const path of remove) await folder.remove(path)
   let written = 0
-  const { cid } = await importFolder(folder, each(entriesOf(files)), () => void written++)
+  const { cid } = await importFolder(folder, each(entriesOf(files)), () => void written++, {})
   return [cid.toString(), written]
 }
 

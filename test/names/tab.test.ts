@@ -42,6 +42,13 @@ async function setUp (serverOptions: readonly MemberOptions[] = [{}], tabOptions
   return { cluster, servers, tab, peer, names, transport, restartApi, run: cluster.run.bind(cluster) }
 }
 
+it('forwards the modes and times of a publish', async () => {
+  const { names, servers: [{ peer }], run } = await setUp()
+  const file = { kind: 'file', path: 'run', content: new Blob(['a']), mode: 0o750, mtimeNs: -1_500_000_000n } as const
+  const { version } = await run(names.publish('folder', [file], { preserveMode: true, preserveMtime: true }))
+  expect(await peer.content(`/ipfs/${version.content}/run`)).toMatchObject({ mode: 0o750, mtime: -1.5 })
+})
+
 it('publishes every form of content through the server with the lowest ID', async () => {
   const { names, servers, run } = await setUp([{}, {}])
   const large = 'x'.repeat(600_000)

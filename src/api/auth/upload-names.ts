@@ -47,7 +47,7 @@ export function uploadNames (names: Names, grant: Grant): Names {
     unshare: async (name, options) => await names.unshare(own(name), options),
     publish: async (given, source, options = {}) => {
       const name = own(given)
-      const { signal, share, replaces, request, attempt, refuseShrink, size } = options
+      const { signal, share, replaces, request, attempt, refuseShrink, size, preserveMode, preserveMtime } = options
       // A name is not a path, but an application may use it as one, and would then leave the prefix.
       if (name.split(/[/\\]/).some((part) => /^\.{0,2}$/.test(part))) {
         throw badRequest('no part of the name between slashes may be empty, "." or ".."')
@@ -68,6 +68,8 @@ export function uploadNames (names: Names, grant: Grant): Names {
           attempt,
           refuseShrink,
           size,
+          preserveMode,
+          preserveMtime,
           keep: 1,
           // No other token can have this owner, so the pin does not count against the pin limit of a namesake.
           metadata: { [ownerKey]: prefix.slice(0, -1) },

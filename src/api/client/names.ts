@@ -76,6 +76,8 @@ export function nameCalls (client: JsonClient): NameCalls {
         name: parseName(name),
         'keep-for': options.keepFor,
         'refuse-shrink': options.refuseShrink,
+        'preserve-mode': options.preserveMode,
+        'preserve-mtime': options.preserveMtime,
         'max-size': options.maxSize,
         'replication-min': options.replicationFactorMin,
         'replication-max': options.replicationFactorMax

@@ -46,6 +46,8 @@ export const namesApi = define({
       request: optional(text).about('a random ID that makes a retry harmless'),
       attempt: optional(whole()).about('counts the attempts of one `request`, from 1. Such requests take turns'),
       'refuse-shrink': flag.about('refuse content that is smaller than half of the current version'),
+      'preserve-mode': flag.about('store the modes of the uploaded entries'),
+      'preserve-mtime': flag.about('store the modification times of the uploaded entries'),
       'replication-min': factor.about('the minimum number of replicas'),
       'replication-max': factor.about('the maximum number of replicas')
     },

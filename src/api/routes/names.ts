@@ -65,6 +65,8 @@ const publishRoute = (namesOf: NamesOf): RestRoute =>
         request: input.request,
         attempt: input.attempt,
         refuseShrink: input['refuse-shrink'],
+        preserveMode: input['preserve-mode'],
+        preserveMtime: input['preserve-mtime'],
         maxSize: input['max-size'],
         // A known size lets the quota refuse an upload before it uses up the owner's daily limit.
         size: input.size ?? (isUploadToken(grant) ? Number(request.headers.get('content-length')) : undefined),

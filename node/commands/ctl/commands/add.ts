@@ -5,10 +5,10 @@ import { storesAttributes } from '../../../../src/adder/attributes.ts'
 import type { AddRequest } from '../../../../src/api/client/query.ts'
 import { hasOwnPin } from '../../../../src/api/client/wait.ts'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
+import { plural } from '../../../../src/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/encoding/go/json.ts'
 import { asText } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
-import { listText } from '../../../../src/format-list.ts'
 import { keptExpiryNote } from '../../../../src/pin/kept-options.ts'
 import { namesTogether } from '../../../../src/pin/names.ts'
 import { isShared } from '../../../../src/pin/sharing.ts'
@@ -17,8 +17,8 @@ import { command, integer, repeated, text, toggle, UsageError } from '../command
 import { sameNameNote } from '../names/resolve.ts'
 import { prettyJson } from '../output.ts'
 import { duration, pinFlags, pinRequest } from '../pin-options.ts'
-import { isInteractive, progressBar } from '../progress.ts'
-import { exclusionsOf, filterFlags, Skipped } from '../upload/filter.ts'
+import { uploadBar } from '../progress.ts'
+import { LocalWalk, walkFlags } from '../upload/local-walk.ts'
 import { olderText, releaseOf, requireAttributes } from '../upload/release.ts'
 import { entriesOf, isUrl, sizeOf, sourcesOf } from '../upload/upload.ts'
 import { waitUntil } from '../wait.ts'
@@ -43,13 +43,13 @@ const flags = {
   wrapWithDirectory: toggle('wrap the content in a directory to preserve its name; implied with several paths', 'w'),
   format: text('unixfs|car', 'build a UnixFS DAG, or import a CAR file unchanged (default: unixfs)'),
   layout: text('balanced|trickle', 'DAG layout of files (default: balanced)'),
-  ...filterFlags,
+  hidden: toggle('include directory entries whose names start with a dot', 'H'),
+  ...walkFlags,
+  skipUnreadable: toggle('report and skip entries that cannot be read, instead of failing'),
   encryptTo: repeated(
     'age1…',
     'encrypt each file to this age public key; can be repeated. Names and sizes stay visible'
   ),
-  preserveMode: toggle('store permissions, which `get` restores; changes the CIDs'),
-  preserveMtime: toggle('store modification times, which `get` restores; changes the CIDs'),
   chunker: text('chunker', 'size-<bytes>, rabin-<min>-<avg>-<max> or buzhash (default: size-262144)', 's'),
   rawLeaves: toggle('use raw blocks for leaf nodes'),
   cidVersion: integer('CID version; 1 implies --raw-leaves'),
@@ -126,9 +126,12 @@ function alreadyStored ({ cid, name, keptExpiry }: ExistingPin, newName: string)
   }`
 }
 
-/** Maximum number of paths listed in an error message. */
-const maxListed = 20
-const listed = (texts: readonly string[]): string => listText(texts.slice(0, maxListed), texts.length)
+function hiddenNote ({ hidden }: LocalWalk): string {
+  const folders = [...hidden.values()].filter(({ kind }) => kind === 'directory').length
+  const counts = [[hidden.size - folders, 'hidden file'], [folders, 'hidden folder']] as const
+  const texts = counts.flatMap(([count, noun]) => count === 0 ? [] : plural(count, noun))
+  return texts.length === 0 ? '' : `skipped ${texts.join(' and ')}. Use -H to include hidden files\n`
+}
 
 async function printOne (added: JsonObject, given: AddFlags, out: CommandContext<typeof flags>['out']): Promise<void> {
   const cid = asText(added['cid'], 'cid')
@@ -144,7 +147,7 @@ export const add = command({
     `Adds files and directories, and pins them. Blocks are sent to all allocated peers as they are read, so the content is
 replicated when the command returns.
 
-A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin.
+A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin. Below a directory, the folders of peers, stores and backups are skipped.
 
 Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` program leaves it unnamed, as in Go.
 
@@ -168,12 +171,12 @@ them. It never shortens the file's life: without --expire-in, the file no longer
       ? undefined
       : await (await import('../encryption.ts')).encryptionTo(given.encryptTo)
     const isPinswarm = context.program === 'pinswarm'
-    const sources = await sourcesOf(args, given.name === '' ? 'stdin' : given.name, given)
+    const walk = await LocalWalk.of(given, { includesHidden: () => given.hidden, skipUnreadable: given.skipUnreadable })
+    const sources = await sourcesOf(args, { stdinName: given.name || 'stdin', recursive: given.recursive, walk })
     // `ipfs-cluster-ctl` leaves the pin without a name, as the Go program does.
     const named = isPinswarm ? sources.filter(({ path }) => path !== '-') : []
     const pinName = given.name === '' ? namesTogether(named.map((source) => source.name.toWellFormed())) : given.name
-    const walk = { ...given, isExcluded: await exclusionsOf(given) }
-    const size = await sizeOf(sources, walk, encryption?.sizeOf)
+    const size = await sizeOf(sources, encryption?.sizeOf)
     const existing = new Map<string, ExistingPin>()
     const onExisting = (pin: ExistingPin): void => {
       existing.set(pin.cid, pin)
@@ -194,19 +197,15 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     const adapted = await forPeer(
       context,
       { ...request, ...keep, name: pinName, size, onExisting },
-      size === undefined ? undefined : entriesOf(sources, walk, signal, () => {})
+      size === undefined ? undefined : entriesOf(sources, signal, { isUpload: false })
     )
-    const bar = isInteractive() && !given.quiet && !given.quieter ? progressBar(size, err) : undefined
+    const bar = uploadBar(size, err, given.quiet || given.quieter)
     // The peer reports an entry when it has hashed it. Only the end of the response shows that it is stored.
     const isStreamed = out.encoding === 'json' && !given.noStream
-    const modified: string[] = []
     const added: JsonObject[] = []
     const roots = new Map<string, string>()
     let last: JsonObject | undefined
-    const skipped = new Skipped()
-    const entries = entriesOf(sources, { ...walk, ...skipped.listeners }, signal, (path, what) => {
-      modified.push(`${path.toWellFormed()} was ${what}`)
-    })
+    const entries = entriesOf(sources, signal)
     for await (
       const one of client.add(encryption?.encrypt(entries) ?? entries, { ...adapted, signal, onUpload: bar?.update })
     ) {
@@ -227,9 +226,9 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     else if (given.noStream && out.encoding === 'json') await out.text(prettyJson(added))
     else for (const one of added) await printOne(one, given, out)
     const notes = isPinswarm
-      ? [...Array.from(existing.values(), (pin) => alreadyStored(pin, given.name)), skipped.hiddenText]
+      ? [...Array.from(existing.values(), (pin) => alreadyStored(pin, given.name)), hiddenNote(walk)]
       : []
-    err([...notes, skipped.unreadableText].join(''))
+    err([...notes, walk.warnings()].join(''))
     if (out.isPlain && existing.size === 0 && sources.length === 1) {
       // The note is optional: a token may lack the scope to list pins.
       err(await sameNameNote(context, pinName, asText(last['cid'], 'cid')).catch(() => ''))
@@ -242,8 +241,6 @@ them. It never shortens the file's life: without --expire-in, the file no longer
         await waitUntil(context, cid, 'pinned', Math.max(0, given.replicationMin), given.waitTimeout)
       }
     }
-    if (modified.length > 0) {
-      throw new Error(`the added content may be inconsistent: ${listed(modified)} while being read`)
-    }
+    walk.requireUnmodified('the added content')
   }
 })

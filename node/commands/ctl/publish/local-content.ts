@@ -1,80 +1,49 @@
-/** Reads the file or folder that `publish` was given, and leaves out the entries that a version must not have. */
+/** The file or folder that `publish` was given, as the entries of a version. */
 import { realpath } from 'node:fs/promises'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { nameOfBytes } from '../../../../src/encoding/file-names.ts'
 import { UsageError } from '../command.ts'
-import {
-  entriesAt,
-  fileError,
-  type OnModified,
-  statOf,
-  type Totals,
-  totalsAt,
-  type WalkOptions
-} from '../upload/files.ts'
-
-export interface ContentFilter extends Pick<WalkOptions, 'isExcluded'> {
-  /** The names of the only dotfiles and dot folders to include. @default all of them */
-  readonly allowedHidden?: readonly string[] | undefined
-}
-
-/** The paths to read, with all of their parents. They are relative to the folder, and have no final slash. */
-export type Selection = ReadonlySet<string>
+import { fileError, type Found, statOf, type Totals } from '../upload/files.ts'
+import type { LocalSource, LocalWalk, ReadOptions } from '../upload/local-walk.ts'
 
 export class LocalContent {
   readonly kind: 'folder' | 'file'
-  /** The dotfiles and dot folders that were left out so far. */
-  readonly skippedHidden = new Set<string>()
-  /** The sockets, FIFOs and devices that were left out so far. */
-  readonly skippedSpecial = new Set<string>()
-  readonly #path: string
-  readonly #filter: ContentFilter
+  readonly #source: LocalSource
+  readonly #hasAttributes: boolean
 
   /** Follows a symbolic link at `given`, such as `current` in a folder of releases. Links below it are stored as links. */
-  static async open (given: string, filter: ContentFilter): Promise<LocalContent> {
+  static async open (given: string, walk: LocalWalk): Promise<LocalContent> {
     const path = await realpath(given, 'buffer').catch((cause: unknown) => {
       throw fileError('open', given, cause)
     })
-    return new LocalContent(nameOfBytes(path), filter)
+    return new LocalContent(nameOfBytes(path), given, walk)
   }
 
-  private constructor (path: string, filter: ContentFilter) {
+  private constructor (path: string, given: string, walk: LocalWalk) {
     const stats = statOf(path)
     if (!stats.isDirectory() && !stats.isFile()) {
       throw new UsageError(`${path.toWellFormed()} is neither a file nor a folder`)
     }
     this.kind = stats.isDirectory() ? 'folder' : 'file'
-    this.#path = path
-    this.#filter = filter
+    this.#source = walk.open(path, given)
+    this.#hasAttributes = walk.hasAttributes
   }
 
-  async totals (selection?: Selection): Promise<Totals> {
-    return await totalsAt(this.#path, this.#walkOptions(selection))
+  paths (): AsyncIterable<Found> {
+    return this.#source.paths()
+  }
+
+  async totals (options?: ReadOptions): Promise<Totals> {
+    return await this.#source.totals(options)
   }
 
   /** Yields the file itself, or everything below the folder. */
-  async *entries (selection?: Selection, onModified: OnModified = () => {}): AsyncGenerator<UploadEntry> {
-    for await (const entry of entriesAt(this.#path, '', this.#walkOptions(selection), onModified)) {
-      if (this.kind === 'file') yield entry
+  async *entries (options: ReadOptions = {}): AsyncGenerator<UploadEntry> {
+    // The entry of the folder itself only sets its attributes, or clears them in an edit.
+    const hasRoot = this.kind === 'file' || (options.selection?.has('') ?? this.#hasAttributes)
+    for await (const entry of this.#source.entries('', options)) {
       // Below a root without a name, each path starts with a slash.
-      else if (entry.path !== '') yield { ...entry, path: entry.path.slice(1) }
-    }
-  }
-
-  #walkOptions (selection: Selection | undefined): WalkOptions {
-    const { isExcluded, allowedHidden } = this.#filter
-    return {
-      recursive: true,
-      hidden: true,
-      onSpecial: (path) => void this.skippedSpecial.add(path),
-      isExcluded: (listed) => {
-        const path = listed.replace(/\/$/, '')
-        if (selection?.has(path) === false || isExcluded?.(listed) === true) return true
-        const name = path.slice(path.lastIndexOf('/') + 1)
-        const isHidden = name.startsWith('.') && allowedHidden?.includes(name) === false
-        if (isHidden) this.skippedHidden.add(listed)
-        return isHidden
-      }
+      if (entry.path !== '' || hasRoot) yield { ...entry, path: entry.path.slice(1) }
     }
   }
 }

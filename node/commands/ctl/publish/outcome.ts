@@ -5,23 +5,30 @@ import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
 import { plural } from '../../../../src/encoding/counts.ts'
 import { asInteger } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
+import { type ChangeCounts, countsText } from '../../../../src/names/changes.ts'
 import type { NameState, PublishResult } from '../../../../src/names/names.ts'
 import { versionId } from '../../../../src/names/version-ids.ts'
 import { formatBytes } from '../../../../src/overview/format.ts'
-import type { CtlContext } from '../command.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { addressOf } from '../names/address.ts'
+import type { PublishContext } from '../names/requests.ts'
 import type { Totals } from '../upload/files.ts'
 import { waitUntil } from '../wait.ts'
 import type { VersionFlags } from './flags.ts'
 
+export interface Outcome extends PublishResult {
+  readonly uploaded?: Totals
+  /** Omitted if the earlier version cannot be read. */
+  readonly changes?: ChangeCounts | undefined
+}
+
 /** Prints the result, and then waits for the copies if the flags ask for it. `before` is the earlier state, if known. */
 export async function reportVersion (
-  context: CtlContext & { readonly flags: VersionFlags },
-  { version, changed, uploaded = { files: 0, bytes: 0 } }: PublishResult & { readonly uploaded?: Totals },
+  context: PublishContext & { readonly flags: VersionFlags },
+  { version, changed, uploaded = { files: 0, bytes: 0 }, changes }: Outcome,
   before: NameState | undefined
 ): Promise<void> {
-  const { client, flags, out, signal } = context
+  const { client, flags, out, err, signal, isQuiet = false } = context
   const { name, size, cid } = version
   // The version exists by now, so a failure to find its address must not fail the command.
   const address = version.shared
@@ -35,9 +42,16 @@ export async function reportVersion (
     ...address?.url === undefined ? [] : [address.url]
   ]
   await out.value(
-    { version: versionJson.encode(version), changed, uploaded: { ...uploaded }, url: address?.url ?? null },
-    () => lines.map((line) => `${printable(line)}\n`).join('')
+    {
+      version: versionJson.encode(version),
+      changed,
+      uploaded: { ...uploaded },
+      url: address?.url ?? null,
+      changes: changes && { ...changes }
+    },
+    () => (isQuiet ? [version.content] : lines).map((line) => `${printable(line)}\n`).join('')
   )
+  if (changes !== undefined && out.encoding === 'text' && !isQuiet) err(`${countsText(changes)}\n`)
   const conflicts = before?.conflicts.map((each) => versionId(each, before.versions)) ?? []
   const replaced = `This replaces ${plural(conflicts.length, 'conflicting version')}, to which retention now applies`
   if (conflicts.length > 0) printNotes(context, [`${replaced}: ${conflicts.join(', ')}`])

@@ -1,38 +1,48 @@
 /** `pinswarm publish`. */
 import { existsSync } from 'node:fs'
+import { storesAttributes } from '../../../../src/adder/attributes.ts'
+import { errorText } from '../../../../src/component.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
-import { listText } from '../../../../src/format-list.ts'
+import { shortList } from '../../../../src/format-list.ts'
 import { readSize } from '../../../../src/input/size.ts'
-import type { NameState } from '../../../../src/names/names.ts'
+import { type ChangeCounts, countChanges } from '../../../../src/names/changes.ts'
+import type { NameState, NameVersion } from '../../../../src/names/names.ts'
 import { parseName, sitePrefix } from '../../../../src/names/syntax.ts'
 import { command, type CommandContext, optional, toggle, UsageError } from '../command.ts'
+import { printNotes } from '../commands/share/targets.ts'
 import { parseTarget } from '../ids.ts'
-import { explainUnsupported, findName, sendVersion } from '../names/requests.ts'
+import { explainUnsupported, findName, type PublishContext, sendVersion } from '../names/requests.ts'
 import { isName } from '../names/resolve.ts'
 import { isForbidden } from '../names/upload-token.ts'
-import type { OnModified } from '../upload/files.ts'
-import { exclusionsOf, filterFlags } from '../upload/filter.ts'
+import { LocalWalk, walkFlags } from '../upload/local-walk.ts'
+import { releaseOf, requireAttributes } from '../upload/release.ts'
+import { previewLocal, previewPath } from './dry-run.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
 import { LocalContent } from './local-content.ts'
 import { reportVersion } from './outcome.ts'
+import { isSite, requireShareable, siteNotes, storedSiteNotes } from './site-checks.ts'
 import { uploadVersion } from './upload-version.ts'
+import { changesOfVersions, treeOf } from './versions.ts'
 
 const publishFlags = {
   name: optional('name', 'the name to publish to', 'n'),
   site: optional('host', 'publish a website; short for `--name site:HOST --share`'),
   ...versionFlags,
-  exclude: filterFlags.exclude,
-  ignoreFile: filterFlags.ignoreFile,
+  dryRun: toggle('list what would be added, changed and removed, and publish nothing'),
+  quiet: toggle('print only the CID of the content, and warnings', 'q'),
+  ...walkFlags,
   allowShrink: toggle('accept an empty folder, or less than half the size of the current version'),
   full: toggle('upload everything, without comparing it with the current version'),
   maxSize: optional('size', 'the most to fetch for a CID or path, such as 500MB; required for /ipns/')
 } as const
-type Context = CommandContext<typeof publishFlags>
+type Context = CommandContext<typeof publishFlags> & PublishContext
 
-/** The most paths that a message lists. */
-const maxListed = 20
-const listed = (paths: ReadonlySet<string>): string =>
-  printable(listText([...paths].sort().slice(0, maxListed), paths.size).toWellFormed())
+/** The state of a name before the publish. */
+interface Before {
+  readonly state: NameState | undefined
+  /** False for a token that may publish, but cannot read the content of versions. */
+  readonly isReadable: boolean
+}
 
 function nameOf ({ flags: { name, site } }: Context): string {
   if ((name === undefined) === (site === undefined)) {
@@ -41,24 +51,45 @@ function nameOf ({ flags: { name, site } }: Context): string {
   return parseName(name ?? `${sitePrefix}${site}`)
 }
 
-const waitNeedsRead = '--wait needs a token with the scope read'
-
 /** Detects an upload token, which can read its names but cannot compare or edit their content. */
 const isUploadOnly = async ({ client, signal }: Context, name: string): Promise<boolean> =>
   name.startsWith('users/') && await client.version({ signal }).then(() => false, isForbidden)
 
-/** Returns undefined for a new name, and for a token that may publish but not read. */
-const readableState = async (context: Context, name: string): Promise<NameState | undefined> =>
-  await findName(context, name).catch((cause: unknown) => {
-    if (!isForbidden(cause)) throw cause
-    if (context.flags.wait) throw new UsageError(waitNeedsRead, { cause })
+async function readBefore (context: Context, name: string): Promise<Before> {
+  const { flags: { wait, dryRun }, err } = context
+  const before = await findName(context, name).then(
+    async (state) => ({ state, isReadable: !await isUploadOnly(context, name) }),
+    (error: unknown) => {
+      if (!isForbidden(error)) throw error
+      return { state: undefined, isReadable: false }
+    }
+  )
+  if (!before.isReadable && wait) throw new UsageError('--wait needs a token with the scope read')
+  if (!before.isReadable && dryRun) {
+    err('This token cannot read the current version, so all files are listed as added.\n')
+  }
+  return before
+}
+
+/** Compares the stored versions. The new one exists by now, so a failure must not fail the command. */
+async function countStored (
+  context: Context,
+  { state, isReadable }: Before,
+  version: NameVersion
+): Promise<ChangeCounts | undefined> {
+  if (!isReadable) return undefined
+  return await countChanges(changesOfVersions(context, state?.current, version)).catch((error: unknown) => {
+    context.err(`The changes could not be counted: ${printable(errorText(error))}\n`)
     return undefined
   })
+}
 
 async function publishPath (context: Context, name: string, path: string): Promise<void> {
   const { flags } = context
-  if (flags.exclude.length + flags.ignoreFile.length > 0) {
-    throw new UsageError('--exclude and --ignore-file apply only to a folder on this computer')
+  if (flags.exclude.length + flags.ignoreFile.length > 0 || storesAttributes(flags)) {
+    throw new UsageError(
+      '--exclude, --ignore-file, --preserve-mode and --preserve-mtime apply only to a folder on this computer'
+    )
   }
   if (path.startsWith('/ipns/') && flags.maxSize === undefined) {
     throw new UsageError('the size of an /ipns/ path is unknown. Give a limit, as in: --max-size 500MB')
@@ -67,49 +98,66 @@ async function publishPath (context: Context, name: string, path: string): Promi
   if (flags.maxSize !== undefined && maxSize === undefined) {
     throw new UsageError('--max-size must be a size, such as 500MB')
   }
-  const state = await readableState(context, name)
-  const options = { ...publishOptionsOf(flags, state), maxSize }
-  await reportVersion(context, await sendVersion(context, name, () => ({ kind: 'path', path }), options), state)
+  const before = await readBefore(context, name)
+  const options = { ...publishOptionsOf(flags, before.state), maxSize }
+  if (flags.dryRun) return await previewPath(context, { name, path, options }, before.state)
+  const result = await sendVersion(context, name, () => ({ kind: 'path', path }), options)
+  const changes = await countStored(context, before, result.version)
+  if (isSite(name) && changes !== undefined) printNotes(context, await storedSiteNotes(treeOf(context, result.version)))
+  await reportVersion(context, { ...result, changes }, before.state)
 }
 
-async function publishLocal (context: Context, name: string, path: string): Promise<void> {
+/** Walks the source, and reports what the version leaves out or will not serve. */
+async function inspect (context: Context, name: string, path: string, state: NameState | undefined) {
   const { flags, err } = context
-  if (flags.maxSize !== undefined) {
-    throw new UsageError('--max-size applies only to a CID, an /ipfs/ path or an /ipns/ path')
-  }
-  const state = await readableState(context, name)
-  const uploadOnly = await isUploadOnly(context, name)
-  if (uploadOnly && flags.wait) throw new UsageError(waitNeedsRead)
-  const content = await LocalContent.open(path, {
-    isExcluded: await exclusionsOf(flags),
-    allowedHidden: flags.share ? allowedHidden(flags, state) : undefined
+  const allowed = allowedHidden(flags, state)
+  const walk = await LocalWalk.of(flags, {
+    includesHidden: (each) => !flags.share || allowed.includes(each),
+    skipsSpecial: true
   })
+  const content = await LocalContent.open(path, walk)
   const totals = await content.totals()
-  const { skippedHidden, skippedSpecial } = content
-  if (skippedHidden.size > 0) {
-    err(`Skipped hidden files: ${listed(skippedHidden)}\nTo make one public, use --allow-hidden NAME.\n`)
+  const hidden = Array.from(
+    walk.hidden.values(),
+    ({ relative, kind }) => kind === 'directory' ? `${relative}/` : relative
+  )
+  if (hidden.length > 0) {
+    err(`Skipped hidden files: ${printable(shortList(hidden))}\nTo make one public, use --allow-hidden NAME.\n`)
   }
-  if (skippedSpecial.size > 0) err(`warning: skipped sockets, FIFOs and devices: ${listed(skippedSpecial)}\n`)
+  err(walk.warnings())
   if (totals.files === 0 && !flags.allowShrink) {
     throw new UsageError(
       `${path} has no files to publish. Check that it is complete and mounted, or use --allow-shrink`
     )
   }
-  if (name.startsWith(sitePrefix) && (await content.totals(new Set(['index.html']))).files === 0) {
-    err(`warning: ${printable(path)} has no index.html, so the site's home page lists all of its files\n`)
+  if (isSite(name)) printNotes(context, await siteNotes(content))
+  if (flags.share) await requireShareable(name, content)
+  return { walk, content, totals }
+}
+
+async function publishLocal (context: Context, name: string, path: string): Promise<void> {
+  const { flags } = context
+  if (flags.maxSize !== undefined) {
+    throw new UsageError('--max-size applies only to a CID, an /ipfs/ path or an /ipns/ path')
   }
-  const modified = new Set<string>()
-  const onModified: OnModified = (file, what) => void modified.add(`${file} was ${what}`)
-  const options = { ...publishOptionsOf(flags, state), refuseShrink: !flags.allowShrink }
-  const upload = { name, content, totals, options, onModified }
-  await reportVersion(
-    context,
-    await uploadVersion(context, upload, flags.full || uploadOnly ? undefined : state).catch(explainUnsupported),
-    state
-  )
-  if (modified.size > 0) {
-    throw new Error(`the version may be inconsistent: ${listed(modified)} while being read. Publish it again`)
+  const before = await readBefore(context, name)
+  if (storesAttributes(flags)) requireAttributes(context, await releaseOf(context), ['older', '0.4.0'])
+  const { walk, content, totals } = await inspect(context, name, path, before.state)
+  const options = {
+    ...publishOptionsOf(flags, before.state),
+    refuseShrink: !flags.allowShrink,
+    preserveMode: flags.preserveMode || undefined,
+    preserveMtime: flags.preserveMtime || undefined
   }
+  const upload = { name, content, totals, options }
+  if (flags.dryRun) return await previewLocal(context, upload, before.state, before.isReadable)
+  const result = await uploadVersion(context, upload, flags.full || !before.isReadable ? undefined : before.state)
+    .catch(explainUnsupported)
+  const isNew = before.isReadable && before.state === undefined
+  const changes = result.changes
+    ?? (isNew ? { added: totals.files, changed: 0, removed: 0 } : await countStored(context, before, result.version))
+  await reportVersion(context, { ...result, changes }, before.state)
+  walk.requireUnmodified('the version', 'Publish it again')
 }
 
 export const publish = command({
@@ -118,20 +166,27 @@ export const publish = command({
   description:
     `Stores content as the new version of a name. The name stays the same when the content changes, and its last 10 versions are kept. Only changed files are uploaded, and unchanged content creates no version.
 
-A private version includes all dotfiles. With --share or --site, they are skipped, except for .well-known and those of --allow-hidden. Modes and times are not stored.
+A private version includes all dotfiles. With --share or --site, they are skipped, except for .well-known and those of --allow-hidden. The folders of peers, stores and backups are always skipped.
 
-Later versions inherit --keep, --keep-for, --copies and --allow-hidden, but never --share. A CID must be in the cluster. Only an /ipns/ path is fetched from the public network.`,
+--exclude takes a path as your shell completes it, or a gitignore pattern. Check the result with --dry-run.
+
+Later versions inherit --keep, --keep-for, --copies and --allow-hidden, but no other flag. A CID must be in the cluster. Only an /ipns/ path is fetched from the public network.`,
   examples: [
     ['publish ./photos --name photos', 'store a version of a folder'],
     ['publish ./work --name work --keep-for 90d', 'keep every version for 90 days'],
     ['publish ./docs --name docs --share', 'print a link that follows the content'],
-    ['publish ./dist --site blog.example.com', 'deploy a website']
+    ['publish ./dist --site blog.example.com', 'deploy a website'],
+    ['publish ./dist --site blog.example.com --exclude dist/drafts --dry-run', 'see what a deployment would change']
   ],
   notes: 'To use a token, set CLUSTER_CREDENTIALS to it.',
   flags: publishFlags,
   run: async (given) => {
     const { args: [source = ''], flags } = given
-    const context = { ...given, flags: { ...flags, share: flags.share || flags.site !== undefined } }
+    const context = {
+      ...given,
+      isQuiet: flags.quiet,
+      flags: { ...flags, share: flags.share || flags.site !== undefined }
+    }
     const name = nameOf(context)
     if (source === '') throw new UsageError('the path is empty. To publish the current folder, use "."')
     const isLocal = existsSync(source) || (isName(source) && !/^\/ip[fn]s\//.test(source))

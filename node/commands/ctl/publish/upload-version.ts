@@ -1,18 +1,18 @@
 /** Publishes local content: only its differences from the current version if that is possible, and otherwise all of it. */
 import { CID } from 'multiformats/cid'
 import { ApiError } from '../../../../src/api/errors.ts'
+import { toArray } from '../../../../src/async/to-array.ts'
 import { errorText } from '../../../../src/component.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import { type ErrorCode, errorCodeOf } from '../../../../src/error-codes.ts'
+import { type ChangeCounts, countChanges } from '../../../../src/names/changes.ts'
 import { headsOf } from '../../../../src/names/history.ts'
 import type { NameState, PublishOptions, PublishResult } from '../../../../src/names/names.ts'
-import { remoteCluster } from '../backup/remote-cluster.ts'
-import type { CtlContext } from '../command.ts'
-import { findName, sendVersion } from '../names/requests.ts'
-import { isInteractive, progressBar } from '../progress.ts'
-import type { OnModified, Totals } from '../upload/files.ts'
-import { differencesFrom, hashContent, type HashedContent } from './compare.ts'
+import { findName, type PublishContext, sendVersion } from '../names/requests.ts'
+import type { Totals } from '../upload/files.ts'
+import { changesFrom, editOf, hashContent, type HashedContent } from './compare.ts'
 import type { LocalContent } from './local-content.ts'
+import { blocksBelow } from './versions.ts'
 
 export interface Upload {
   readonly name: string
@@ -20,15 +20,14 @@ export interface Upload {
   /** The totals of all of the content. */
   readonly totals: Totals
   readonly options: PublishOptions
-  readonly onModified: OnModified
 }
 
 export interface UploadResult extends PublishResult {
   readonly uploaded: Totals
+  /** Set if the content was compared with the version that it replaces. */
+  readonly changes?: ChangeCounts
 }
 
-/** How long the peer searches for a block of the current version, in ms. */
-const blockTimeout = 20_000
 /** How often to compare with a name that others keep changing. */
 const maxComparisons = 3
 /** The codes with which a server fails to read a block. The errors of a block store have none. */
@@ -36,20 +35,22 @@ const readFailures = new Set<ErrorCode | undefined>(['content_unavailable', 'no_
 
 /** Returns the result, or the reason why everything must be uploaded. */
 async function sendDifferences (
-  context: CtlContext,
-  { name, content, options, onModified }: Upload,
+  context: PublishContext,
+  { name, content, options }: Upload,
   hashed: HashedContent,
   state: NameState
 ): Promise<UploadResult | string> {
   const { current } = state
-  const remote = remoteCluster(context.client, context.signal, blockTimeout)
-  const download = async (cid: CID) => await remote.block(CID.parse(current.cid), cid)
-  const differences = await differencesFrom(CID.parse(current.content), hashed, download).catch(errorText)
+  const found = await toArray(
+    changesFrom(CID.parse(current.content), hashed, blocksBelow(context, CID.parse(current.cid)))
+  )
+    .catch(errorText)
   context.signal.throwIfAborted()
-  if (differences === undefined) return 'the current version is not a folder that can be edited'
-  if (typeof differences === 'string') return `the current version cannot be read (${differences})`
-  const { remove, upload } = differences
-  const uploaded = content.kind === 'file' ? { files: 0, bytes: 0 } : await content.totals(upload)
+  if (typeof found === 'string') return `the current version cannot be read (${found})`
+  const edit = editOf(found)
+  if (edit === undefined) return 'the current version is not a folder that can be edited'
+  const { remove, selection } = edit
+  const uploaded = content.kind === 'file' ? { files: 0, bytes: 0 } : await content.totals({ selection })
   try {
     // The request is sent even without differences, because the server then confirms that a holder has the content.
     const result = await sendVersion(
@@ -58,10 +59,10 @@ async function sendDifferences (
       () =>
         content.kind === 'file'
           ? { kind: 'path', path: current.content }
-          : { kind: 'edit', remove, entries: content.entries(upload, onModified) },
+          : { kind: 'edit', remove, entries: content.entries({ selection }) },
       { ...options, size: uploaded.bytes, replaces: headsOf(state).map(({ cid }) => cid) }
     )
-    return { ...result, uploaded }
+    return { ...result, uploaded, changes: await countChanges(found) }
   } catch (error) {
     const isUnreadable = error instanceof ApiError && error.code === 500 && readFailures.has(error.errorCode)
     if (!isUnreadable && errorCodeOf(error) !== 'edit_refused') throw error
@@ -70,11 +71,13 @@ async function sendDifferences (
 }
 
 /** Returns undefined if everything must be uploaded. */
-async function uploadChanges (context: CtlContext, upload: Upload, base: NameState): Promise<UploadResult | undefined> {
-  const { err, signal } = context
-  const bar = isInteractive() ? progressBar(upload.totals.bytes, err) : undefined
-  if (bar !== undefined) err('Comparing with the current version.\n')
-  const hashed = await hashContent(upload.content, signal, bar?.update).finally(bar?.clear)
+async function uploadChanges (
+  context: PublishContext,
+  upload: Upload,
+  base: NameState
+): Promise<UploadResult | undefined> {
+  const { err } = context
+  const hashed = await hashContent(context, upload.content, upload.options, upload.totals.bytes)
   let state: NameState | undefined = base
   for (let attempt = 1; state !== undefined && attempt <= maxComparisons; attempt++) {
     if (upload.content.kind === 'file' && hashed.root.cid.toString() !== state.current.content) break
@@ -93,10 +96,10 @@ async function uploadChanges (context: CtlContext, upload: Upload, base: NameSta
 }
 
 /** Publishes the content. Without `base`, uploads all of it. */
-export async function uploadVersion (context: CtlContext, upload: Upload, base?: NameState): Promise<UploadResult> {
-  const { name, content, totals, options, onModified } = upload
+export async function uploadVersion (context: PublishContext, upload: Upload, base?: NameState): Promise<UploadResult> {
+  const { name, content, totals, options } = upload
   const edited = base && await uploadChanges(context, upload, base)
   if (edited !== undefined) return edited
-  const openSource = () => ({ kind: content.kind, entries: content.entries(undefined, onModified) })
+  const openSource = () => ({ kind: content.kind, entries: content.entries() })
   return { ...await sendVersion(context, name, openSource, { ...options, size: totals.bytes }), uploaded: totals }
 }

@@ -13,7 +13,7 @@ import { keptOptions, laterExpiry } from '../../../../src/pin/kept-options.ts'
 import { pinFromJson } from '../../../../src/pin/pin-json.ts'
 import { defaultPinOptions } from '../../../../src/pin/pin.ts'
 import type { CtlContext } from '../command.ts'
-import { chunksOf } from './files.ts'
+import { streamedEntries } from './files.ts'
 
 /** Computes the CID that the peer will give to the upload. */
 async function rootOf (
@@ -27,9 +27,7 @@ async function rootOf (
   const content = request.format === 'car'
     ? new CarImport(false, discard, discard)
     : new UnixFsImport({ ...request, hash: request.hash || undefined, pin: defaultPinOptions }, discard, discard)
-  for await (const entry of entries) {
-    await content.add(entry.kind === 'file' ? { ...entry, content: chunksOf(entry.content) } : entry)
-  }
+  for await (const entry of streamedEntries(entries)) await content.add(entry)
   return (await content.finish())[0]
 }
 

@@ -14,28 +14,25 @@ import {
   readSync
 } from 'node:fs'
 import { readdir } from 'node:fs/promises'
-import type { EntryAttributes } from '../../../../src/adder/adder.ts'
+import type { AddEntry, EntryAttributes } from '../../../../src/adder/adder.ts'
 import { storesAttributes } from '../../../../src/adder/attributes.ts'
 import type { Content, UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { errorText } from '../../../../src/component.ts'
 import { bytesOfName, nameOfBytes } from '../../../../src/encoding/file-names.ts'
 import { codeOf } from '../../../system/files.ts'
 import { UsageError } from '../command.ts'
+import { type OwnFolder, ownFolderOf } from './own-folders.ts'
 
 export interface WalkOptions {
-  readonly recursive: boolean
-  /** Include dotfiles inside directories. */
-  readonly hidden: boolean
-  /** Receives paths relative to the added directory. Those of directories end with a slash. */
-  readonly isExcluded?: ((path: string) => boolean) | undefined
+  /** Decides on each entry below the source. The entries of a directory that is left out are not listed. */
+  readonly includes: (found: Found) => boolean
   /** Skip unreadable entries inside directories. Undefined if the command has no such flag. */
   readonly skipUnreadable?: boolean | undefined
   readonly preserveMode?: boolean | undefined
   readonly preserveMtime?: boolean | undefined
-  readonly onHidden?: ((isFolder: boolean) => void) | undefined
   readonly onUnreadable?: ((reason: string) => void) | undefined
-  /** If set, sockets, FIFOs and devices are skipped, and their relative paths are passed to it. */
-  readonly onSpecial?: ((path: string) => void) | undefined
+  /** Called for a folder that pinswarm or kubo writes. It is left out, unless it is the source itself. */
+  readonly onOwnFolder?: ((found: Found, folder: OwnFolder) => void) | undefined
 }
 
 /** Called for a file that was removed or modified during the upload. */
@@ -62,7 +59,7 @@ export function statOf (path: string): Stats {
   }
 }
 
-interface Found {
+export interface Found {
   readonly path: string
   /** The path below the added directory, or an empty string for the path that was named on the command line. */
   readonly relative: string
@@ -82,30 +79,40 @@ function skip ({ relative }: Found, cause: unknown, { skipUnreadable, onUnreadab
   onUnreadable?.(errorText(cause))
 }
 
-/** Lists a directory in reverse name order, because the caller pops entries from the end. */
-async function childrenOf (parent: Found, { hidden, isExcluded, onHidden, onSpecial }: WalkOptions): Promise<Found[]> {
-  const { path } = parent
-  const entries = await readdir(onDisk(path), { encoding: 'buffer', withFileTypes: true }).catch((cause: unknown) => {
-    throw fileError('open', path, cause)
-  })
-  const children: Found[] = []
-  for (const entry of entries) {
-    const [name, kind] = [nameOfBytes(entry.name), kindOf(entry)]
-    const relative = parent.relative === '' ? name : `${parent.relative}/${name}`
-    if (isExcluded?.(kind === 'directory' ? `${relative}/` : relative) === true) continue
-    if (!hidden && name.startsWith('.')) onHidden?.(kind === 'directory')
-    else if (kind === 'other' && onSpecial !== undefined) onSpecial(relative)
-    else children.push({ path: `${path}${path.endsWith('/') ? '' : '/'}${name}`, relative, kind })
-  }
-  return children.sort((a, b) => a.relative < b.relative ? 1 : -1)
+/**
+ * Lists a directory in reverse name order, because the caller pops entries from the end. Returns undefined if the
+ * directory is left out.
+ */
+async function childrenOf (parent: Found, { includes, onOwnFolder }: WalkOptions): Promise<Found[] | undefined> {
+  const entries = await readdir(onDisk(parent.path), { encoding: 'buffer', withFileTypes: true }).catch(
+    (cause: unknown) => {
+      throw fileError('open', parent.path, cause)
+    }
+  )
+  const pathOf = (name: string): string => `${parent.path}${parent.path.endsWith('/') ? '' : '/'}${name}`
+  const named = entries.map((entry) => ({ name: nameOfBytes(entry.name), kind: kindOf(entry) }))
+  const files = new Set(named.flatMap(({ name, kind }) => kind === 'file' ? name : []))
+  const own = await ownFolderOf(files, (name) => onDisk(pathOf(name)))
+  if (own !== undefined) onOwnFolder?.(parent, own)
+  if (own !== undefined && parent.relative !== '') return undefined
+  return named
+    .map(({ name, kind }) => ({
+      path: pathOf(name),
+      relative: parent.relative === '' ? name : `${parent.relative}/${name}`,
+      kind
+    }))
+    .filter(includes)
+    .sort((a, b) => a.relative < b.relative ? 1 : -1)
 }
 
 /** Walks the tree at `path`, yielding each directory before its contents. */
-async function* walk (path: string, options: WalkOptions): AsyncGenerator<Found> {
+export async function* walk (path: string, options: WalkOptions): AsyncGenerator<Found> {
   const pending: Found[] = [{ path, relative: '', kind: kindOf(statOf(path)) }]
   for (let found = pending.pop(); found !== undefined; found = pending.pop()) {
     try {
-      if (found.kind === 'directory') { for (const child of await childrenOf(found, options)) pending.push(child) }
+      const children = found.kind === 'directory' ? await childrenOf(found, options) : []
+      if (children === undefined) continue
+      for (const child of children) pending.push(child)
     } catch (error) {
       skip(found, error, options)
       continue
@@ -216,6 +223,13 @@ export async function* entriesAt (
 
 export async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
   yield* content instanceof Uint8Array ? [content] : content instanceof Blob ? content.stream() : content
+}
+
+/** Converts entries for an import in this process. */
+export async function* streamedEntries (entries: AsyncIterable<UploadEntry>): AsyncGenerator<AddEntry> {
+  for await (const entry of entries) {
+    yield entry.kind === 'file' ? { ...entry, content: chunksOf(entry.content) } : entry
+  }
 }
 
 export interface Totals {

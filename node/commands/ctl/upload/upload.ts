@@ -8,8 +8,8 @@ import { splitCredentials } from '../../../../src/encoding/basic-auth.ts'
 import { nameOfBytes } from '../../../../src/encoding/file-names.ts'
 import { proxiedFetch } from '../../../http/proxied-fetch.ts'
 import { UsageError } from '../command.ts'
-import type { OnModified, Totals, WalkOptions } from './files.ts'
-import { entriesAt, onDisk, statOf, totalsAt } from './files.ts'
+import { onDisk, statOf, type Totals } from './files.ts'
+import type { LocalSource, LocalWalk, ReadOptions } from './local-walk.ts'
 
 export const isUrl = (path: string): boolean => /^https?:\/\//i.test(path)
 
@@ -60,6 +60,14 @@ export interface Source {
   readonly name: string
   /** Identifies the file regardless of the path used to reach it. */
   readonly identity: string
+  /** Undefined for stdin and URLs. */
+  readonly local?: LocalSource
+}
+
+interface SourceOptions {
+  readonly stdinName: string
+  readonly recursive: boolean
+  readonly walk: LocalWalk
 }
 
 /** Formats a source for error messages, without URL credentials. */
@@ -73,12 +81,12 @@ async function digestOf (path: string): Promise<string> {
 
 async function isSame (one: Source, other: Source): Promise<boolean> {
   if (one.identity === other.identity) return true
-  if ([one, other].some(({ path }) => path === '-' || isUrl(path))) return false
+  if (one.local === undefined || other.local === undefined) return false
   const [a, b] = [statOf(one.path), statOf(other.path)]
   return a.isFile() && b.isFile() && a.size === b.size && await digestOf(one.path) === await digestOf(other.path)
 }
 
-function sourceOf (given: string, stdinName: string, { recursive }: WalkOptions): Source {
+function sourceOf (given: string, { stdinName, recursive, walk }: SourceOptions): Source {
   if (given === '-') return { path: given, name: stdinName, identity: given }
   if (isUrl(given)) return { path: given, name: nameOfUrl(given), identity: given }
   const path = recoverPath(given)
@@ -86,7 +94,7 @@ function sourceOf (given: string, stdinName: string, { recursive }: WalkOptions)
   if (stats.isDirectory() && !recursive) {
     throw new UsageError(`${given} is a directory, but Recursive option is not set`)
   }
-  return { path, name: basename(resolve(path)), identity: `${stats.dev} ${stats.ino}` }
+  return { path, name: basename(resolve(path)), identity: `${stats.dev} ${stats.ino}`, local: walk.open(path) }
 }
 
 /**
@@ -96,12 +104,11 @@ function sourceOf (given: string, stdinName: string, { recursive }: WalkOptions)
  */
 export async function sourcesOf (
   paths: readonly string[],
-  stdinName: string,
-  options: WalkOptions
+  options: SourceOptions
 ): Promise<readonly Source[]> {
   const sources = new Map<string, Source>()
   for (const path of paths) {
-    const source = sourceOf(path, stdinName, options)
+    const source = sourceOf(path, options)
     const other = sources.get(source.name)
     if (other === undefined) sources.set(source.name, source)
     else if (!await isSame(other, source)) {
@@ -118,25 +125,24 @@ export async function sourcesOf (
 /** Yields the upload entries of all sources. */
 export async function* entriesOf (
   sources: readonly Source[],
-  options: WalkOptions,
   signal: AbortSignal,
-  onModified: OnModified
+  options?: ReadOptions
 ): AsyncGenerator<UploadEntry> {
-  for (const { path, name } of sources) {
-    if (path === '-') yield { kind: 'file', path: name, content: process.stdin as AsyncIterable<Uint8Array> }
-    else if (isUrl(path)) yield await fromUrl(path, name, signal)
-    else yield* entriesAt(path, name, options, onModified)
+  for (const { path, name, local } of sources) {
+    if (local !== undefined) yield* local.entries(name, options)
+    else if (path === '-') yield { kind: 'file', path: name, content: process.stdin as AsyncIterable<Uint8Array> }
+    else yield await fromUrl(path, name, signal)
   }
 }
 
 /** Returns the total size in bytes, or undefined if a source is stdin or a URL. */
 export async function sizeOf (
   sources: readonly Source[],
-  options: WalkOptions,
   uploadedBytes = ({ bytes }: Totals): number => bytes
 ): Promise<number | undefined> {
-  if (sources.some(({ path }) => path === '-' || isUrl(path))) return undefined
+  const locals = sources.flatMap(({ local }) => local ?? [])
+  if (locals.length < sources.length) return undefined
   let size = 0
-  for (const { path } of sources) size += uploadedBytes(await totalsAt(path, options))
+  for (const local of locals) size += uploadedBytes(await local.totals())
   return size
 }

@@ -9,6 +9,7 @@ import { SingleSink } from '../../../adder/sinks/single-sink.ts'
 import { fit, type FitOf } from '../../../allocator/allocator.ts'
 import { PinRefusedError } from '../../../errors.ts'
 import { headsOf, successorOf } from '../../../names/history.ts'
+import { importFolder, importSingleFile } from '../../../names/import-content.ts'
 import type {
   NameSettings,
   NameSource,
@@ -29,7 +30,7 @@ import { wrongClocks } from '../../members/clock-skew.ts'
 import { isHeld, unreachableHolders } from './current-holders.ts'
 import { checkLimits, isUnchanged, settingsFor } from './publish-rules.ts'
 import { SharedContentCheck } from './shared-content.ts'
-import { abortableEntries, blockReader, copyDag, importFolder, importSingleFile, openPath } from './sources.ts'
+import { abortableEntries, blockReader, copyDag, openPath } from './sources.ts'
 
 export interface PublicationComponents extends PinEditorComponents {
   readonly upload: () => PeerAdderComponents
@@ -98,9 +99,9 @@ export class Publication {
     this.#unreachable = await unreachableHolders(this.#components, this.#base?.pin.allocations ?? [], { signal })
     if (source.kind === 'path') return await this.#storePath(source.path)
     const entries = abortableEntries(source.entries, signal)
-    if (source.kind === 'file') return await importSingleFile(entries, this.#put)
+    if (source.kind === 'file') return await importSingleFile(entries, this.#put, this.#request)
     const folder = source.kind === 'edit' ? await this.#openBase(source.remove ?? []) : new FolderEdit()
-    const content = await importFolder(folder, this.#check?.entries(entries) ?? entries, this.#put)
+    const content = await importFolder(folder, this.#check?.entries(entries) ?? entries, this.#put, this.#request)
     if (this.#base !== undefined && source.kind === 'edit') {
       const blockGet = blockReader(this.#components, this.#base.pin.cid)
       for (const [path, { cid }] of folder.untouched()) await this.#check?.stored(path, cid, blockGet, { signal })

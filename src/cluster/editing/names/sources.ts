@@ -1,10 +1,7 @@
-/** Turns the source of a publish into blocks. */
+/** Reads the source of a publish: an upload, or content that is already stored. */
 import type { CID } from 'multiformats/cid'
 import type { AddEntry } from '../../../adder/adder.ts'
-import { cidMaker } from '../../../adder/cid-maker.ts'
 import type { Linked, PutBlock } from '../../../adder/directory.ts'
-import type { FolderEdit } from '../../../adder/folder-edit.ts'
-import { UnixFsImport } from '../../../adder/unixfs-import.ts'
 import { interruptible } from '../../../async/abortable.ts'
 import { TimeoutError, within } from '../../../async/signals.ts'
 import { CodedError } from '../../../error-codes.ts'
@@ -15,7 +12,6 @@ import { nodeOf } from '../../../ipfs/dag/dag-walk.ts'
 import { depthFirst } from '../../../ipfs/dag/depth-first.ts'
 import { type BlockGet, parsePath, PathNotFoundError, resolvePath } from '../../../ipfs/dag/resolve.ts'
 import { UnsupportedCodecError } from '../../../ipfs/errors.ts'
-import { importOptions } from '../../../names/import-options.ts'
 import type { PublishOptions } from '../../../names/names.ts'
 import type { PeerContext } from '../../components.ts'
 
@@ -130,24 +126,3 @@ async function* watched<T> (source: AsyncIterable<T>, watch: () => () => void): 
 /** Starts a timer whenever an upload waits for its client. `start` returns the function that cancels the timer. */
 export const timedEntries = (entries: Entries | Iterable<AddEntry>, start: () => () => void): Entries =>
   wrapStreams(entries, (stream) => watched(stream, start))
-
-export async function importSingleFile (entries: Entries, put: PutBlock): Promise<Linked> {
-  const invalid = invalidRequest('upload', 'must hold exactly one file')
-  let file: Linked | undefined
-  for await (const entry of entries) {
-    if (file !== undefined || entry.kind !== 'file') throw invalid
-    file = await new UnixFsImport(importOptions, put, () => undefined).file(entry)
-  }
-  if (file === undefined) throw invalid
-  return file
-}
-
-/** Adds the entries to a folder, and returns the result. */
-export async function importFolder (folder: FolderEdit, entries: Entries, put: PutBlock): Promise<Linked> {
-  const files = new UnixFsImport(importOptions, put, () => undefined)
-  for await (const entry of entries) {
-    if (entry.kind === 'directory') await folder.addFolder(entry.path)
-    else await folder.addFile(entry.path, await files.file(entry))
-  }
-  return await folder.finish(put, cidMaker(importOptions))
-}

@@ -108,7 +108,7 @@ describe('files that change during an upload', () => {
     await files({ 'd/1': 'one', 'd/2': 'two', 'd/large': 'x'.repeat(2_000_000), 'd/z': 'z' })
     const reports: string[] = []
     const names: string[] = []
-    for await (const entry of entriesAt(join(folder, 'd'), 'd', { recursive: true, hidden: false }, (path, what) => {
+    for await (const entry of entriesAt(join(folder, 'd'), 'd', { includes: () => true }, (path, what) => {
       reports.push(`${path.slice(folder.length + 1)} ${what}`)
     })) {
       names.push(entry.path)

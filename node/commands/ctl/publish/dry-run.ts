@@ -1,0 +1,62 @@
+/** `pinswarm publish --dry-run`: lists the changes, and makes the checks that a server would make. */
+import { CID } from 'multiformats/cid'
+import { checkLimits, settingsFor, validateOptions } from '../../../../src/cluster/editing/names/publish-rules.ts'
+import { SharedContentCheck } from '../../../../src/cluster/editing/names/shared-content.ts'
+import { dagSize } from '../../../../src/ipfs/dag/dag-size.ts'
+import { parsePath, resolvePath } from '../../../../src/ipfs/dag/resolve.ts'
+import { changesBetween, storedTree } from '../../../../src/names/changes.ts'
+import type { NameState, PublishOptions } from '../../../../src/names/names.ts'
+import { UsageError } from '../command.ts'
+import { printNotes } from '../commands/share/targets.ts'
+import type { PublishContext } from '../names/requests.ts'
+import { changesFrom, hashContent } from './compare.ts'
+import { printChanges } from './print-changes.ts'
+import { isSite, storedSiteNotes } from './site-checks.ts'
+import type { Upload } from './upload-version.ts'
+import { blocksBelow, treeOf } from './versions.ts'
+
+/** Throws if the state of the name would make a server refuse the version. */
+function conclude (
+  { err }: PublishContext,
+  { cid, size }: { readonly cid: CID, readonly size: number },
+  options: PublishOptions,
+  state: NameState | undefined
+): void {
+  validateOptions(options)
+  settingsFor(state, options)
+  if (state !== undefined && state.current.content !== cid.toString()) checkLimits(state, size, options)
+  err('This was a dry run, so nothing was published.\n')
+}
+
+/** If the current version `isReadable`, lists only the differences from it. */
+export async function previewLocal (
+  context: PublishContext,
+  { name, content, totals, options }: Upload,
+  state: NameState | undefined,
+  isReadable: boolean
+): Promise<void> {
+  const hashed = await hashContent(context, content, options, totals.bytes)
+  const base = isReadable ? state?.current : undefined
+  const blockGet = blocksBelow(context, base === undefined ? hashed.root.cid : CID.parse(base.cid))
+  await printChanges(context, name, changesFrom(base && CID.parse(base.content), hashed, blockGet))
+  conclude(context, hashed.root, options, state)
+}
+
+export async function previewPath (
+  context: PublishContext,
+  { name, path, options }: Pick<Upload, 'name' | 'options'> & { readonly path: string },
+  state: NameState | undefined
+): Promise<void> {
+  if (path.startsWith('/ipns/')) {
+    throw new UsageError('--dry-run cannot read an /ipns/ path, which is not in the cluster')
+  }
+  const [blockGet, abort] = [blocksBelow(context, parsePath(path).root), { signal: context.signal }]
+  const cid = await resolvePath(path, blockGet, abort)
+  const tree = storedTree(cid, blockGet, abort)
+  if (isSite(name)) printNotes(context, await storedSiteNotes(tree))
+  await printChanges(context, name, changesBetween(state && treeOf(context, state.current), tree))
+  if (options.share === true) {
+    await new SharedContentCheck(name, settingsFor(state, options).hidden).stored('', cid, blockGet, abort)
+  }
+  conclude(context, { cid, size: dagSize(cid, await blockGet(cid, abort)) ?? 0 }, options, state)
+}

@@ -1,0 +1,35 @@
+/** `pinswarm name diff`. */
+import { printable } from '../../../../src/encoding/printable.ts'
+import { versionId } from '../../../../src/names/version-ids.ts'
+import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
+import { command, UsageError } from '../command.ts'
+import { requireName } from '../names/requests.ts'
+import { printChanges } from './print-changes.ts'
+import { changesOfVersions, selectVersion } from './versions.ts'
+
+export const diff = command({
+  usage: '<NAME> [FROM] [TO]',
+  minArguments: 1,
+  description:
+    'Lists the files that were added, changed and removed between two versions. TO is the current version by default, and FROM the one before it. Folders that are the same in both are not read.',
+  examples: [
+    ['name diff photos', 'show what the last publish changed'],
+    ['name diff photos k3x7qa', 'compare that version with the current one']
+  ],
+  flags: backupFlags,
+  ...readingBackup<typeof backupFlags>(async (context) => {
+    const { args: [name, fromId, toId], err } = context
+    const state = await requireName(context, name)
+    const from = fromId === undefined ? state.versions[1] : selectVersion(context, state, fromId)
+    const to = toId === undefined ? state.current : selectVersion(context, state, toId)
+    if (from === undefined) {
+      throw new UsageError(`${JSON.stringify(state.name)} has only one version, so there is nothing to compare`)
+    }
+    err(
+      `Changes of ${printable(state.name)} from ${versionId(from, state.versions)} to ${
+        versionId(to, state.versions)
+      }:\n`
+    )
+    await printChanges(context, state.name, changesOfVersions(context, from, to))
+  })
+})

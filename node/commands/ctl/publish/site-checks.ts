@@ -1,0 +1,58 @@
+/** Finds what a shared folder would serve differently than its author expects. */
+import { readlinkSync } from 'node:fs'
+import { SharedContentCheck } from '../../../../src/cluster/editing/names/shared-content.ts'
+import { nameOfBytes } from '../../../../src/encoding/file-names.ts'
+import { shortList } from '../../../../src/format-list.ts'
+import type { Tree } from '../../../../src/names/changes.ts'
+import { sitePrefix } from '../../../../src/names/syntax.ts'
+import { headersFile } from '../../../../src/sharing/site-headers.ts'
+import { followLinks, type SiteEntry } from '../../../../src/sharing/site-links.ts'
+import { chunksOf, onDisk } from '../upload/files.ts'
+import type { LocalContent } from './local-content.ts'
+
+/** Returns the warnings about the files at the top of a site. */
+const topNotes = (names: Pick<ReadonlySet<string>, 'has'>): readonly string[] => [
+  ...names.has('index.html') ? [] : ['warning: the site has no index.html, so its home page lists all of its files'],
+  ...names.has(headersFile)
+    ? [`warning: ${headersFile} is neither applied nor served. Set those headers in the proxy in front of the gateway`]
+    : []
+]
+
+/** Returns the warnings about a site that the cluster stores. Only its top folder is read. */
+export async function storedSiteNotes ({ root, entriesOf }: Tree): Promise<readonly string[]> {
+  const entries = await entriesOf(root)
+  return entries === undefined ? [] : topNotes(entries)
+}
+
+/** Returns the warnings about a site on this computer. */
+export async function siteNotes (content: LocalContent): Promise<readonly string[]> {
+  if (content.kind === 'file') return []
+  const entries = new Map<string, SiteEntry<string>>()
+  for await (const { path, relative, kind } of content.paths()) {
+    const link = kind === 'symlink' ? nameOfBytes(readlinkSync(onDisk(path), 'buffer')) : undefined
+    entries.set(relative, { node: `${relative}/`, link })
+  }
+  const broken: string[] = []
+  for (const [path, { link }] of entries) {
+    if (link === undefined) continue
+    const real = await followLinks('', path.split('/'), (folder, name) => entries.get(folder + name))
+    if (real === undefined) broken.push(`${path} -> ${link}`)
+  }
+  return [
+    ...topNotes(entries),
+    ...broken.length === 0
+      ? []
+      : [`warning: these links lead outside the site, and will not be served: ${shortList(broken)}`]
+  ]
+}
+
+/** Throws if a server would refuse to share the content because of its `_redirects` or `_headers`. */
+export async function requireShareable (name: string, content: LocalContent): Promise<void> {
+  const { files } = new SharedContentCheck(name, [])
+  if (content.kind === 'file') return
+  for await (const entry of content.entries({ selection: new Set(files.keys()), isUpload: false })) {
+    if (entry.kind === 'file') { for await (const _ of files.get(entry.path)?.(chunksOf(entry.content)) ?? []); }
+  }
+}
+
+export const isSite = (name: string): boolean => name.startsWith(sitePrefix)

@@ -1,0 +1,127 @@
+/** The walk of `add` and `publish`: decides which entries an upload has, and reports those that it leaves out. */
+import { storesAttributes } from '../../../../src/adder/attributes.ts'
+import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
+import { printable } from '../../../../src/encoding/printable.ts'
+import { shortList } from '../../../../src/format-list.ts'
+import { repeated, toggle, type Values } from '../command.ts'
+import { Exclusions } from './exclusions.ts'
+import { entriesAt, type Found, type Totals, totalsAt, walk, type WalkOptions } from './files.ts'
+import type { OwnFolder } from './own-folders.ts'
+
+export const walkFlags = {
+  exclude: repeated(
+    'pattern',
+    'leave out this path, or the entries that match this gitignore pattern; can be repeated'
+  ),
+  ignoreFile: repeated('file', 'read patterns for --exclude from this file; can be repeated'),
+  preserveMode: toggle('store permissions, which `get` restores; changes the CIDs'),
+  preserveMtime: toggle('store modification times, which `get` restores; changes the CIDs')
+} as const
+
+/** What differs between the commands. */
+export interface WalkPolicy extends Pick<WalkOptions, 'skipUnreadable'> {
+  /** Decides on a name that starts with a dot. */
+  readonly includesHidden: (name: string) => boolean
+  /** Leave out sockets, FIFOs and devices, instead of treating them as unreadable. @default false */
+  readonly skipsSpecial?: boolean
+}
+
+export interface ReadOptions {
+  /** The only paths to read, with all of their parents. They are relative to the source. @default all */
+  readonly selection?: ReadonlySet<string> | undefined
+  /** False for a pass that uploads nothing, so that files may change during it. @default true */
+  readonly isUpload?: boolean
+}
+
+/** A file or folder to upload. Each call walks it again. */
+export interface LocalSource {
+  /** Lists its entries without opening a file. */
+  readonly paths: () => AsyncIterable<Found>
+  readonly totals: (options?: ReadOptions) => Promise<Totals>
+  /** Yields the upload entries, with `name` as their root. */
+  readonly entries: (name: string, options?: ReadOptions) => AsyncIterable<UploadEntry>
+}
+
+export class LocalWalk {
+  /** The dotfiles and dot folders that were left out so far, by their full path. */
+  readonly hidden = new Map<string, Found>()
+  readonly hasAttributes: boolean
+  readonly #options: Pick<WalkOptions, 'preserveMode' | 'preserveMtime' | 'skipUnreadable'>
+  readonly #policy: WalkPolicy
+  readonly #exclusions: Exclusions
+  readonly #special = new Set<string>()
+  readonly #modified = new Set<string>()
+  readonly #notes = new Set<string>()
+
+  static async of (flags: Values<typeof walkFlags>, policy: WalkPolicy): Promise<LocalWalk> {
+    return new LocalWalk(flags, policy, await Exclusions.read(flags))
+  }
+
+  private constructor (
+    { preserveMode, preserveMtime }: Values<typeof walkFlags>,
+    policy: WalkPolicy,
+    exclusions: Exclusions
+  ) {
+    this.#options = { preserveMode, preserveMtime, skipUnreadable: policy.skipUnreadable }
+    this.hasAttributes = storesAttributes(this.#options)
+    this.#policy = policy
+    this.#exclusions = exclusions
+  }
+
+  /** `given` is the path as the user wrote it, if `path` is the result of following a link. */
+  open (path: string, given = path): LocalSource {
+    const isExcluded = this.#exclusions.below(given)
+    const optionsOf = ({ selection }: ReadOptions = {}): WalkOptions => ({
+      ...this.#options,
+      includes: (found) =>
+        selection?.has(found.relative) !== false
+        && !isExcluded(found.kind === 'directory' ? `${found.relative}/` : found.relative) && this.#admits(found),
+      onUnreadable: (reason) => void this.#notes.add(`skipped: ${reason}`),
+      onOwnFolder: (found, folder) => this.#reportOwn(found, folder)
+    })
+    return {
+      paths: () => walk(path, optionsOf()),
+      totals: async (options) => await totalsAt(path, optionsOf(options)),
+      entries: (name, options) =>
+        entriesAt(path, name, optionsOf(options), (file, what) => {
+          if (options?.isUpload !== false) this.#modified.add(`${file} was ${what}`)
+        })
+    }
+  }
+
+  /** Describes what the walks so far have left out, other than dotfiles, and the patterns that left out nothing. */
+  warnings (): string {
+    return [
+      ...this.#notes,
+      ...this.#special.size === 0 ? [] : [`warning: skipped sockets, FIFOs and devices: ${shortList(this.#special)}`],
+      ...this.#exclusions.unmatched().map((text) =>
+        `warning: --exclude ${
+          JSON.stringify(text)
+        } left nothing out. It must match something below the source, but not all of it`
+      )
+    ].map((line) => `${printable(line.toWellFormed())}\n`).join('')
+  }
+
+  /** Throws if files changed while they were uploaded. `subject` names the result. */
+  requireUnmodified (subject: string, remedy = ''): void {
+    if (this.#modified.size === 0) return
+    throw new Error(
+      `${subject} may be inconsistent: ${shortList(this.#modified)} while being read${remedy && `. ${remedy}`}`
+    )
+  }
+
+  #admits (found: Found): boolean {
+    const name = found.relative.slice(found.relative.lastIndexOf('/') + 1)
+    if (name.startsWith('.') && !this.#policy.includesHidden(name)) this.hidden.set(found.path, found)
+    else if (found.kind === 'other' && this.#policy.skipsSpecial === true) this.#special.add(found.relative)
+    else return true
+    return false
+  }
+
+  #reportOwn ({ path, relative }: Found, { owner, hasKey }: OwnFolder): void {
+    if (relative !== '') this.#notes.add(`skipped: ${path} is the folder of ${owner}`)
+    else if (hasKey) {
+      this.#notes.add(`warning: ${path} is the folder of ${owner}. Every member can read the private key in it`)
+    }
+  }
+}

@@ -1,0 +1,38 @@
+/**
+ * Recognizes the folders that pinswarm and kubo write. An upload of one would give its private key to every member, or
+ * store the cluster's content again each time.
+ */
+import { open } from 'node:fs/promises'
+import { withHandle } from '../../../system/files.ts'
+
+export interface OwnFolder {
+  /** Completes "the folder of …". */
+  readonly owner: string
+  readonly hasKey: boolean
+  /** The files that such a folder has. The start of the first must match `pattern`. */
+  readonly names: readonly [string, ...string[]]
+  readonly pattern: RegExp
+}
+
+const ownFolders: readonly OwnFolder[] = [
+  { owner: 'a pinswarm peer', hasKey: true, names: ['identity.json', 'service.json'], pattern: /"private_key"/ },
+  { owner: 'a kubo node', hasKey: true, names: ['datastore_spec', 'config'], pattern: /"type":/ },
+  { owner: 'a pinswarm store', hasKey: false, names: ['store-id'], pattern: /^[\da-f]{32}\b/ },
+  { owner: 'a pinswarm backup', hasKey: false, names: ['format'], pattern: /^pinswarm backup \d/ }
+]
+
+/** Returns an empty string for a file that cannot be read. The walk reports that when it reaches the file. */
+const startOf = async (path: string | Buffer): Promise<string> =>
+  await withHandle(open(path), async (file) => (await file.read()).buffer.toString()).catch(() => '')
+
+/** `files` are the names of the files in a folder, and `pathOf` locates one of them. */
+export async function ownFolderOf (
+  files: ReadonlySet<string>,
+  pathOf: (name: string) => string | Buffer
+): Promise<OwnFolder | undefined> {
+  for (const folder of ownFolders) {
+    const { names, pattern } = folder
+    if (names.every((name) => files.has(name)) && pattern.test(await startOf(pathOf(names[0])))) return folder
+  }
+  return undefined
+}

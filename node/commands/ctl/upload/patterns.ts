@@ -1,0 +1,101 @@
+/**
+ * Rewrites a pattern that may be relative to another folder, or spelled as a shell completes a path, as gitignore
+ * patterns that are relative to the source of an upload. The results are in Unicode form NFC.
+ */
+import ignore from 'ignore'
+import { lstatSync, realpathSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { basename, dirname, isAbsolute, join, posix, relative, resolve, sep } from 'node:path'
+
+export interface Readings {
+  readonly patterns: readonly string[]
+  /** True if a reading was dropped, because it would exclude the whole source. */
+  readonly coversSource: boolean
+}
+
+const escaped = (name: string): string => name.replaceAll(/[\\*?[\]]| $/g, '\\$&')
+const segmentsOf = (path: string): readonly string[] => path.normalize().split(sep).filter((name) => name !== '')
+const patternOf = (path: string): string => `/${segmentsOf(path).map(escaped).join('/')}`
+
+/** Returns the absolute path of a folder, and its real path if that differs. */
+export function locationsOf (path: string): readonly string[] {
+  try {
+    return [...new Set([resolve(path), realpathSync.native(resolve(path))])]
+  } catch {
+    return [resolve(path)]
+  }
+}
+
+/** Returns `path` relative to `folder`, or undefined if it is outside. */
+export function relativeInside (folder: string, path: string): string | undefined {
+  const result = relative(folder, path)
+  return isAbsolute(result) || result.split(sep)[0] === '..' ? undefined : result
+}
+
+const matchesName = (segment: string, name: string): boolean =>
+  segment === escaped(name)
+  || ignore({ ignoreCase: false, allowRelativePaths: true }).add([`/${segment}`]).ignores(name)
+
+/** Returns each rest of a pattern that remains once its start has matched the path of `folder`. */
+function remainders (pattern: readonly string[], folder: readonly string[]): ReadonlyArray<readonly string[]> {
+  const [[first, ...rest], [name, ...below]] = [pattern, folder]
+  if (name === undefined) return [pattern]
+  if (first === '**') return [...remainders(rest, folder), ...remainders(pattern, below)]
+  return first !== undefined && matchesName(first, name) ? remainders(rest, below) : []
+}
+
+/** Returns a pattern as it is, with the separators of Windows, and with the bytes of a Windows-1252 file decoded. */
+function spellingsOf (pattern: string): readonly string[] {
+  const decoded = pattern.replaceAll(
+    /[\udc80-\udcff]/gu,
+    (byte) => new TextDecoder('windows-1252').decode(Uint8Array.of(byte.charCodeAt(0) & 0xff))
+  )
+  const hasSeparator = sep === '\\' || /\\(?![*?[\]\\ #!])/.test(pattern)
+  const all = [pattern, decoded].flatMap((text) => hasSeparator ? [text, text.replaceAll('\\', '/')] : [text])
+  return [...new Set(all.map((text) => text.normalize().replace(/(?<![\\\s])\s+$/, '')))]
+}
+
+/** Reads a pattern relative to each of `bases`, to the source, and to the root or the home folder if it names them. */
+export function patternReadings (line: string, bases: readonly string[], sources: readonly string[]): Readings {
+  const negation = line.startsWith('!') ? '!' : ''
+  const patterns = new Set<string>()
+  let coversSource = false
+  for (const text of line.startsWith('#') ? [] : spellingsOf(line.slice(negation.length))) {
+    patterns.add(text)
+    // Without a slash before its end, a pattern already matches at every depth.
+    if (!/\/[^/]/.test(text)) continue
+    const suffix = text.endsWith('/') ? '/' : ''
+    const absolute = [
+      ...[...bases, ...sources].map((base) => posix.join(patternOf(base), text)),
+      ...isAbsolute(text) ? [posix.normalize(text)] : [],
+      ...text.startsWith('~/') ? [posix.join(patternOf(homedir()), text.slice(2))] : []
+    ].map((pattern) => pattern.split('/').filter((segment) => segment !== ''))
+    for (const rest of absolute.flatMap((each) => sources.flatMap((source) => remainders(each, segmentsOf(source))))) {
+      const fixed = rest.filter((segment) => segment !== '**').join('/')
+      if (rest.length === 0 || (suffix === '' && ['', '*'].includes(fixed))) coversSource = true
+      else patterns.add(`/${rest.join('/')}${suffix}`)
+    }
+  }
+  return { patterns: Array.from(patterns, (pattern) => negation + pattern), coversSource }
+}
+
+/**
+ * Reads an argument as the path of an entry that exists. It may pass through links, and have characters that are special
+ * in a pattern, as `pages/[id].html` does.
+ */
+export function literalReadings (text: string, source: string): readonly string[] {
+  return ['.', source].flatMap((base) => {
+    try {
+      const path = resolve(base, text.startsWith('~/') ? join(homedir(), text.slice(2)) : text)
+      // With its final slash, the path exists only if it is a folder or a link to one.
+      lstatSync(text.endsWith('/') ? path + sep : path)
+      const real = lstatSync(path).isSymbolicLink()
+        ? join(realpathSync.native(dirname(path)), basename(path))
+        : realpathSync.native(path)
+      const inside = relativeInside(realpathSync.native(resolve(source)), real)
+      return inside === undefined || inside === '' ? [] : patternOf(inside)
+    } catch {
+      return []
+    }
+  })
+}
