@@ -11,8 +11,17 @@ import { checkNode } from './node-version.ts'
 
 checkNode()
 const [node = process.execPath, , ...args] = process.argv
-const [name = '', ...rest] = args
-if (['ctl', 'service', 'follow'].includes(name)) {
+/** The folder option is the only one that may precede the name of a program. */
+const nameAt = /^--?c(?:onfig)?$/.test(args[0] ?? '') ? 2 : /^--?c(?:onfig)?=/.test(args[0] ?? '') ? 1 : 0
+const [name = '', rest] = [args[nameAt], args.toSpliced(nameAt, 1)]
+if (name === 'ctl' && nameAt > 0) {
+  enableCompileCache()
+  const [{ runCtlInFolder }, { finish, processStreams }] = [
+    await import('../commands/client.ts'),
+    await import('./streams.ts')
+  ]
+  finish(await runCtlInFolder(rest, processStreams))
+} else if (['ctl', 'service', 'follow'].includes(name)) {
   const program = join(import.meta.dirname, `ipfs-cluster-${name}${extname(import.meta.filename)}`)
   // Rewrite `process.argv`, because the imported program may use it to restart the process.
   process.argv = [node, program, ...rest]

@@ -8,7 +8,7 @@ import type { Parsed } from './cli/parse.ts'
 import { parseFlags } from './cli/parse.ts'
 import { ctlProgram } from './ctl/commands.ts'
 import { globalFlags } from './ctl/globals.ts'
-import type { ProgramStreams } from './ctl/program.ts'
+import type { Caller, ProgramStreams } from './ctl/program.ts'
 
 /** The common options of the client commands. They may also follow the command, where `-l` would be ambiguous. */
 export const clientFlags = {
@@ -64,13 +64,23 @@ async function findApi (path: string, environment: Environment): Promise<LocalAp
   )
 }
 
-/** Runs the command, and returns the exit code. */
-export async function runClient (args: readonly string[], streams: ProgramStreams): Promise<number> {
+async function runAs (
+  caller: Pick<Caller, 'name' | 'trailingFlags'>,
+  args: readonly string[],
+  streams: ProgramStreams
+): Promise<number> {
   const { runCtl } = await import('./ctl/program.ts')
   return await runCtl(args, streams, {
-    name: 'pinswarm',
+    ...caller,
     flags: { config },
-    trailingFlags: { ...clientFlags, config },
     findApi: async (globals) => await findApi(String(globals['config']), streams.environment)
   })
 }
+
+/** Runs the command, and returns the exit code. */
+export const runClient = async (args: readonly string[], streams: ProgramStreams): Promise<number> =>
+  await runAs({ name: 'pinswarm', trailingFlags: { ...clientFlags, config } }, args, streams)
+
+/** Runs `pinswarm -c FOLDER ctl`: `ipfs-cluster-ctl`, against the peer in that folder. */
+export const runCtlInFolder = async (args: readonly string[], streams: ProgramStreams): Promise<number> =>
+  await runAs({ name: ctlProgram.name }, args, streams)

@@ -55,10 +55,11 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       async () => (await import('./publish/publish.ts')).publish
     ),
     name: {
-      summary: 'List, roll back and remove published versions',
+      summary: 'List, compare, roll back and remove published versions',
       commands: {
         ls: lazy('List the names', async () => (await import('./publish/name-list.ts')).ls),
         log: lazy('List the versions of a name', async () => (await import('./publish/name-list.ts')).log),
+        diff: lazy('List the changes between two versions', async () => (await import('./publish/name-diff.ts')).diff),
         rollback: lazy(
           'Make an earlier version current again',
           async () => (await import('./publish/name-change.ts')).rollback
@@ -74,6 +75,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
     ls: lazy('List and search files and folders', async () => (await import('./commands/ls.ts')).ls),
     get: lazy('Download a file or directory', async () => (await import('./commands/get.ts')).get),
     cat: lazy('Print the contents of files', async () => (await import('./commands/cat.ts')).cat),
+    rm: lazy('Remove files and published names', async () => (await import('./commands/pin/rm.ts')).rm),
     share: lazy(
       'Create public or private links to pins',
       async () => (await import('./commands/share/share.ts')).share

@@ -41,7 +41,19 @@ export interface Caller {
 }
 
 /** The commands whose output `pinswarm` rewords and wraps on a terminal. The others print paths, or their own tables. */
-const reports = new Set(['id', 'peers', 'pin', 'status', 'recover', 'share', 'health', 'settings', 'ipfs', 'rewards'])
+const reports = new Set([
+  'id',
+  'peers',
+  'pin',
+  'rm',
+  'status',
+  'recover',
+  'share',
+  'health',
+  'settings',
+  'ipfs',
+  'rewards'
+])
 
 type Globals = Values<typeof globalFlags>
 

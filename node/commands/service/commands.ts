@@ -209,7 +209,7 @@ the embedded IPFS node (\`ipfs_connector.helia\`) is rejected, because a Go peer
 })
 
 /** The commands that `pinswarm` provides without the prefix `service`. */
-export const folderCommands = { secret, token, config, state: stateCommand }
+export const folderCommands = { secret, token, config, state: stateCommand, store: storeCommand }
 
 export const serviceProgram: Program<ServiceContext> = {
   name,

@@ -232,7 +232,7 @@ terminal for the commands.`,
   hasFlagsAnywhere: true,
   sections: {
     'Everyday commands': ['add', 'publish', 'ls', 'get', 'status', 'backup', 'restore'],
-    Files: ['cat', 'name', 'share', 'unshare', 'pin', 'recover'],
+    Files: ['cat', 'rm', 'name', 'share', 'unshare', 'pin', 'recover'],
     Machines: ['invite', 'join', 'peers', 'settings', 'health']
   },
   examples: [
@@ -270,7 +270,8 @@ export async function runStart (args: readonly string[], streams: ProcessContext
   return await runProgram(startProgram, args, streams, async (invoked) => {
     const { words, command: selected, args: [unknown], globals, givenGlobals, run } = invoked
     if (words.length === 0 && unknown !== undefined && ['ctl', 'service', 'follow'].includes(unknown)) {
-      const message = `'${unknown}' must come before all options, as in: pinswarm ${unknown} [options] COMMAND`
+      const message =
+        `'${unknown}' must come before all options other than --config, as in: pinswarm ${unknown} [options] COMMAND`
       streams.err(usageText(startProgram.name, [unknown], new UsageError(message)))
       return 1
     }

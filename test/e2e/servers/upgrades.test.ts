@@ -27,7 +27,7 @@ test.for([['0.1.0', 'packs'], ['0.2.0', 'packs'], ['0.3.0', 'packs'], ['0.4.0', 
     await server.start()
     await server.pinswarm('ipfs gc')
     await server.stop('SIGKILL')
-    await server.pinswarm(`service store convert ${format}`)
+    await server.pinswarm(`store convert ${format}`)
     expect(await formatOf(join(server.folder, 'helia'))).toBe(format)
     await server.start()
     expect([String((await server.client.id()).id), await server.files()]).toEqual([id, ['directory', 'large']])

@@ -153,6 +153,13 @@ test(
     })
     expect([added.status, added.stderr]).toEqual([0, ''])
     const cid = added.stdout.trim()
+    for (const args of [['ctl', 'pin', 'ls'], ['service', 'store', 'disk', 'ls'], ['store', 'disk', 'ls']]) {
+      const { stdout } = spawnSync(process.execPath, [programPath('pinswarm'), '-c', folder, ...args], {
+        env: { HOME: home },
+        encoding: 'utf8'
+      })
+      expect(stdout, args.join(' ')).toContain(args[0] === 'ctl' ? cid : folder)
+    }
     expect((await pinswarm(['cat', cid])).stdout).toBe(cert)
     expect((await pinswarm(['pin', 'ls'])).stdout).toContain(`${cid} | cert.pem |`)
     expect((await pinswarm(['--enc', 'json', 'status'])).stdout).toContain('"status": "pinned"')

@@ -38,7 +38,11 @@ describe('errors', () => {
     ['--enc json upload', 1, "unknown command 'upload'. Did you mean 'add'?"],
     ['delete', 1, "unknown command 'delete'. Did you mean 'peers rm' or 'name rm' or 'pin rm'?"],
     ['daemon', 1, "unknown command 'daemon'. Did you mean 'service daemon'?"],
-    ['-c d service join -', 1, "'service' must come before all options, as in: pinswarm service [options] COMMAND"],
+    [
+      '--debug service join -',
+      1,
+      "'service' must come before all options other than --config, as in: pinswarm service [options] COMMAND"
+    ],
     ['xyzzy', 1, "unknown command 'xyzzy'"],
     ['pin list', 3, "unknown command 'pin list'. Did you mean 'pin ls'?"],
     ['token craete', 1, "unknown command 'token craete'. Did you mean 'token create'?"],

@@ -1,11 +1,24 @@
 /** `ipfs-cluster-ctl status`. */
+import { asText, type JsonObject } from '../../../../src/encoding/go/json.ts'
 import { headsOf } from '../../../../src/names/history.ts'
 import { parseStatusFilter } from '../../../../src/pin/status.ts'
+import { versionPrefix } from '../../../../src/pin/versions.ts'
 import { StepError } from '../../cli/flags.ts'
-import { command, isForPerson, text, toggle, UsageError } from '../command.ts'
+import { command, type CtlContext, isForPerson, text, toggle, UsageError } from '../command.ts'
 import { formatStatus } from '../format/pin.ts'
-import { namesNote, resolveCids } from '../names/resolve.ts'
+import { namesNote, resolveCids, withTag } from '../names/resolve.ts'
 import { givenSelection, printSelected, rejectSelection, selectionFlags } from '../selection.ts'
+
+/** On a terminal, shows a version as the argument that selects it, instead of the name of its pin. */
+function shown ({ out }: CtlContext, pin: JsonObject): JsonObject {
+  const name = asText(pin['name'], 'name')
+  if (!out.isPlain || out.encoding === 'json' || !name.startsWith(versionPrefix)) return pin
+  return { ...pin, name: withTag({ name: name.slice(versionPrefix.length), cid: asText(pin['cid'], 'cid') }) }
+}
+
+async function* allShown (context: CtlContext, pins: AsyncIterable<JsonObject>): AsyncGenerator<JsonObject> {
+  for await (const pin of pins) yield shown(context, pin)
+}
 
 export const status = command({
   usage: '[NAME|CID]…',
@@ -56,13 +69,13 @@ pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queu
       await printSelected(
         context,
         flags,
-        (selection) => client.statusAll({ ...selection, local: flags.local, filter: flags.filter, signal }),
+        (selection) => allShown(context, client.statusAll({ ...selection, local, filter, signal })),
         formatStatus
       )
       return
     }
     rejectSelection(flags)
-    if (cids.length === 1) await out.value(await client.status(only, { local: flags.local, signal }), formatStatus)
-    else await out.values(client.statusAll({ local: flags.local, cids, signal }), formatStatus)
+    if (cids.length === 1) await out.value(shown(context, await client.status(only, { local, signal })), formatStatus)
+    else await out.values(allShown(context, client.statusAll({ local, cids, signal })), formatStatus)
   }
 })

@@ -116,3 +116,12 @@ removed while a reconciler was changing their allocations. To keep one of them, 
     }, context)
   }
 })
+
+export const rm = command({
+  ...pinRm,
+  description:
+    `Removes files and folders from the cluster. This is the same command as \`pin rm\`, and \`pin restore\` undoes it.
+
+A published name is removed with all of its versions, after a confirmation. NAME@VERSION removes one version.`,
+  examples: [['rm photos', 'remove a file or folder'], ['rm photos@k3x7qa', 'remove one version of a published name']]
+})

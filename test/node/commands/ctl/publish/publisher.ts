@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { expect } from 'vitest'
 import { runClient } from '../../../../../node/commands/client.ts'
 import { createApi } from '../../../../../src/api/api.ts'
+import { openApiOf } from '../../../../../src/api/openapi-document.ts'
 import { backupRoutes } from '../../../../../src/api/routes/backup.ts'
 import { editingRoutes } from '../../../../../src/api/routes/editing.ts'
 import { nameRoutes } from '../../../../../src/api/routes/names.ts'
@@ -25,12 +26,15 @@ interface Published {
 
 export const failure = (text: string, code = 1) => ({ code, stderr: expect.stringContaining(text) as string })
 
-export async function publisher () {
+/** With `hasRealClock`, the timeouts of requests pass, although the server's clock does not run. */
+export async function publisher ({ hasRealClock = false } = {}) {
   const [cluster, folder] = [await EditingCluster.of({}), await temporaryFolder()]
   const { peer, peer: { names }, connector } = cluster.at(0)
   if (names === undefined) throw new Error('the peer has no names')
   const routes = [...nameRoutes, ...backupRoutes, ...editingRoutes, ...replicationRoutes(await watched(cluster.at(0)))]
-  const { host, port } = await serveApi(createApi(peer, { routes, clock: cluster.clock }))
+  const { host, port } = await serveApi(
+    createApi(peer, { routes, describe: openApiOf, ...!hasRealClock && { clock: cluster.clock } })
+  )
 
   /** Runs a command, and waits until all current versions are pinned, because the server's clock does not run. */
   async function run (...args: string[]) {
@@ -66,5 +70,20 @@ export async function publisher () {
     return id
   }
   const state = async (name = 'docs'): Promise<NameState | undefined> => await names.get(name)
-  return { peer, names, connector, routes, port, folder, run, succeed, write, publish, publishConflict, state }
+  return {
+    cluster,
+    peer,
+    names,
+    connector,
+    routes,
+    host,
+    port,
+    folder,
+    run,
+    succeed,
+    write,
+    publish,
+    publishConflict,
+    state
+  }
 }
