@@ -57,6 +57,11 @@ for (const mode of ['server', 'tab']) {
     await expect(entriesOf(page)).toHaveText(['2026', 'todo.txt'])
     await expectFits(page)
 
+    await click(page, 'Changes in this version…')
+    await expect(page.getByRole('list', { name: 'Changes' }).getByRole('listitem'))
+      .toHaveText(['added2026/plan.txt', 'removedfirst.txt', 'addedtodo.txt'])
+    await answer(page, '2 added, 0 changed, 1 removed.', 'Close')
+
     await entriesOf(page).first().click()
     await expect(entriesOf(page)).toHaveText(['plan.txt'])
     await page.getByLabel('Files to add').setInputFiles([textFile('a.txt', 'a')])

@@ -1,4 +1,4 @@
-/** Lists the versions of a name, and edits how long they are kept. */
+/** Lists the versions of a name with their changes, and edits how long they are kept. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { maxVersions, settingsOf } from '../../../../src/names/history.ts'
@@ -23,8 +23,11 @@ import {
   Tag,
   useChanges
 } from '../../ui/index.ts'
+import { lazy } from '../../ui/lazy.tsx'
 import { labelOf } from '../pins/row-text.ts'
 import { dateOf, type NameProps } from './actions.ts'
+
+const Changes = lazy(async () => (await import('./changes.tsx')).Changes)
 
 const day = 86_400_000
 const maxDays = 36_500
@@ -93,6 +96,16 @@ export function History ({ shown, ...props }: NameProps & { readonly shown: Name
   const { inventory } = useChanges(pinListOf(session))
   const { keep, keepFor } = settingsOf(state)
   const edit = (): void => void openDialog((end) => <RetentionDialog {...props} onClose={() => end()} />)
+  const previous = state.versions[state.versions.indexOf(shown) + 1]
+  const compare = (from: NameVersion): void =>
+    void openDialog((end) => (
+      <Dialog
+        title={`Changes from ${versionId(from, state.versions)} to ${versionId(shown, state.versions)}`}
+        onClose={() => end()}
+      >
+        <Changes session={session} from={from} to={shown} />
+      </Dialog>
+    ))
   const row = (version: NameVersion): JSX.Element => {
     const { cid, size } = version
     const isCurrent = cid === state.current.cid
@@ -123,6 +136,11 @@ export function History ({ shown, ...props }: NameProps & { readonly shown: Name
   return (
     <Panel title="History" aside={mayChange(session) && <Button icon="settings" onClick={edit}>Retention…</Button>}>
       <ul class="folder versions" aria-label="Versions">{state.versions.map(row)}</ul>
+      {previous !== undefined && (
+        <div>
+          <Button onClick={() => compare(previous)}>Changes in this version…</Button>
+        </div>
+      )}
       <p class="muted">
         Keeps {plural(keep, 'version')}
         {keepFor > 0
