@@ -104,9 +104,15 @@ function stepsOf (
     remove: [(member) => actions.remove(member), (member) => actions.restore(member)],
     erase: [(member) => actions.erase(member), (member) => actions.dropOrphans(member)],
     backup: [
-      (member) => actions.backUp(member),
+      (member) => {
+        actions.backUp(member)
+        names.backUp(member)
+      },
       (member) => actions.remove(member),
-      (member) => actions.restoreBackup(member)
+      (member) => {
+        actions.restoreBackup(member)
+        names.restoreBackup(member)
+      }
     ],
     gc: [gc, gc, (member) => actions.emptyBin(member)],
     'small-store': [(member) => actions.limit(member), (member) => actions.remove(member)],

@@ -45,3 +45,22 @@ test('a backup heals its damage, and restores files, versions and removed files 
   // A restored file is private until it is shared again.
   expect((await fresh.visit(`/ipfs/${cid}`)).status).toBe(404)
 })
+
+test('a restore leaves a site online after its bad version was withdrawn', async () => {
+  const [source, backup] = [await temporaryFolder(), join(await temporaryFolder(), 'backup')]
+  const server = await createWithGateway(machines, 'site')
+  await server.start()
+  await server.add('other')
+  for (const text of ['good', 'bad!']) {
+    await writeFile(join(source, 'index.html'), text)
+    await server.pinswarm(`publish ${source} --name site --share`)
+  }
+  const bad = `site@${(await server.client.names.get('site'))?.current.cid.slice(-6)}`
+  await server.pinswarm(`backup ${backup}`)
+  await server.pinswarm(`rm ${bad} other`)
+  await server.pinswarm(`restore ${backup}`)
+  await server.pinswarm(`restore ${backup} ${bad}`)
+  await server.pinswarm('ipfs gc')
+  expect(await server.visit('/name/site/')).toMatchObject({ status: 200, text: 'good' })
+  expect(await server.pinswarm(`cat other ${bad}/index.html`)).toBe('otherbad!')
+})

@@ -1,13 +1,16 @@
 /** A backup in memory, which uses the peers of the simulation directly. */
 import { type BackupFile, type BlockArchive } from '../../../../src/backup/archive.ts'
 import { backUpFile, backupFileOf } from '../../../../src/backup/back-up.ts'
-import { restoreFile, type RestoreOutcome, type RestoreTarget } from '../../../../src/backup/restore.ts'
+import { inRestoreOrder, NameRestore, type NameTarget } from '../../../../src/backup/restore-name.ts'
+import { restoreFile, type RestoreOutcome } from '../../../../src/backup/restore.ts'
 import type { Peer } from '../../../../src/cluster/peer.ts'
 import { PinNotFoundError } from '../../../../src/errors.ts'
 import { blockKey, linksOf } from '../../../../src/ipfs/block.ts'
+import type { Pin } from '../../../../src/pin/pin.ts'
+import { collect } from '../../../contract/values.ts'
 import type { SimFile } from './files.ts'
 
-function targetOf (peer: Peer): RestoreTarget {
+function targetOf (peer: Peer): NameTarget {
   if (peer.backup === undefined) throw new Error('the peer has no pin editor')
   return {
     ...peer.backup,
@@ -16,6 +19,7 @@ function targetOf (peer: Peer): RestoreTarget {
         if (error instanceof PinNotFoundError) return undefined
         throw error
       }),
+    pinsNamed: async (name) => await collect(peer.pins({ name })),
     hasCopy: async (cid) => [...(await peer.status(cid)).peerMap.values()].some(({ status }) => status === 'pinned')
   }
 }
@@ -23,6 +27,8 @@ function targetOf (peer: Peer): RestoreTarget {
 export class SimBackup {
   /** The files that are complete. */
   readonly files = new Map<SimFile, BackupFile>()
+  /** The versions of a name, as of its last complete backup. */
+  #versions: readonly BackupFile[] = []
   readonly #blocks = new Map<string, Uint8Array>()
   readonly #archive: BlockArchive = {
     stat: (cid) => {
@@ -39,6 +45,26 @@ export class SimBackup {
     await backUpFile(saved, targetOf(peer), this.#archive)
     this.files.set(file, saved)
     return file.blocks.every((key) => this.#blocks.has(key))
+  }
+
+  async saveName (peer: Peer, pinName: string): Promise<void> {
+    const versions = (await targetOf(peer).pinsNamed(pinName)).map((pin) => ({ pin, parts: [] }))
+    for (const file of versions) await backUpFile(file, targetOf(peer), this.#archive)
+    this.#versions = versions
+  }
+
+  /** Calls `onRestored` for each version that comes back, with the pins that the name had before the restore. */
+  async restoreName (peer: Peer, onRestored: (pin: Pin, before: readonly Pin[]) => void): Promise<void> {
+    const target = targetOf(peer)
+    let before: readonly Pin[] = []
+    const restore = new NameRestore(this.#versions, this.#archive, {
+      ...target,
+      pinsNamed: async (name) => before = await target.pinsNamed(name)
+    })
+    for (const file of inRestoreOrder(this.#versions)) {
+      const outcome = await restore.restore(file, false)
+      if (outcome === 'restored' || outcome === 'too_few_copies') onRestored(file.pin, before)
+    }
   }
 
   async restore (peer: Peer, file: SimFile): Promise<RestoreOutcome> {

@@ -2,15 +2,17 @@
 import { CID } from 'multiformats/cid'
 import type { Peer } from '../../../../src/cluster/peer.ts'
 import { blockKey } from '../../../../src/ipfs/block.ts'
-import { headsOf, replaces } from '../../../../src/names/history.ts'
+import { headsOf, replaces, stateOf } from '../../../../src/names/history.ts'
 import type { Names, NameSource, NameVersion } from '../../../../src/names/names.ts'
 import { encodeRecord, versionBlocks, versionOf } from '../../../../src/names/record.ts'
+import { versionPrefix } from '../../../../src/names/syntax.ts'
 import { collect } from '../../../contract/values.ts'
 import { added, edit, type Files, folder } from '../../../names/versions.ts'
 import type { SimCluster } from '../../simulation/sim-cluster.ts'
 import { type EmbeddedIpfs, gracePeriod } from '../embedded-ipfs.ts'
 import type { Oracle, Violate } from '../oracles/oracle.ts'
 import { type Actions, editorOf, type Member } from './actions.ts'
+import { SimBackup } from './backup.ts'
 import type { SimFile } from './files.ts'
 
 const name = 'folder'
@@ -45,6 +47,7 @@ export class NameActions {
   readonly #versions = new Map<string, NameVersion & { readonly writtenAt: number }>()
   readonly #acknowledged = new Map<string, SimFile>()
   readonly #removed = new Set<string>()
+  readonly #backup = new SimBackup()
   #requests = 0
 
   constructor (cluster: SimCluster<EmbeddedIpfs>, oracle: Oracle, actions: Actions, violate: Violate) {
@@ -106,6 +109,27 @@ export class NameActions {
   restore (member: Member): void {
     const cids = Array.from(this.#removed, (cid) => CID.parse(cid))
     this.#actions.run(member, 'restore versions', async ({ peer }) => await collect(editorOf(peer).pinRestore(cids)))
+  }
+
+  backUp (member: Member): void {
+    if (this.#versions.size === 0) return
+    this.#actions.run(
+      member,
+      'back up the name',
+      async ({ peer }) => await this.#backup.saveName(peer, versionPrefix + name)
+    )
+  }
+
+  restoreBackup (member: Member): void {
+    if (this.#versions.size === 0) return
+    this.#actions.run(member, 'restore the name from the backup', async ({ peer }) => {
+      await this.#backup.restoreName(peer, (pin, before) => {
+        const [was, now] = [before, [...before, pin]].map((pins) =>
+          stateOf(pins.flatMap((each) => versionOf(each) ?? []))?.current.cid
+        )
+        if (was !== undefined && was !== now) this.#violate('names', 'a restore changed the current version')
+      })
+    })
   }
 
   /** After the faults, fails unless every peer has each version that must be kept. */
