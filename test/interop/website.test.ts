@@ -78,12 +78,13 @@ test.skipIf(!has('caddy'))(`deploys a site with a token, and serves it over HTTP
     expect(code, stderr).toBe(0)
     return { stdout: stdout.toString(), stderr }
   }
-  const [publish = '', log = '', rollback = '', unshare = '', createToken = '', ciJob = ''] =
+  const [dryRun = '', publish = '', log = '', rollback = '', unshare = '', createToken = '', ciJob = ''] =
     (blocks('sh') + blocks('yaml')).match(/(?<=pinswarm ).*/g) ?? []
   await vi.waitFor(async () => await Promise.all([visit(), visit('/health', 'localhost')]), { timeout: 20_000 })
 
   await mkdir(join(home, 'dist'))
   for (const file of ['index.html', '.env']) await writeFile(join(home, 'dist', file), 'one')
+  expect((await pinswarm(dryRun)).stdout).toBe('added    index.html\n')
   const first = await pinswarm(publish)
   expect(first.stdout).toContain('\nhttps://blog.example.com/\n')
   expect(first.stderr).not.toContain('warning')
