@@ -4,6 +4,7 @@ import { escapedPath, type JsonClient } from '../../../src/api/client/json-clien
 import type { SelectionRequest } from '../../../src/api/client/query.ts'
 import type { JsonObject } from '../../../src/encoding/go/json.ts'
 import type { BlockGet } from '../../../src/ipfs/dag/resolve.ts'
+import type { NameState } from '../../../src/names/names.ts'
 
 export interface ContentSource {
   /** Opens a CID or a content path. */
@@ -18,6 +19,8 @@ export interface OpenBackup extends ContentSource {
   readonly blockGet: BlockGet
   /** Returns the kind and the size of some content, or nulls if its first block is lost. */
   readonly describe: (cid: string) => Promise<{ readonly kind: 'file' | 'folder' | null, readonly size: number | null }>
+  /** Adds the versions that only earlier snapshots have, unless the user has chosen a snapshot. This reads all lists. */
+  readonly withEarlier: (state: NameState) => Promise<NameState>
   /** Says how to find a file that this snapshot lacks. */
   readonly hint: string
 }

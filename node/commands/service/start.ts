@@ -243,7 +243,8 @@ terminal for the commands.`,
     ['get photos/cat.jpg', 'download one of them'],
     ['status', 'check that the files are safe'],
     ['backup /mnt/backup', 'back up all files'],
-    ['restore /mnt/backup', 'bring them back, also into a new cluster']
+    ['restore /mnt/backup', 'bring them back, also into a new cluster'],
+    ['get --backup /mnt/backup photos', 'read one of them, without a cluster']
   ],
   notes: `--config works before and after a command. So do --host and --enc, for the commands that contact a machine.
 

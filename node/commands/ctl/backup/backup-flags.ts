@@ -1,7 +1,7 @@
 /** The flags with which a command reads a backup instead of the cluster. */
 import { type CommandContext, integer, optional, UsageError, type Values } from '../command.ts'
 
-export const snapshotFlag = integer('the number of an earlier snapshot to use instead of the latest')
+export const snapshotFlag = integer('a number from `restore --snapshots`, to use that snapshot instead of the latest')
 
 export const backupFlags = {
   backup: optional('folder', 'read this backup instead of the cluster; no machine needs to run'),

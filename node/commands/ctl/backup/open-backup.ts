@@ -6,13 +6,18 @@ import { selectionQuery } from '../../../../src/api/client/query.ts'
 import { pinSelection } from '../../../../src/api/query.ts'
 import { carOf } from '../../../../src/api/routes/content-formats.ts'
 import { type BlockArchive, blocksIn, IncompleteFileError } from '../../../../src/backup/archive.ts'
+import { stringifyGo } from '../../../../src/encoding/go/json.ts'
 import { type ContentNode, readContent } from '../../../../src/ipfs/dag/content-reader.ts'
 import { dagSize } from '../../../../src/ipfs/dag/dag-size.ts'
+import { newestFirst } from '../../../../src/names/history.ts'
+import type { NameState } from '../../../../src/names/names.ts'
+import { versionOf } from '../../../../src/names/record.ts'
+import { versionPrefix } from '../../../../src/names/syntax.ts'
 import { pinToJson } from '../../../../src/pin/pin-json.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import { meets } from '../../../../src/pin/selection.ts'
-import { withArchive } from '../../../backup/backup-folder.ts'
-import { filesOf } from '../../../backup/file-lists.ts'
+import { listFolderOf, withArchive } from '../../../backup/backup-folder.ts'
+import { fileOf, filesOf, linesOf, listsIn } from '../../../backup/file-lists.ts'
 import { quoted } from '../../invocation.ts'
 import type { CtlContext } from '../command.ts'
 import type { ContentSource, OpenBackup } from '../content-source.ts'
@@ -50,6 +55,17 @@ async function describe (archive: BlockArchive, cid: CID): ReturnType<OpenBackup
   }
 }
 
+async function withAllVersions (folder: string, state: NameState): Promise<NameState> {
+  const pinName = stringifyGo(versionPrefix + state.name)
+  const lines = new Set<string>()
+  for (const list of await listsIn(await listFolderOf(folder))) {
+    for await (const line of linesOf(list)) if (line.includes(pinName)) lines.add(line)
+  }
+  const found = [...lines].flatMap((line) => fileOf(line) ?? []).flatMap(({ pin }) => versionOf(pin) ?? [])
+  const versions = new Map([...found, ...state.versions].map((version) => [version.cid, version]))
+  return { ...state, versions: [...versions.values()].filter(({ name }) => name === state.name).sort(newestFirst) }
+}
+
 /** Opens a snapshot, or the latest one for the number 0, for the duration of `use`. */
 export async function withBackup (
   context: CtlContext,
@@ -72,6 +88,7 @@ export async function withBackup (
         const conditions = pinSelection(selectionQuery(filter)) ?? {}
         for (const pin of pins) if (meets(conditions, pin)) yield { ...pinToJson(pin) }
       },
+      withEarlier: async (state) => number === 0 ? await withAllVersions(folder, state) : state,
       hint: `This is snapshot ${
         snapshot[0]?.number
       }. To read another, add --snapshot with a number from "${program} restore --snapshots ${at}"`

@@ -22,8 +22,8 @@ import { chooseSnapshot, damagedList, labelOf, nounOf, warnOfLarger } from './sn
 const restoreFlags = {
   ...filterFlags,
   includeExpired: toggle('also restore files whose expiry has passed, without an expiry'),
-  list: toggle('list the files instead of restoring them'),
-  snapshots: toggle('list the snapshots of the backup'),
+  list: toggle('list the files instead of restoring them; needs no cluster'),
+  snapshots: toggle('list the snapshots with their dates instead of restoring; needs no cluster'),
   snapshot: snapshotFlag
 } as const
 type Context = CommandContext<typeof restoreFlags>

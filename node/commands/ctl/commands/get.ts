@@ -62,7 +62,8 @@ restored. If the file system treats two names as equal, one entry is skipped and
 
 With a NAME or with --format car, an existing file or directory is never changed.
 
-With --backup, \`ls\` lists the files of a backup, and \`name log\` the versions of a name with their dates.`,
+With --backup, \`ls\` lists the files of a backup, and \`name log\` all versions of a name with their dates. For a file that was
+removed before the last backup, add --snapshot.`,
   examples: [
     ['get photos', 'save a directory as ./photos'],
     ['get photos/2024/cat.jpg', 'save one of its files as ./cat.jpg'],

@@ -97,19 +97,32 @@ export const withoutPrefix = (text: string): string =>
 const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
   tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => cid.endsWith(tag))
 
+/** In a backup, also searches the earlier snapshots for a version that is wanted. */
+async function withWantedVersions (
+  { backup }: PinSource,
+  pin: NamedPin,
+  wanted: ReturnType<typeof meaningsOf>
+): Promise<NamedPin> {
+  if (backup === undefined || pin.published === undefined) return pin
+  const isMissing = wanted.some(({ name, tag }) =>
+    withoutPrefix(name) === pin.name && taggedPins(pin, tag).length === 0
+  )
+  return isMissing ? { ...pin, published: await backup.withEarlier(pin.published) } : pin
+}
+
 /** Looks up all names at once. A name may contain slashes, so the longest one that exists is used. */
 export async function matchNames (
   context: PinSource,
   texts: readonly string[],
   list: (context: PinSource, filter?: { readonly name: string }) => AsyncIterable<NamedPin> = namedPins
 ): Promise<ReadonlyMap<string, Match>> {
-  const byName = new Map<string, NamedPin[]>(
-    texts.flatMap(readingsOf).flatMap(({ selectors }) => selectors.map(({ name }) => [name, []]))
-  )
+  const wanted = texts.flatMap(readingsOf).flatMap(({ selectors }) => selectors)
+  const byName = new Map<string, NamedPin[]>(wanted.map(({ name }) => [name, []]))
   const names = new Set([...byName.keys()].flatMap((name) => [name, withoutPrefix(name)]))
   const filters = byName.size > maxQueries || byName.has('') ? [undefined] : Array.from(names, (name) => ({ name }))
   for (const filter of filters) {
-    for await (const pin of list(context, filter)) {
+    for await (const listed of list(context, filter)) {
+      const pin = await withWantedVersions(context, listed, wanted)
       byName.get(pin.name.normalize())?.push(pin)
       if (pin.published !== undefined) byName.get(publishedPrefix + pin.name)?.push(pin)
     }

@@ -19,7 +19,8 @@ export const diff = command({
   flags: backupFlags,
   ...readingBackup<typeof backupFlags>(async (context) => {
     const { args: [name, fromId, toId], err } = context
-    const state = await requireName(context, name)
+    const found = await requireName(context, name)
+    const state = fromId === undefined ? found : await context.backup?.withEarlier(found) ?? found
     const from = fromId === undefined ? state.versions[1] : selectVersion(context, state, fromId)
     const to = toId === undefined ? state.current : selectVersion(context, state, toId)
     if (from === undefined) {

@@ -44,19 +44,22 @@ export const ls = command({
   }
 })
 
-const roleOf = ({ current, conflicts }: NameState, { cid }: NameVersion): 'current' | 'conflict' | 'replaced' =>
-  cid === current.cid ? 'current' : conflicts.some((each) => each.cid === cid) ? 'conflict' : 'replaced'
+/** `removed` is a version of a backup that only earlier snapshots have. */
+function roleOf ({ current, conflicts, versions }: NameState, { cid }: NameVersion): string {
+  const isAmong = (some: readonly NameVersion[]): boolean => some.some((each) => each.cid === cid)
+  return cid === current.cid ? 'current' : isAmong(conflicts) ? 'conflict' : isAmong(versions) ? 'replaced' : 'removed'
+}
 
-function versionRow (state: NameState, version: NameVersion): readonly string[] {
+function versionRow (state: NameState, version: NameVersion, all: readonly NameVersion[]): readonly string[] {
   const role = roleOf(state, version)
-  const same = sameContentId(version, state.versions)
+  const same = sameContentId(version, all)
   const notes = [
     role,
     ...role === 'current' && version.shared ? ['shared'] : [],
     ...same === undefined ? [] : [`same as ${same}`]
   ]
   return [
-    versionId(version, state.versions),
+    versionId(version, all),
     formatDate(version.time ?? version.number, 'seconds'),
     formatBytes(version.size),
     notes.join(', ')
@@ -77,7 +80,9 @@ export const log = command({
   description:
     `Lists the versions of a name, the newest first. \`ls\`, \`get\` and \`cat\` read one of them as NAME@VERSION.
 
-A conflict is a version that was published at the same time as the current one, through another peer. It is kept until a publish or a rollback replaces both.`,
+A conflict is a version that was published at the same time as the current one, through another peer. It is kept until a publish or a rollback replaces both.
+
+With --backup, the list also has the removed versions that earlier snapshots hold.`,
   examples: [
     ['name log photos', 'list the versions'],
     ['name log --backup /mnt/usb/cluster photos', 'list the versions in a backup']
@@ -86,17 +91,18 @@ A conflict is a version that was published at the same time as the current one, 
   ...readingBackup<typeof backupFlags>(async (context) => {
     const { args: [name], out, err, program } = context
     const state = await requireName(context, name)
+    const { versions } = await context.backup?.withEarlier(state) ?? state
     if (out.encoding === 'json') {
-      for (const version of state.versions) {
+      for (const version of versions) {
         await out.text(
           prettyJson({ ...asObject(versionJson.encode(version), 'version'), state: roleOf(state, version) })
         )
       }
       return
     }
-    const rows = state.versions.map((version) => versionRow(state, version))
+    const rows = versions.map((version) => versionRow(state, version, versions))
     await out.text([...table(['VERSION', 'PUBLISHED', 'SIZE', 'STATE'], rows)].join(''))
-    if (context.backup !== undefined) return err(`${context.backup.hint}\n`)
+    if (context.backup !== undefined) return
     err(settingsText(state))
     if (state.conflicts.length > 0) {
       err(`To resolve the conflict, run: ${program} name rollback ${printable(quoted(state.name))} VERSION\n`)
