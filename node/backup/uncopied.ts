@@ -2,6 +2,8 @@
  * Records which files of a list have never been copied completely. Without a record, all of them count as copied, so
  * that the loss of the record cannot hide the loss of content.
  */
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
 import { readIfExists, writeAtomic } from '../system/files.ts'
 
 interface List {
@@ -28,4 +30,15 @@ export const recordNewList = async (list: List): Promise<void> => await write(li
 /** Call it once the blocks of a run are durable. A file that an earlier run has copied still counts as copied. */
 export async function recordFailures (list: List, cids: readonly string[]): Promise<void> {
   await write(list, cids.filter(await readUncopied(list)))
+}
+
+/** Returns the records whose lists are missing. A crash can leave the record of a list that never got its name. */
+export async function recordsWithoutList (folder: string): Promise<readonly string[]> {
+  const names = new Set(await readdir(folder))
+  const found: string[] = []
+  for (const name of names) {
+    const isAlone = name.endsWith('.uncopied') && !names.has(name.replace(/uncopied$/, 'jsonl'))
+    if (isAlone && await readIfExists(join(folder, name)) !== `${all}\n`) found.push(join(folder, name))
+  }
+  return found
 }

@@ -29,26 +29,27 @@ export const inRestoreOrder = (files: readonly BackupFile[]): readonly BackupFil
     )
     .map(({ file }) => file)
 
-/** Returns the versions that retention removes at `now`, once its delay has passed. */
-const expendableAt = (state: NameState, now: number): ReadonlySet<NameVersion> =>
-  new Set(
-    expendableVersions(state, { now, replacedFor: () => now === Infinity ? Infinity : 0, delay: 0 }).map((
-      { version }
-    ) => version)
-  )
+/** Returns the versions that retention removes once its delay has passed. Without `now`, `keepFor` has passed too. */
+function expendableIn (state: NameState, now?: number): ReadonlySet<NameVersion> {
+  const times = { now: now ?? Infinity, replacedFor: () => now === undefined ? Infinity : 0, delay: 0 }
+  return new Set(expendableVersions(state, times).map(({ version }) => version))
+}
 
 /** Returns true if adding a version replaces a head, or lets retention remove a version that it would have kept. */
 function displaces (before: NameState, after: NameState): boolean {
-  const [heads, doomed] = [headsOf(after), expendableAt(before, Infinity)]
+  const [heads, doomed] = [headsOf(after), expendableIn(before)]
   return after.current !== before.current || before.conflicts.some((conflict) => !heads.includes(conflict))
-    || [...expendableAt(after, Infinity)].some((version) => before.versions.includes(version) && !doomed.has(version))
+    || [...expendableIn(after)].some((version) => before.versions.includes(version) && !doomed.has(version))
 }
 
 /** What the user must know about a restored name. */
 export interface RestoredName {
   /** The versions that were not restored, because they would have changed the name. */
   readonly skipped: readonly Pin[]
-  /** The requested versions that would have changed the name, and whose content became an ordinary file instead. */
+  /**
+   * The requested versions that would have changed the name, and whose content became an ordinary file instead. Their
+   * `shared` is that of the name, as a publish of their content must keep it.
+   */
   readonly separate: readonly NameVersion[]
   /** The restored versions that are conflicts. */
   readonly conflicts: readonly NameVersion[]
@@ -113,10 +114,10 @@ export class NameRestore {
 
   summary (now: number): RestoredName {
     const state = this.#state()
-    const expendable = state && expendableAt(state, now)
+    const expendable = state && expendableIn(state, now)
     return {
       skipped: this.#skipped,
-      separate: this.#separate,
+      separate: this.#separate.map((version) => ({ ...version, shared: state?.current.shared === true })),
       expiring: this.#restored.filter((version) => expendable?.has(version) === true),
       conflicts: this.#restored.filter((version) => state?.conflicts.includes(version) === true),
       wasShared: this.#restored.some((version) => version.shared && version === state?.current)

@@ -6,7 +6,7 @@ import { formatBytes, formatCount } from '../../../src/overview/format.ts'
 import type { Machine } from '../../../src/overview/machines.ts'
 import type { Remedy, Task } from '../../../src/overview/tasks.ts'
 import { quoted } from '../invocation.ts'
-import type { CtlContext } from './command.ts'
+import { type CtlContext, isForPerson } from './command.ts'
 import { table, wrapped } from './format/table.ts'
 import { machineSelectors, stateText, withListed } from './names/machines.ts'
 import { loadInventory, loadMachines, loadSummary, type Summary, unlessUnsupported } from './overview.ts'
@@ -86,11 +86,18 @@ function lostAccessNotice (machines: readonly Machine[], list: MemberListStatus 
   return `${text}pinswarm peers set ${own.id} --role reader\n`
 }
 
+/** A counted file may be a whole folder, so a terminal says "items". */
+const inItems = (context: CtlContext, text: string): string =>
+  isForPerson(context)
+    ? text.replaceAll(/(?<=\d\s+)file(?=s?\b)/g, 'item').replace(/(?<=^MACHINE .*)FILES/m, 'ITEMS')
+    : text
+
 /** Prints the summary. Returns false, and prints nothing, if the peer cannot provide it. */
 export async function printSummary (context: CtlContext): Promise<boolean> {
   const summary = await loadSummary(context)
   if (summary === undefined) return false
-  await context.out.text(lostAccessNotice(summary.machines, await loadMemberList(context)) ?? formatSummary(summary))
+  const text = lostAccessNotice(summary.machines, await loadMemberList(context)) ?? formatSummary(summary)
+  await context.out.text(inItems(context, text))
   return true
 }
 
@@ -99,12 +106,13 @@ export async function printMachines (context: CtlContext): Promise<boolean> {
   const machines = await loadMachines(context, await loadInventory(context))
   if (machines === undefined) return false
   const list = await loadMemberList(context)
-  await context.out.text(
+  await context.out.text(inItems(
+    context,
     list?.key === undefined
       ? formatMachines(machines)
       : `${formatMachines(withListed(machines, list), Infinity, list)}\n${
         lostAccessNotice(machines, list) ?? wrapped(...statusNotes(list))
       }`
-  )
+  ))
   return true
 }

@@ -1,5 +1,5 @@
 /** Tests what a restore does to names, what `--verify` finds in earlier snapshots, and reading without a cluster. */
-import { readdir, readFile, rm } from 'node:fs/promises'
+import { readdir, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, vi } from 'vitest'
 import { withArchive } from '../../../node/backup/backup-folder.ts'
@@ -105,6 +105,11 @@ it('finds the paths that only an earlier snapshot has lost, and only lists a fil
   await backUp()
   const verify = async (...flags: string[]) => await offline('backup', '--verify', backup, ...flags)
   expect(await verify()).toMatchObject(failure(': listed in snapshot 1, but never copied completely\n', 0))
+
+  const list = join(backup, 'pins', (await readdir(join(backup, 'pins'))).sort()[0] ?? '')
+  await rename(list, `${list}.gone`)
+  expect(await verify()).toMatchObject(failure('the list of files beside', 4))
+  await rename(`${list}.gone`, list)
 
   await removeCar(backup, 2)
   const { code, stderr } = await verify()

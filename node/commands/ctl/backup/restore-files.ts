@@ -1,6 +1,6 @@
 /** Restores the selected files of a snapshot, and reports the result. */
 import type { BackupFile } from '../../../../src/backup/archive.ts'
-import { inRestoreOrder, isNameVersion, NameRestore } from '../../../../src/backup/restore-name.ts'
+import { inRestoreOrder, isNameVersion, NameRestore, type RestoredName } from '../../../../src/backup/restore-name.ts'
 import { restoreFile } from '../../../../src/backup/restore.ts'
 import { plural } from '../../../../src/encoding/counts.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
@@ -37,9 +37,7 @@ async function* groupsOf (files: AsyncIterable<BackupFile>): AsyncGenerator<File
 /** Returns what the user must know about the versions. `source` are the arguments that select the snapshot. */
 function versionNotes (
   { program }: CtlContext,
-  { skipped, separate, conflicts, expiring }:
-    & { readonly skipped: readonly Pin[] }
-    & Readonly<Record<'separate' | 'conflicts' | 'expiring', readonly NameVersion[]>>,
+  { skipped, separate, conflicts, expiring }: Omit<RestoredName, 'wasShared'>,
   source: string
 ): readonly string[] {
   const listed = (versions: readonly NameVersion[]): string => shortList(versions.map((version) => withTag(version)))
@@ -51,7 +49,7 @@ function versionNotes (
       `To bring one back, run: ${program} restore ${source} NAME@VERSION`
     ],
     ...separate.flatMap((version) => [
-      `${withTag(version)} would change its name, so its content is stored as a separate file.`,
+      `${withTag(version)} would displace another version, so its content was restored as a separate file.`,
       `To make it current, run: ${program} publish ${version.content} --name ${quoted(version.name)}${
         version.shared ? ' --share' : ''
       }`

@@ -4,8 +4,10 @@ import { plural } from '../../../../src/encoding/counts.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import { listText } from '../../../../src/format-list.ts'
 import { listFolderOf, withArchive } from '../../../backup/backup-folder.ts'
-import { checkLists, type IncompleteFile } from '../../../backup/check-lists.ts'
+import type { DamagedCar } from '../../../backup/car-archive.ts'
+import { checkLists, type IncompleteFile, type ListFindings } from '../../../backup/check-lists.ts'
 import { type FileList, filesOf, listsIn } from '../../../backup/file-lists.ts'
+import { recordsWithoutList } from '../../../backup/uncopied.ts'
 import { type CtlContext, DamageError } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { withStatus } from './each-file.ts'
@@ -18,6 +20,20 @@ function incompleteText ({ pin, loss: { paths, count }, lists, wasCopied }: Inco
   return `${labelOf(pin)}: ${inside === '' ? 'lost' : 'partly lost'} in ${where}${inside}`
 }
 
+function damagedText ({ list, copy }: ListFindings['damaged'][number]): string {
+  const rest = copy === undefined
+    ? 'so files may be missing or have wrong options'
+    : `but snapshot ${copy.number} has the same files`
+  return `${list.path} is damaged, ${rest}`
+}
+
+function carText ({ path, lost }: DamagedCar): string {
+  const rest = lost === 0
+    ? 'but the backup has all of its blocks intact'
+    : `and ${plural(lost, 'block is', 'blocks are')} lost`
+  return `${path} is damaged or missing, ${rest}`
+}
+
 /** Checks what the snapshot with this number needs, or what all snapshots need for the number 0. */
 export async function verify (context: CtlContext, folder: string, number: number): Promise<void> {
   const { out, err, signal } = context
@@ -28,21 +44,14 @@ export async function verify (context: CtlContext, folder: string, number: numbe
     const progress = (): string => `${humanBytes(archive.bytes.read)} read`
     const cars = await withStatus(context, progress, async () => await archive.verify())
     const [bytes, check] = [archive.bytes.read, new ArchiveCheck(archive, { signal })]
-    for (const { path, lost } of cars) {
-      const state = lost === 0
-        ? 'but the backup has all of its blocks intact'
-        : `and ${plural(lost, 'block is', 'blocks are')} lost`
-      warn(`${path} is damaged or missing, ${state}`)
-    }
+    for (const car of cars) warn(carText(car))
     const { incomplete, damaged } = await withStatus(context, progress, async () => await checkLists(all, check))
-    for (const { list, copy } of damaged) {
-      const rest = copy === undefined
-        ? 'so files may be missing or have wrong options'
-        : `but snapshot ${copy.number} has the same files`
-      warn(`${list.path} is damaged, ${rest}`)
-    }
     const found = incomplete.filter(({ lists }) => lists.some(isChecked))
-    for (const file of found) warn(incompleteText(file))
+    const records = number === 0 ? await recordsWithoutList(await listFolderOf(folder)) : []
+    for (const path of records) {
+      warn(`the list of files beside ${path} is missing. To give up that snapshot, delete this file too`)
+    }
+    for (const line of [...damaged.map(damagedText), ...found.map(incompleteText)]) warn(line)
 
     const counts = { complete: 0, incomplete: 0 }
     for await (const file of filesOf(snapshot, () => {})) {
@@ -70,7 +79,7 @@ export async function verify (context: CtlContext, folder: string, number: numbe
     const hasLostList = damaged.some(({ list, copy }) =>
       isChecked(list) && (copy === undefined || snapshot.some(({ path }) => path === list.path))
     )
-    if (lostFiles.length + lostBlocks > 0 || hasLostList) {
+    if (lostFiles.length + lostBlocks + records.length > 0 || hasLostList) {
       throw new DamageError(
         'the backup has lost content. Check its disk, and run it again without --verify to copy what the cluster still has. If the loss remains, start a backup in a new folder'
       )
