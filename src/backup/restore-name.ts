@@ -51,6 +51,8 @@ export interface RestoredName {
    * `shared` is that of the name, as a publish of their content must keep it.
    */
   readonly separate: readonly NameVersion[]
+  /** The versions that returned to the history of a name that existed. Some may have been removed on purpose. */
+  readonly returned: readonly NameVersion[]
   /** The restored versions that are conflicts. */
   readonly conflicts: readonly NameVersion[]
   /** The restored versions that retention will remove again. */
@@ -118,6 +120,7 @@ export class NameRestore {
     return {
       skipped: this.#skipped,
       separate: this.#separate.map((version) => ({ ...version, shared: state?.current.shared === true })),
+      returned: this.#existing?.versions.length === 0 ? [] : this.#restored,
       expiring: this.#restored.filter((version) => expendable?.has(version) === true),
       conflicts: this.#restored.filter((version) => state?.conflicts.includes(version) === true),
       wasShared: this.#restored.some((version) => version.shared && version === state?.current)

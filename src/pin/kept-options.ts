@@ -9,7 +9,7 @@ export const laterExpiry = (one: number | undefined, other: number | undefined):
 
 /** Explains `ExistingPin.keptExpiry`. */
 export const keptExpiryNote = (cid: string): string =>
-  `The expiry was not applied, because this content was already stored for longer. To shorten its life, run: pinswarm pin set --expire-in DURATION ${cid}`
+  `The expiry was not applied, because this content is already stored permanently or with a later expiry. To shorten its life, run: pinswarm pin set --expire-in DURATION ${cid}`
 
 /** Completes the `given` options with those of the existing pin, except for the expiry and the mode. */
 export function keptOptions (given: Kept, existing: Kept, keepName = false): Kept {

@@ -1,4 +1,4 @@
-/** Flags shared by all commands that create pins. */
+/** Flags that several commands share: the options of a new pin, and durations. */
 import { errorText } from '../../../src/component.ts'
 import { parseDuration } from '../../../src/encoding/go/duration.ts'
 import type { PinRequest } from '../../../src/pin/pin.ts'
@@ -75,3 +75,7 @@ export function pinRequest (
     expireAt: expiryOf(flags.expireIn, now)
   }
 }
+
+export const searchTimeout = duration('how long the peer searches for the content, such as 90s or 5m (default: 20s)')
+export const timeoutOf = (flags: { readonly searchTimeout: number }): number | undefined =>
+  flags.searchTimeout === 0 ? undefined : flags.searchTimeout

@@ -1,7 +1,7 @@
 /** Tests what a restore does to names, what `--verify` finds in earlier snapshots, and reading without a cluster. */
 import { readdir, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, it, vi } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { withArchive } from '../../../node/backup/backup-folder.ts'
 import { filesOf, listsIn } from '../../../node/backup/file-lists.ts'
 import { runClient } from '../../../node/commands/client.ts'
@@ -80,6 +80,7 @@ it('says how to read a version that retention removes again, and displaces none 
   await succeed('rm', `docs@${ids[0]}`)
   const { stderr } = await run('restore', backup, `docs@${ids[0]}`)
   expect(stderr).toContain(`retention will remove 1 restored version again, by default in an hour: docs@${ids[0]}`)
+  expect(stderr).toContain(`back in the history of their names: docs@${ids[0]}\n`)
   const command = /run: pinswarm (.*) NAME@VERSION/.exec(stderr)?.[1]?.split(' ') ?? []
   expect((await offline(...command, `docs@${ids[0]}/page`, '-o', '-')).stdout).toBe('one')
 
@@ -186,4 +187,15 @@ it('lists, compares and reads the files and versions of any snapshot without a c
   await removeCar(backup, 1)
   expect(await read('cat', 'docs/notes/plan')).toMatchObject(failure('missing or damaged in the backup'))
   expect(await offline('ls', '--backup', '')).toMatchObject(failure('needs the folder'))
+})
+
+it('counts items instead of files on a terminal', async () => {
+  const { succeed, publish, backup } = await start()
+  await publish({ a: 'a', b: 'b' })
+  const { isTTY } = process.stdout
+  onTestFinished(() => void Object.assign(process.stdout, { isTTY }))
+  process.stdout.isTTY = true
+  expect(await succeed('backup', backup)).toContain('Backed up 1 item as')
+  expect(await succeed('restore', backup)).toContain('1 item was already')
+  expect(await succeed('status')).toMatch(/^1 item .* ITEMS /s)
 })

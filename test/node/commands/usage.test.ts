@@ -36,7 +36,7 @@ describe('errors', () => {
   test.each([
     ['stauts', 1, "unknown command 'stauts'. Did you mean 'status'?"],
     ['--enc json upload', 1, "unknown command 'upload'. Did you mean 'add'?"],
-    ['delete', 1, "unknown command 'delete'. Did you mean 'peers rm' or 'name rm' or 'pin rm'?"],
+    ['delete', 1, "unknown command 'delete'. Did you mean 'rm'?"],
     ['daemon', 1, "unknown command 'daemon'. Did you mean 'service daemon'?"],
     [
       '--debug service join -',

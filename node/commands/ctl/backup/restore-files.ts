@@ -37,11 +37,14 @@ async function* groupsOf (files: AsyncIterable<BackupFile>): AsyncGenerator<File
 /** Returns what the user must know about the versions. `source` are the arguments that select the snapshot. */
 function versionNotes (
   { program }: CtlContext,
-  { skipped, separate, conflicts, expiring }: Omit<RestoredName, 'wasShared'>,
+  { skipped, separate, returned, conflicts, expiring }: Omit<RestoredName, 'wasShared'>,
   source: string
 ): readonly string[] {
   const listed = (versions: readonly NameVersion[]): string => shortList(versions.map((version) => withTag(version)))
   return [
+    ...returned.length === 0
+      ? []
+      : [`These removed versions are back in the history of their names: ${listed(returned)}`],
     ...skipped.length === 0 ? [] : [
       `Skipped ${plural(skipped.length, 'version')} that would change a name of the cluster: ${
         shortList(skipped.map(labelOf))
@@ -108,6 +111,7 @@ export async function restoreFiles (
   const versions = {
     skipped: summaries.flatMap(({ skipped }) => skipped),
     separate: summaries.flatMap(({ separate }) => separate),
+    returned: summaries.flatMap(({ returned }) => returned),
     conflicts: summaries.flatMap(({ conflicts }) => conflicts),
     expiring: summaries.flatMap(({ expiring }) => expiring)
   }

@@ -110,13 +110,13 @@ export const restore = command({
   usage: '<folder> [NAME|CID]…',
   description:
     `Brings back the files of a backup, with their names, numbers of copies and metadata, into a new or a running cluster.
-A name selects every file, whole folder or version that has it, and NAME@TAG one of them. An interrupted run continues when you repeat it.
+A name selects every file, whole folder or version that has it, and NAME@TAG from --list one of them. An interrupted run continues when you repeat it.
 
 Files that the cluster has keep their options, and get their content back if no copy is left. Restored files are not
 shared. With too few machines, files are restored with fewer copies, and the exit code is 4.
 
 A published name that the cluster has keeps its current version and its sharing. Versions that would change it are
-skipped, unless you give them as NAME@VERSION. One that would become current is then restored as a separate file.
+skipped, unless you select one by its tag. One that would become current is then restored as a separate file.
 
 To read a single file of a backup, also on a machine without a cluster, use "ls --backup" and "get --backup".
 To undo a recent removal without a backup, use "pin restore".`,

@@ -20,7 +20,11 @@ export const damagedList = (): DamageError =>
 /** Returns the lists of a snapshot, or of the latest one for the number 0. */
 export async function chooseSnapshot (folder: string, number: number): Promise<readonly FileList[]> {
   const lists = await listsIn(await listFolderOf(folder))
-  if (lists.length === 0) throw new UsageError(`${folder} has no snapshot, because no file was ever backed up to it`)
+  if (lists.length === 0) {
+    throw new UsageError(
+      `${folder} has no snapshot. Either no file was ever backed up to it, or its folder pins was emptied`
+    )
+  }
   if (number !== 0 && !lists.some((list) => list.number === number)) {
     throw new UsageError(`${folder} has no snapshot ${number}. To list them, use "restore --snapshots"`)
   }
@@ -40,7 +44,7 @@ export async function warnOfLarger (context: CtlContext, folder: string, snapsho
     .filter(({ number, count }) => number < first && isMuchLarger(count, size))
   const last = larger.pop()
   if (last === undefined) return
-  const others = larger.length === 0 ? '' : ` Other large snapshots: ${numberRanges(larger)}.`
+  const others = larger.length === 0 ? '' : ` The same goes for ${snapshotsText(larger)}.`
   context.err(
     `warning: snapshot ${snapshot[0]?.number} has only ${
       plural(size, nounOf(context))
@@ -48,12 +52,13 @@ export async function warnOfLarger (context: CtlContext, folder: string, snapsho
   )
 }
 
-/** Formats the numbers of some lists as `1-3, 7`. */
-export function numberRanges (lists: readonly FileList[]): string {
+/** Formats the numbers of some lists as `snapshots 1-3, 7`. */
+export function snapshotsText (lists: readonly FileList[]): string {
   const numbers = new Set(lists.map(({ number }) => number).sort((one, other) => one - other))
-  return [...numbers].filter((number) => !numbers.has(number - 1)).map((first) => {
+  const ranges = [...numbers].filter((number) => !numbers.has(number - 1)).map((first) => {
     let last = first
     while (numbers.has(last + 1)) last++
     return last === first ? `${first}` : `${first}-${last}`
-  }).join(', ')
+  })
+  return `${numbers.size === 1 ? 'snapshot' : 'snapshots'} ${ranges.join(', ')}`
 }

@@ -11,10 +11,10 @@ import { recordsWithoutList } from '../../../backup/uncopied.ts'
 import { type CtlContext, DamageError } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { withStatus } from './each-file.ts'
-import { chooseSnapshot, labelOf, nounOf, numberRanges } from './snapshots.ts'
+import { chooseSnapshot, labelOf, nounOf, snapshotsText } from './snapshots.ts'
 
 function incompleteText ({ pin, loss: { paths, count }, lists, wasCopied }: IncompleteFile): string {
-  const where = `${lists.length === 1 ? 'snapshot' : 'snapshots'} ${numberRanges(lists)}`
+  const where = snapshotsText(lists)
   if (!wasCopied) return `${labelOf(pin)}: listed in ${where}, but never copied completely`
   const inside = paths.includes('') ? '' : `: ${listText(paths, count)}`
   return `${labelOf(pin)}: ${inside === '' ? 'lost' : 'partly lost'} in ${where}${inside}`
@@ -84,7 +84,6 @@ export async function verify (context: CtlContext, folder: string, number: numbe
         'the backup has lost content. Check its disk, and run it again without --verify to copy what the cluster still has. If the loss remains, start a backup in a new folder'
       )
     }
-    const checked = all.filter(isChecked).length
-    if (number === 0 && checked > 1) err(`Everything that was copied for the ${checked} snapshots can be read.\n`)
+    if (number === 0 && all.length > 1 && found.length === 0) err(`All ${all.length} snapshots are complete.\n`)
   })
 }

@@ -4,11 +4,7 @@ import { command, type CtlContext, repeated, UsageError } from '../command.ts'
 import { sourceOf } from '../content-source.ts'
 import type { Decrypt } from '../encryption.ts'
 import { explainMissing, namesNote, resolveReadable, type Target } from '../names/resolve.ts'
-import { duration } from '../pin-options.ts'
-
-export const searchTimeout = duration('how long the peer searches for the content, such as 90s or 5m (default: 20s)')
-export const timeoutOf = (flags: { readonly searchTimeout: number }): number | undefined =>
-  flags.searchTimeout === 0 ? undefined : flags.searchTimeout
+import { searchTimeout, timeoutOf } from '../pin-options.ts'
 
 export const identity = repeated('file', 'decrypt with the age keys in this file; can be repeated', 'i')
 export const decryptionOf = async (flags: { readonly identity: readonly string[] }): Promise<Decrypt | undefined> =>

@@ -10,7 +10,8 @@ import { type Destination, download } from '../download.ts'
 import { storedPath } from '../names/named-pins.ts'
 import { explainMissing, namesNote, resolveReadable, type Target } from '../names/resolve.ts'
 import { createNew, safeFileName } from '../new-file.ts'
-import { decryptionOf, identity, printFile, searchTimeout, timeoutOf } from './cat.ts'
+import { searchTimeout, timeoutOf } from '../pin-options.ts'
+import { decryptionOf, identity, printFile } from './cat.ts'
 
 /** Returns the last segment of a path. Replaces `.` and `..`, so that the name cannot escape the output folder. */
 function nameOf (target: string): string {

@@ -19,7 +19,7 @@ import { PartlyFailedError } from '../many.ts'
 import { type NamedPin, namedPins, pinOf } from '../names/named-pins.ts'
 import { explainMissing, isName, matchNames, publishedPrefix, selectorsOf, targetOf } from '../names/resolve.ts'
 import { unlessUnsupported } from '../overview.ts'
-import { searchTimeout, timeoutOf } from './cat.ts'
+import { searchTimeout, timeoutOf } from '../pin-options.ts'
 
 const flags = {
   search: text('text', 'only names that contain this text, in any letter case', 's'),

@@ -31,7 +31,7 @@ export async function hashContent (
   size: number
 ): Promise<HashedContent> {
   const bar = uploadBar(size, err, isQuiet)
-  if (bar !== undefined) err('Comparing with the current version.\n')
+  if (bar !== undefined) err('Reading the files to find the changes.\n')
   let [bytes, blocks] = [0, 0]
   const put: PutBlock = (block) => {
     signal.throwIfAborted()

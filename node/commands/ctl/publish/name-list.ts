@@ -105,7 +105,11 @@ With --backup, the list also has the removed versions that earlier snapshots hol
     if (context.backup !== undefined) return
     err(settingsText(state))
     if (state.conflicts.length > 0) {
-      err(`To resolve the conflict, run: ${program} name rollback ${printable(quoted(state.name))} VERSION\n`)
+      err(
+        `To resolve the conflict, run: ${program} name rollback ${printable(quoted(state.name))} VERSION${
+          state.current.shared ? ' --share' : ''
+        }\n`
+      )
     }
   })
 })

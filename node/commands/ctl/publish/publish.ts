@@ -14,7 +14,7 @@ import { parseTarget } from '../ids.ts'
 import { explainUnsupported, findName, type PublishContext, sendVersion } from '../names/requests.ts'
 import { isName } from '../names/resolve.ts'
 import { isForbidden } from '../names/upload-token.ts'
-import { LocalWalk, walkFlags } from '../upload/local-walk.ts'
+import { listedPath, LocalWalk, walkFlags } from '../upload/local-walk.ts'
 import { releaseOf, requireAttributes } from '../upload/release.ts'
 import { previewLocal, previewPath } from './dry-run.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
@@ -66,7 +66,9 @@ async function readBefore (context: Context, name: string): Promise<Before> {
   )
   if (!before.isReadable && wait) throw new UsageError('--wait needs a token with the scope read')
   if (!before.isReadable && dryRun) {
-    err('This token cannot read the current version, so all files are listed as added.\n')
+    err(
+      'This token cannot read the current version, so all files are listed as added, and their size is not compared with it.\n'
+    )
   }
   return before
 }
@@ -117,10 +119,16 @@ async function inspect (context: Context, name: string, path: string, state: Nam
   })
   const content = await LocalContent.open(path, walk)
   const totals = await content.totals()
-  const hidden = Array.from(
-    walk.hidden.values(),
-    ({ relative, kind }) => kind === 'directory' ? `${relative}/` : relative
-  )
+  if (flags.share && walk.withKeys.size > 0) {
+    throw new UsageError(
+      `${path} is the folder of a peer, so sharing it would make its private key public. Choose another folder`
+    )
+  }
+  const [hidden, excluded] = [
+    Array.from(walk.hidden.values(), listedPath),
+    Array.from(walk.excluded.values(), listedPath)
+  ]
+  if (flags.dryRun && excluded.length > 0) err(`Left out by patterns: ${printable(shortList(excluded))}\n`)
   if (hidden.length > 0) {
     err(`Skipped hidden files: ${printable(shortList(hidden))}\nTo make one public, use --allow-hidden NAME.\n`)
   }

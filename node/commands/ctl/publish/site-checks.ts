@@ -42,7 +42,7 @@ export async function siteNotes (content: LocalContent): Promise<readonly string
     ...topNotes(entries),
     ...broken.length === 0
       ? []
-      : [`warning: these links lead outside the site, and will not be served: ${shortList(broken)}`]
+      : [`warning: these links lead outside the site or to nothing in it, and will not be served: ${shortList(broken)}`]
   ]
 }
 

@@ -40,7 +40,11 @@ export type OnModified = (path: string, what: 'removed' | 'changed') => void
 
 /** Files up to this size in bytes are read in a single call. */
 const smallFile = 256 * 1024
-const reasons: Readonly<Record<string, string>> = { ENOENT: 'no such file or directory', EACCES: 'permission denied' }
+const reasons: Readonly<Record<string, string>> = {
+  ENOENT: 'no such file or directory',
+  EACCES: 'permission denied',
+  EISDIR: 'is a directory'
+}
 
 /** Converts a path for file system calls. A name that is not valid UTF-8 is passed as raw bytes. */
 export const onDisk = (path: string): string | Buffer => path.isWellFormed() ? path : Buffer.from(bytesOfName(path))

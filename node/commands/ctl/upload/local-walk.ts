@@ -42,9 +42,16 @@ export interface LocalSource {
   readonly entries: (name: string, options?: ReadOptions) => AsyncIterable<UploadEntry>
 }
 
+/** Returns the path below the source, with a final slash for a folder. */
+export const listedPath = ({ relative, kind }: Found): string => kind === 'directory' ? `${relative}/` : relative
+
 export class LocalWalk {
   /** The dotfiles and dot folders that were left out so far, by their full path. */
   readonly hidden = new Map<string, Found>()
+  /** The entries that a pattern has left out so far, likewise. */
+  readonly excluded = new Map<string, Found>()
+  /** The sources that are themselves the folder of a peer or of kubo, and have its private key. */
+  readonly withKeys = new Set<string>()
   readonly hasAttributes: boolean
   readonly #options: Pick<WalkOptions, 'preserveMode' | 'preserveMtime' | 'skipUnreadable'>
   readonly #policy: WalkPolicy
@@ -73,9 +80,7 @@ export class LocalWalk {
     const isExcluded = this.#exclusions.below(given)
     const optionsOf = ({ selection }: ReadOptions = {}): WalkOptions => ({
       ...this.#options,
-      includes: (found) =>
-        selection?.has(found.relative) !== false
-        && !isExcluded(found.kind === 'directory' ? `${found.relative}/` : found.relative) && this.#admits(found),
+      includes: (found) => selection?.has(found.relative) !== false && this.#admits(found, isExcluded),
       onUnreadable: (reason) => void this.#notes.add(`skipped: ${reason}`),
       onOwnFolder: (found, folder) => this.#reportOwn(found, folder)
     })
@@ -93,11 +98,13 @@ export class LocalWalk {
   warnings (): string {
     return [
       ...this.#notes,
+      ...Array.from(
+        this.withKeys,
+        (path) => `warning: ${path} is the folder of a peer. Every member can read the private key in it`
+      ),
       ...this.#special.size === 0 ? [] : [`warning: skipped sockets, FIFOs and devices: ${shortList(this.#special)}`],
-      ...this.#exclusions.unmatched().map((text) =>
-        `warning: --exclude ${
-          JSON.stringify(text)
-        } left nothing out. It must match something below the source, but not all of it`
+      ...this.#exclusions.unmatched().map((option) =>
+        `warning: ${option} left nothing out. A pattern must match something below the source, but not all of it`
       )
     ].map((line) => `${printable(line.toWellFormed())}\n`).join('')
   }
@@ -110,9 +117,10 @@ export class LocalWalk {
     )
   }
 
-  #admits (found: Found): boolean {
+  #admits (found: Found, isExcluded: (path: string) => boolean): boolean {
     const name = found.relative.slice(found.relative.lastIndexOf('/') + 1)
-    if (name.startsWith('.') && !this.#policy.includesHidden(name)) this.hidden.set(found.path, found)
+    if (isExcluded(listedPath(found))) this.excluded.set(found.path, found)
+    else if (name.startsWith('.') && !this.#policy.includesHidden(name)) this.hidden.set(found.path, found)
     else if (found.kind === 'other' && this.#policy.skipsSpecial === true) this.#special.add(found.relative)
     else return true
     return false
@@ -120,8 +128,6 @@ export class LocalWalk {
 
   #reportOwn ({ path, relative }: Found, { owner, hasKey }: OwnFolder): void {
     if (relative !== '') this.#notes.add(`skipped: ${path} is the folder of ${owner}`)
-    else if (hasKey) {
-      this.#notes.add(`warning: ${path} is the folder of ${owner}. Every member can read the private key in it`)
-    }
+    else if (hasKey) this.withKeys.add(path)
   }
 }

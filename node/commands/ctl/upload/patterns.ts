@@ -3,7 +3,7 @@
  * patterns that are relative to the source of an upload. The results are in Unicode form NFC.
  */
 import ignore from 'ignore'
-import { lstatSync, realpathSync } from 'node:fs'
+import { existsSync, lstatSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { basename, dirname, isAbsolute, join, posix, relative, resolve, sep } from 'node:path'
 
@@ -79,6 +79,15 @@ export function patternReadings (line: string, bases: readonly string[], sources
   return { patterns: Array.from(patterns, (pattern) => negation + pattern), coversSource }
 }
 
+const pathFrom = (base: string, text: string): string =>
+  resolve(base, text.startsWith('~/') ? join(homedir(), text.slice(2)) : text)
+
+/** Returns false if the folder before the first wildcard of an argument exists in no reading, as after a typing error. */
+export function hasFolder (text: string, source: string): boolean {
+  const folder = /^[^*?[]*\//.exec(text)?.[0] ?? ''
+  return ['.', source].some((base) => existsSync(pathFrom(base, folder)) || existsSync(resolve(base, `./${folder}`)))
+}
+
 /**
  * Reads an argument as the path of an entry that exists. It may pass through links, and have characters that are special
  * in a pattern, as `pages/[id].html` does.
@@ -86,7 +95,7 @@ export function patternReadings (line: string, bases: readonly string[], sources
 export function literalReadings (text: string, source: string): readonly string[] {
   return ['.', source].flatMap((base) => {
     try {
-      const path = resolve(base, text.startsWith('~/') ? join(homedir(), text.slice(2)) : text)
+      const path = pathFrom(base, text)
       // With its final slash, the path exists only if it is a folder or a link to one.
       lstatSync(text.endsWith('/') ? path + sep : path)
       const real = lstatSync(path).isSymbolicLink()

@@ -7,7 +7,16 @@ import { toArray } from '../../../../src/async/to-array.ts'
 import { seeded } from '../../../cluster/test-cluster.ts'
 import { temporaryFolder } from '../../temporary-folder.ts'
 
-const files = ['index.html', 'a.log', 'drafts/one.html', 'drafts/café.md', 'posts/[id].html', 'posts/drafts', '#notes']
+const files = [
+  'index.html',
+  'a.log',
+  'drafts/one.html',
+  'drafts/café.md',
+  'posts/[id].html',
+  'posts/i.html',
+  'posts/drafts',
+  '#notes'
+]
 
 /** Creates `project/dist` with these files, and makes `project` the working folder. */
 async function setUp (paths: readonly string[] = files) {
@@ -99,9 +108,14 @@ it('reads an ignore file relative to its own folder, wherever that is', async ()
     await writeFile(join(home, path), text)
     expect(await run([], [path])).toEqual(drafts)
   }
-  // A project's own file means its subfolder `dist`.
-  await writeFile(join(home, 'project/dist/.gitignore'), 'dist/index.html')
-  expect((await run([], ['project/dist/.gitignore'])).excluded).toEqual([])
+  await writeFile(join(home, 'project/dist/.deployignore'), 'dist/drafts')
+  expect(await run([], ['project/dist/.deployignore'])).toEqual(drafts)
+  // With a subfolder `dist`, the project's own file means that one.
+  await mkdir(join(home, 'project/dist/dist'))
+  expect(await run([], ['project/dist/.deployignore'])).toEqual({
+    excluded: [],
+    warnings: expect.stringMatching(/^warning: --ignore-file .* left nothing out/) as string
+  })
 })
 
 it('lets a negation undo a pattern in the same reading, but never one that is relative to the source', async () => {
@@ -112,20 +126,17 @@ it('lets a negation undo a pattern in the same reading, but never one that is re
 
 it('names the arguments that match nothing, or would exclude everything', async () => {
   const { run } = await setUp()
+  const mistakes = ['draft/', 'dist', 'dist/*', 'dsit/drafts/*', '*.{md,log}']
   const { excluded, warnings } = await run([
-    'draft/',
-    'dist',
-    'dist/*',
+    ...mistakes,
     '*.tmp',
+    'dist/*.map',
+    '/posts/*.map',
     '!other',
     'drafts/',
     'drafts/one.html'
   ])
-  expect([excluded, warnings.match(/(?<=--exclude ").*(?=")/g)]).toEqual([drafts.excluded, [
-    'draft/',
-    'dist',
-    'dist/*'
-  ]])
+  expect([excluded, warnings.match(/(?<=--exclude ").*(?=")/g)]).toEqual([drafts.excluded, mistakes])
 })
 
 it('leaves out exactly the file that a shell has completed, whatever its name is', async () => {

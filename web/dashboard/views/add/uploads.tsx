@@ -1,9 +1,8 @@
 /** The list of uploads and their progress. */
 import type { JSX } from 'preact'
-import { keptExpiryNote } from '../../../../src/pin/kept-options.ts'
 import { hrefOf } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
-import { Badge, Button, formatBytes, formatCount, Icon, MiddleText, Progress } from '../../ui/index.ts'
+import { Badge, Button, formatBytes, formatCount, Icon, MiddleText, Notice, plural, Progress } from '../../ui/index.ts'
 import type { Upload, Uploads } from '../../uploads/uploads.ts'
 import { isActive, uploadsOf } from '../../uploads/uploads.ts'
 import { useUploads } from './uploading.tsx'
@@ -30,14 +29,11 @@ function Outcome ({ upload, uploads }: { readonly upload: Upload, readonly uploa
         return <a class="upload-name" href={hrefOf('names', publishedAs)}>published to {publishedAs}</a>
       }
       return (
-        <>
-          <a href={hrefOf('pins', state.cid)}>
-            {state.existing === undefined
-              ? <MiddleText text={state.cid} />
-              : `already stored${state.existing.name && ` as ${state.existing.name}`}`}
-          </a>
-          {state.existing?.keptExpiry === true && <p class="upload-note">{keptExpiryNote(state.cid)}</p>}
-        </>
+        <a href={hrefOf('pins', state.cid)}>
+          {state.existing === undefined
+            ? <MiddleText text={state.cid} />
+            : `already stored${state.existing.name && ` as ${state.existing.name}`}`}
+        </a>
       )
     case 'sending':
       return (
@@ -79,6 +75,7 @@ export function UploadList (
   if (all.length === 0) return null
   const ended = all.filter((upload) => !isActive(upload)).length
   const done = all.filter(({ state }) => state.kind === 'done').length
+  const kept = all.filter(({ state }) => state.kind === 'done' && state.existing?.keptExpiry === true).length
   return (
     <section class="uploads" aria-label="Uploads">
       {name === undefined && <p class="sr-only" role="status">{done} of {all.length} added</p>}
@@ -95,6 +92,13 @@ export function UploadList (
           </Button>
         )}
       </div>
+      {kept > 0 && (
+        <Notice tone="warning">
+          The expiry was not applied to {plural(kept, 'file that is', 'files that are')}{' '}
+          already stored permanently or with a later expiry. To shorten a file's life, use{' '}
+          <code>pinswarm pin set</code>.
+        </Notice>
+      )}
       <ul>
         {listed(all).map((upload) => (
           <li key={upload.id} class="upload">

@@ -3,6 +3,7 @@ import { absent } from '../../../../../src/api/client/many.ts'
 import { plural } from '../../../../../src/encoding/counts.ts'
 import { pinReplicationJson } from '../../../../../src/replication/report-json.ts'
 import type { PinReplication } from '../../../../../src/replication/report.ts'
+import { isPinswarm } from '../../../cli/command.ts'
 import { command, type CommandContext, type CtlContext, toggle, UsageError } from '../../command.ts'
 import { parseTarget } from '../../ids.ts'
 import {
@@ -41,6 +42,9 @@ async function removeReappeared (context: CtlContext, isConfirmed: boolean): Pro
 /** Removes the published names and the pins that the arguments select. */
 async function removeArguments (context: CommandContext<typeof waitFlags>, isConfirmed: boolean): Promise<void> {
   const { client, args, flags, signal } = context
+  if (args.length === 0 && isPinswarm(context.program)) {
+    throw new UsageError('give the names or CIDs to remove, as in: rm photos')
+  }
   const pins = await resolvePins(context, args.length === 0 ? [''] : args, parseTarget)
   const names = pins.flatMap(({ published }) => published ?? [])
   const versions = names.flatMap((name) => name.versions.map(({ cid }) => cid))

@@ -17,8 +17,18 @@ it('keeps drafts out of a site, however their path is given', async () => {
     expect((await run('publish', join(folder, 'dist'), '--site', 'example.com', ...flags)).code).toBe(0)
     expect(await run('cat', 'site:example.com/drafts/plan')).toMatchObject(failure('not found', 2))
   }
-  const { stderr } = await run('publish', join(folder, 'dist'), '-n', 'a', '--exclude', 'draft', '--dry-run')
-  expect(stderr).toContain('warning: --exclude "draft" left nothing out')
+  const { stderr } = await run(
+    'publish',
+    join(folder, 'dist'),
+    '-n',
+    'a',
+    '--exclude',
+    'draft',
+    '--exclude',
+    'plan',
+    '--dry-run'
+  )
+  expect(stderr).toContain('Left out by patterns: drafts/plan\nwarning: --exclude "draft" left nothing out')
 })
 
 it('skips the folders of peers, their disks and backups, as add does', async () => {
@@ -40,6 +50,7 @@ it('skips the folders of peers, their disks and backups, as add does', async () 
     stderr
   })
   expect((await run('publish', join(folder, '.ipfs-cluster'), '-n', 'a', '--dry-run')).stderr).toContain('private key')
+  expect(await run('publish', join(folder, '.ipfs-cluster'), '-n', 'a', '--share')).toMatchObject(failure('key public'))
 })
 
 it('lists the same changes in a dry run, in the counts of the real run, and in name diff', async () => {
