@@ -1,15 +1,18 @@
-/** The decoders of the RPC methods through which tabs change names. */
+/** The decoders of the RPC methods through which tabs change names, and of the special files of a site. */
 import { parseJson } from '../../src/encoding/go/json.ts'
 import { readPublish } from '../../src/names/publish-decoder.ts'
 import { versionJson } from '../../src/names/version-json.ts'
 import type { PublishPart } from '../../src/rpc/methods.ts'
+import { withoutPassword } from '../../src/sharing/site-headers.ts'
+import { followLinks } from '../../src/sharing/site-links.ts'
+import { each } from '../contract/ipfs-connector.ts'
 import { collect } from '../contract/values.ts'
 import { sampleRecord } from '../names/versions.ts'
 import type { Decoder } from './decoder.ts'
 
 const errors = ['DecodeError', 'InvalidValueError']
 const publish = `{"name":"n","source":{"kind":"edit","remove":["a"]},"options":{"keep":2,"replaces":[],"share":true}}
-{"kind":"file","path":"b"}
+{"kind":"file","path":"b","mode":420,"mtimeNs":"-15"}
 
 {"kind":"symlink","path":"c","target":"b"}
 {"kind":"end"}`
@@ -38,5 +41,21 @@ export const nameDecoders: readonly Decoder[] = [
       new TextEncoder().encode(JSON.stringify(versionJson.encode({ ...sampleRecord, cid: 'a', shared: true })))
     ],
     decode: (bytes) => versionJson.decode(parseJson(new TextDecoder().decode(bytes)), 'version')
+  },
+  {
+    name: 'site-headers',
+    errors: ['PinRefusedError'],
+    seeds: () => [new TextEncoder().encode('/*\r\n  # Basic-Auth: a:b\n  X-Frame-Options: DENY\n')],
+    decode: async (bytes) => await collect(withoutPassword(each([bytes.subarray(0, 9), bytes.subarray(9)])))
+  },
+  {
+    name: 'site-links',
+    errors: [],
+    seeds: () => [new TextEncoder().encode('1/./a\n../2/\na/b/..')],
+    // Line N is the target of the link named N, and every other name is a folder.
+    decode: async (bytes) => {
+      const links = new TextDecoder().decode(bytes).split('\n')
+      return await followLinks('', ['a', '0'], (_, name) => ({ node: name, link: links[Number(name)] }))
+    }
   }
 ]
