@@ -10,6 +10,8 @@ import { followLinks, type SiteEntry } from '../../../../src/sharing/site-links.
 import { chunksOf, onDisk } from '../upload/files.ts'
 import type { LocalContent } from './local-content.ts'
 
+export const isSite = (name: string): boolean => name.startsWith(sitePrefix)
+
 /** Returns the warnings about the files at the top of a site. */
 const topNotes = (names: Pick<ReadonlySet<string>, 'has'>): readonly string[] => [
   ...names.has('index.html') ? [] : ['warning: the site has no index.html, so its home page lists all of its files'],
@@ -54,5 +56,3 @@ export async function requireShareable (name: string, content: LocalContent): Pr
     if (entry.kind === 'file') { for await (const _ of files.get(entry.path)?.(chunksOf(entry.content)) ?? []); }
   }
 }
-
-export const isSite = (name: string): boolean => name.startsWith(sitePrefix)

@@ -95,7 +95,7 @@ async function childrenOf (parent: Found, { includes, onOwnFolder }: WalkOptions
   )
   const pathOf = (name: string): string => `${parent.path}${parent.path.endsWith('/') ? '' : '/'}${name}`
   const named = entries.map((entry) => ({ name: nameOfBytes(entry.name), kind: kindOf(entry) }))
-  const files = new Set(named.flatMap(({ name, kind }) => kind === 'file' ? name : []))
+  const files = new Set(named.flatMap(({ name, kind }) => kind === 'file' || kind === 'symlink' ? name : []))
   const own = await ownFolderOf(files, (name) => onDisk(pathOf(name)))
   if (own !== undefined) onOwnFolder?.(parent, own)
   if (own !== undefined && parent.relative !== '') return undefined

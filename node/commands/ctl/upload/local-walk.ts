@@ -48,7 +48,7 @@ export const listedPath = ({ relative, kind }: Found): string => kind === 'direc
 export class LocalWalk {
   /** The dotfiles and dot folders that were left out so far, by their full path. */
   readonly hidden = new Map<string, Found>()
-  /** The entries that a pattern has left out so far, likewise. */
+  /** The entries that a pattern has left out so far, by their full path. */
   readonly excluded = new Map<string, Found>()
   /** The sources that are themselves the folder of a peer or of kubo, and have its private key. */
   readonly withKeys = new Set<string>()
