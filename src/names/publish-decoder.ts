@@ -41,13 +41,16 @@ const nanoseconds = codec((value, at) => {
   if (!/^-?\d{1,27}$/.test(asText(value, at))) throw new DecodeError(`${at} must be a whole number in a string`)
   return BigInt(asText(value, at))
 })
-const entryJson = struct({
-  kind: choice(['file', 'directory', 'symlink', 'end']),
-  path: text,
-  target: text,
-  mode: optional(integer),
-  mtimeNs: optional(nanoseconds)
-})
+const entryJson = struct(
+  {
+    kind: choice(['file', 'directory', 'symlink', 'end']),
+    path: text,
+    target: text,
+    mode: optional(integer),
+    mtimeNs: optional(nanoseconds)
+  },
+  { mtimeNs: 'mtimeNs' }
+)
 
 async function* entriesOf (next: () => Promise<PublishPart>): AsyncGenerator<AddEntry> {
   let part = await next()
