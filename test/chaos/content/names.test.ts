@@ -243,7 +243,7 @@ it('does not let a running upload undo an unshare', async () => {
 
 it('refuses a site whose redirects the gateway could not use', async () => {
   await scripted({ peers: 2 }, async (script, a) => {
-    const [publish, files] = [publisher(script, a, undefined, 'site:example.com'), { _redirects: '/a /b 301!' }]
+    const [publish, files] = [publisher(script, a, undefined, 'site:example.com'), { _redirects: '/a /b 418' }]
     const unchecked = await publish(folder(files))
     for (const source of [folder(files), edit({ page: '' }), stored(unchecked)]) {
       await expect(publish(source, { share: true })).rejects.toThrow('line 1')
