@@ -14,6 +14,8 @@ import { hasChangesOf } from './known-changes.ts'
 export interface DrainRemovalComponents extends SurveyComponents {
   readonly membership: Pick<Members, 'all' | 'left' | 'isClockReliable'>
   readonly evidenceFor: (peer: PeerId) => DrainEvidence
+  /** Returns true if this peer still lacks changes of the pinset that other servers have applied. */
+  readonly lacksChanges: () => Promise<boolean>
   /** Returns true if the cluster repairs pins. */
   readonly repairs: () => boolean
   readonly draining: () => ReadonlySet<string>
@@ -80,7 +82,7 @@ export async function requireOtherReplicas (
 ): Promise<void> {
   const survey = new DrainSurvey(components, peer, options)
   if (!await survey.isRunning()) return
-  if (components.lag?.() !== undefined) throw unknownPins(peer)
+  if (await components.lacksChanges()) throw unknownPins(peer)
   await refuseIfAny(
     components,
     peer,
@@ -118,7 +120,7 @@ export async function removeSafely (
   const survey = new DrainSurvey(components, peer, options)
   const isRunning = await survey.isRunning()
   if (isRunning && !force) {
-    if (!await hasChangesOf(components, peer, options) || components.lag?.() !== undefined) throw unknownPins(peer)
+    if (!await hasChangesOf(components, peer, options) || await components.lacksChanges()) throw unknownPins(peer)
     const allocated = repairs ? await firstCids(survey.allocated()) : ''
     if (allocated !== '') {
       throw new DrainRefusedError(

@@ -43,7 +43,7 @@ export interface DrainReconciler {
   requestScan: () => void
 }
 
-export interface DrainsComponents extends SurveyComponents {
+export interface DrainsComponents extends SurveyComponents, Pick<DrainRemovalComponents, 'lacksChanges'> {
   readonly store?: Store | undefined
   readonly membership: Pick<Members, 'all' | 'left' | 'forget' | 'isClockReliable'>
   readonly reconciler: DrainReconciler

@@ -42,7 +42,10 @@ import { PinsetLoss } from './pinset-loss.ts'
 import { Repair, type RepairComponents } from './repair.ts'
 import { ReplicationWarnings } from './replication-warnings.ts'
 
-export type ReplicationComponents = RepairComponents & LagWatchComponents & Omit<DrainsComponents, 'reconciler'>
+export type ReplicationComponents =
+  & RepairComponents
+  & LagWatchComponents
+  & Omit<DrainsComponents, 'reconciler' | 'lacksChanges'>
 
 /** The number of ping intervals after the start in which a holder that appears offline may just not have pinged yet. */
 const startupPings = 3
@@ -90,6 +93,11 @@ export class Replication implements Startable {
     this.#timing = timingFor(replicationGracePeriod)
     this.drains = new Drains({
       ...components,
+      lacksChanges: async () => {
+        // The changes may have arrived since the last periodic check.
+        if (this.lagWatch.lag !== undefined) await this.lagWatch.check()
+        return this.lagWatch.lag !== undefined
+      },
       reconciler: {
         active: () => this.active,
         blocked: (options) => this.#blocked(options),

@@ -167,6 +167,21 @@ describe('a server that is behind', () => {
     })
   })
 
+  it('removes a peer as soon as the changes have arrived, without waiting for the next periodic check', async () => {
+    await scripted({}, async (script, a, b, c) => {
+      a.disk.full = true
+      await script.add(b, file, factor(1, b))
+      await script.wait(2 * minute)
+      const periodic = vi.spyOn(a.ipfs.replication.lagWatch, 'check').mockResolvedValue()
+      a.disk.full = false
+      await script.wait(2 * minute)
+      expect([a.consensus.log.pinset.count(), lagOf(a)]).toEqual([1, 'behind'])
+      periodic.mockRestore()
+      await script.run(a.peer.peerRemove(c.id))
+      expect(lagOf(a)).toBeUndefined()
+    })
+  })
+
   it('confirms no copy, so a former holder retains its own', async () => {
     await scripted({}, async (script, a, b, c) => {
       await script.add(a, file, factor(2, a, b))
