@@ -4,7 +4,7 @@ import type { Inventory } from '../replication/inventory/report.ts'
 import type { OfflineHolder, ReplicationReport } from '../replication/report.ts'
 import { timingFor } from '../replication/timing.ts'
 import { plural } from './format.ts'
-import { files } from './phrases.ts'
+import { files, type Noun } from './phrases.ts'
 
 /** Describes the time of the first scan after `wait` ms, such as `in 9 to 14 minutes`. */
 function startText (wait: number, scan: number): string {
@@ -46,16 +46,20 @@ function repairStarts (inventory: Inventory, report: ReplicationReport): readonl
 }
 
 /** Returns one sentence for each thing that is in progress. */
-export function activitiesOf (inventory: Inventory, report: ReplicationReport | undefined): readonly string[] {
+export function activitiesOf (
+  inventory: Inventory,
+  report: ReplicationReport | undefined,
+  noun: Noun = 'file'
+): readonly string[] {
   const fetching = inventory.peers.filter((peer) => peer.fetching > 0)
-    .map(({ id, peername, fetching }) => `${machineName(id, peername)} is fetching ${plural(fetching, 'file')}.`)
+    .map(({ id, peername, fetching }) => `${machineName(id, peername)} is fetching ${plural(fetching, noun)}.`)
   if (report?.reconciler === undefined) return fetching
   const { queued, draining } = report
   return [
     ...fetching,
-    ...queued > 0 ? [`${files(queued, 'is', 'are')} about to be assigned to another machine.`] : [],
+    ...queued > 0 ? [`${files(queued, 'is', 'are', noun)} about to be assigned to another machine.`] : [],
     ...draining.filter(({ pins }) => pins > 0)
-      .map(({ id, name, pins }) => `${files(pins, 'has', 'have')} yet to move off ${machineName(id, name)}.`),
+      .map(({ id, name, pins }) => `${files(pins, 'has', 'have', noun)} yet to move off ${machineName(id, name)}.`),
     ...repairStarts(inventory, report)
   ]
 }

@@ -5,7 +5,7 @@ import { machineName } from '../history/machines.ts'
 import type { Inventory, InventoryPeer } from '../replication/inventory/report.ts'
 import { formatCount, plural } from './format.ts'
 import type { Machine } from './machines.ts'
-import { files, filesWithSize, machinesAre, offlineText } from './phrases.ts'
+import { files, filesWithSize, machinesAre, type Noun, offlineText } from './phrases.ts'
 
 export interface Headline {
   readonly tone: 'good' | 'busy' | 'bad' | 'idle'
@@ -33,8 +33,8 @@ const unknown = (note: string): Headline => ({
 })
 
 /** Returns a phrase such as `Another file has` or `Another 2 files have`. */
-const another = (count: number, one: string, many: string): string =>
-  `Another ${count === 1 ? `file ${one}` : files(count, one, many)}`
+const another = (count: number, one: string, many: string, noun: Noun): string =>
+  `Another ${count === 1 ? `${noun} ${one}` : files(count, one, many, noun)}`
 
 /** Returns a clause such as `a has been offline since 18:49` about the peers that lack copies. */
 function causeOf (peers: readonly InventoryPeer[]): string | undefined {
@@ -53,22 +53,22 @@ function causeOf (peers: readonly InventoryPeer[]): string | undefined {
   return failing.length > 0 ? `${namesOf(failing)} failing to store files` : undefined
 }
 
-function dangerOf ({ states, peers, caveats }: Inventory): Headline | undefined {
+function dangerOf ({ states, peers, caveats }: Inventory, noun: Noun): Headline | undefined {
   const [unavailable, atRisk] = [states.unavailable.files, states.at_risk.files]
   const notes = caveats.includes('isolated') ? ['No other machine is reachable, so this one may be cut off.'] : []
   if (unavailable > 0) {
-    const short = `${files(unavailable, 'has', 'have')} no reachable copy`
+    const short = `${files(unavailable, 'has', 'have', noun)} no reachable copy`
     return {
       tone: 'bad',
       sentence: short,
       cause: causeOf(peers.filter((peer) => peer.unavailable.files > 0)),
       short,
-      notes: [...atRisk > 0 ? [`${another(atRisk, 'has', 'have')} too few copies.`] : [], ...notes],
+      notes: [...atRisk > 0 ? [`${another(atRisk, 'has', 'have', noun)} too few copies.`] : [], ...notes],
       filter: 'unavailable'
     }
   }
   if (atRisk === 0) return undefined
-  const short = `${files(atRisk, 'has', 'have')} too few copies`
+  const short = `${files(atRisk, 'has', 'have', noun)} too few copies`
   const cause = causeOf(peers.filter((peer) => peer.at_risk.files > 0))
   return {
     tone: 'busy',
@@ -80,7 +80,7 @@ function dangerOf ({ states, peers, caveats }: Inventory): Headline | undefined 
   }
 }
 
-function doubtOf ({ states, peers, caveats }: Inventory): Headline | undefined {
+function doubtOf ({ states, peers, caveats }: Inventory, noun: Noun): Headline | undefined {
   if (caveats.includes('behind')) {
     return unknown('This report comes from a machine that lacks recent changes. Check another machine.')
   }
@@ -94,7 +94,7 @@ function doubtOf ({ states, peers, caveats }: Inventory): Headline | undefined {
     return { tone: 'idle', sentence: 'Receiving the list of files…', short: 'Syncing…', notes: [note] }
   }
   if (states.unknown.files > 0) {
-    const short = `${plural(states.unknown.files, 'file')} could not be checked`
+    const short = `${plural(states.unknown.files, noun)} could not be checked`
     const names = peers.filter(({ problem }) => problem === 'unverified').map((peer) =>
       machineName(peer.id, peer.peername)
     )
@@ -102,22 +102,25 @@ function doubtOf ({ states, peers, caveats }: Inventory): Headline | undefined {
     return { tone: 'idle', sentence: short, short, notes, filter: 'unknown' }
   }
   if (states.pending.files === 0) return undefined
-  const short = `${files(states.pending.files, 'is', 'are')} being copied`
-  const notes = states.safe.files > 0 ? [`The other ${files(states.safe.files, 'has', 'have')} enough copies.`] : []
+  const short = `${files(states.pending.files, 'is', 'are', noun)} being copied`
+  const notes = states.safe.files > 0
+    ? [`The other ${files(states.safe.files, 'has', 'have', noun)} enough copies.`]
+    : []
   return { tone: 'busy', sentence: short, short, notes, filter: 'pending' }
 }
 
 /** Describes an inventory in which every file has its minimum. A file with one copy is not called safe. */
 function safetyOf (
-  { files: count, bytes, single_copy: single, safe_copies: copies = [], unsized, peers }: Inventory
+  { files: count, bytes, single_copy: single, safe_copies: copies = [], unsized, peers }: Inventory,
+  noun: Noun
 ): Headline {
   if (count === 0) return { tone: 'idle', sentence: 'No files yet', short: 'No files yet', notes: [] }
-  const notes = unsized > 0 && bytes > 0 ? [`The size of ${plural(unsized, 'file')} is unknown.`] : []
+  const notes = unsized > 0 && bytes > 0 ? [`The size of ${plural(unsized, noun)} is unknown.`] : []
   if (single === count) {
     return {
       tone: 'busy',
-      sentence: `${filesWithSize({ files: count, bytes })} ${count === 1 ? 'has' : 'have'} only one copy`,
-      short: `${files(count, 'has', 'have')} one copy`,
+      sentence: `${filesWithSize({ files: count, bytes }, noun)} ${count === 1 ? 'has' : 'have'} only one copy`,
+      short: `${files(count, 'has', 'have', noun)} one copy`,
       notes: ['A file with one copy is lost if its disk fails.', ...notes],
       filter: 'one-copy'
     }
@@ -126,11 +129,11 @@ function safetyOf (
   const range = copies.length === 0 ? '' : `, with ${copies.join(' to ')} copies${safe.files === 1 ? '' : ' each'}`
   return {
     tone: 'good',
-    sentence: `${filesWithSize(safe)} ${safe.files === 1 ? 'is' : 'are'} safe${range}`,
+    sentence: `${filesWithSize(safe, noun)} ${safe.files === 1 ? 'is' : 'are'} safe${range}`,
     short: single === 0
-      ? `${files(count, 'is', 'are')} safe`
-      : `${formatCount(safe.files)} of ${plural(count, 'file')} safe`,
-    notes: [...single > 0 ? [`${another(single, 'is', 'are')} set to keep only one copy.`] : [], ...notes]
+      ? `${files(count, 'is', 'are', noun)} safe`
+      : `${formatCount(safe.files)} of ${plural(count, noun)} safe`,
+    notes: [...single > 0 ? [`${another(single, 'is', 'are', noun)} set to keep only one copy.`] : [], ...notes]
   }
 }
 
@@ -140,10 +143,17 @@ const checking: Headline = { tone: 'idle', sentence: 'Checking your files…', s
 const isStale = (machines: readonly Machine[]): boolean =>
   machines.some(({ state, holdings }) => state === 'offline' && holdings?.problem === null && holdings.files > 0)
 
+export interface HeadlineOptions {
+  /** Words the error of a failed check. @default its message */
+  readonly describe?: (error: unknown) => string
+  /** @default 'file' */
+  readonly noun?: Noun
+}
+
 export function headlineOf (
   knowledge: Knowledge,
   machines: readonly Machine[] = [],
-  describe: (error: unknown) => string = errorText
+  { describe = errorText, noun = 'file' }: HeadlineOptions = {}
 ): Headline {
   switch (knowledge.kind) {
     case 'loading':
@@ -159,7 +169,7 @@ export function headlineOf (
           : `The check failed: ${describe(knowledge.error)}.`
       )
     case 'loaded':
-      return dangerOf(knowledge.inventory) ?? doubtOf(knowledge.inventory)
-        ?? (isStale(machines) ? checking : safetyOf(knowledge.inventory))
+      return dangerOf(knowledge.inventory, noun) ?? doubtOf(knowledge.inventory, noun)
+        ?? (isStale(machines) ? checking : safetyOf(knowledge.inventory, noun))
   }
 }

@@ -2,13 +2,16 @@
 import { formatBytes, plural } from './format.ts'
 import type { Machine } from './machines.ts'
 
+/** The word with which a text counts pins. */
+export type Noun = 'file' | 'item'
+
 /** Returns a phrase such as `1 file has` or `2 files have`. */
-export const files = (count: number, one: string, many: string): string =>
-  `${plural(count, 'file')} ${count === 1 ? one : many}`
+export const files = (count: number, one: string, many: string, noun: Noun = 'file'): string =>
+  `${plural(count, noun)} ${count === 1 ? one : many}`
 
 /** Returns a phrase such as `2 files (1.2 MB)`. */
-export const filesWithSize = (total: { readonly files: number, readonly bytes: number }): string =>
-  `${plural(total.files, 'file')}${total.bytes > 0 ? ` (${formatBytes(total.bytes)})` : ''}`
+export const filesWithSize = (total: { readonly files: number, readonly bytes: number }, noun: Noun = 'file'): string =>
+  `${plural(total.files, noun)}${total.bytes > 0 ? ` (${formatBytes(total.bytes)})` : ''}`
 
 /** Formats a time of today as `18:49`, and an earlier one with its date. */
 export function moment (time: number): string {

@@ -6,7 +6,7 @@ import type { Inventory } from '../replication/inventory/report.ts'
 import type { ReplicationReport } from '../replication/report.ts'
 import { formatBytes, plural } from './format.ts'
 import { isFull, isLow, type Machine } from './machines.ts'
-import { files, offlineText } from './phrases.ts'
+import { files, type Noun, offlineText } from './phrases.ts'
 
 export type Remedy =
   | { readonly kind: 'replace' | 'show-files', readonly machine: Machine }
@@ -29,13 +29,13 @@ export interface TaskSources {
   readonly raft?: RaftJson | undefined
 }
 
-function offlineTask (machine: Machine): Task {
+function offlineTask (machine: Machine, noun: Noun): Task {
   const unavailable = machine.holdings?.unavailable.files ?? 0
   return {
     tone: unavailable > 0 ? 'bad' : 'busy',
     title: offlineText(machine),
     text: unavailable > 0
-      ? `Start it again, because ${files(unavailable, 'has', 'have')} no copy on any reachable machine.`
+      ? `Start it again, because ${files(unavailable, 'has', 'have', noun)} no copy on any reachable machine.`
       : machine.isMember
       ? 'Start it again, or replace it if it is gone for good.'
       : 'It is no longer in the cluster, but some of its copies have not been replaced yet.',
@@ -60,9 +60,9 @@ function spaceTask (machine: Machine, problem: string): Task {
   }
 }
 
-function machineTasks (machine: Machine, alerts: readonly ActiveAlert[]): readonly Task[] {
+function machineTasks (machine: Machine, alerts: readonly ActiveAlert[], noun: Noun): readonly Task[] {
   const { id, name, state, holdings } = machine
-  if (state === 'offline') return [offlineTask(machine)]
+  if (state === 'offline') return [offlineTask(machine, noun)]
   if (state === 'unresponsive') {
     const text = 'It is connected, but does not report its copies. Check its disk and its IPFS daemon.'
     return [{ tone: 'bad', title: `${name} is not responding`, text, remedy: { kind: 'show-files', machine } }]
@@ -71,13 +71,13 @@ function machineTasks (machine: Machine, alerts: readonly ActiveAlert[]): readon
   const { failed = 0, full = 0 } = holdings ?? {}
   // A retry cannot help a file that does not fit. The peer retries by itself when it has more space.
   const tasks = full > 0
-    ? [spaceTask(machine, `lacks the space for ${plural(full, 'file')}`)]
+    ? [spaceTask(machine, `lacks the space for ${plural(full, noun)}`)]
     : isLow(machine)
     ? [spaceTask(machine, 'is running out of space')]
     : []
   // Nor can it help a machine that is behind. The alert has the remedy for that.
   if (failed === full || alerts.some((alert) => alert.name === 'behind' && alert.peer === id)) return tasks
-  const title = `${name} failed to store ${plural(failed - full, 'file')}`
+  const title = `${name} failed to store ${plural(failed - full, noun)}`
   return [...tasks, {
     tone: 'busy',
     title,
@@ -86,7 +86,7 @@ function machineTasks (machine: Machine, alerts: readonly ActiveAlert[]): readon
   }]
 }
 
-function* clusterTasks ({ machines, inventory, report }: TaskSources): Generator<Task> {
+function* clusterTasks ({ machines, inventory, report }: TaskSources, noun: Noun): Generator<Task> {
   if (inventory === undefined || inventory.files === 0) return
   // A tab that has just joined has not heard of all servers yet, but the source of the inventory has.
   const servers = Math.max(machines.filter(({ isTab }) => !isTab).length, inventory.servers ?? inventory.peers.length)
@@ -106,11 +106,11 @@ function* clusterTasks ({ machines, inventory, report }: TaskSources): Generator
   }
   const homeless = report.blocked['no eligible peer']
   if (homeless > 0) {
-    const title = `${plural(homeless, 'file')} cannot get another copy`
+    const title = `${plural(homeless, noun)} cannot get another copy`
     yield { tone: 'busy', title, text: 'No other machine is online with free space.', remedy: { kind: 'add-machine' } }
   }
   if (report.counts.reappeared > 0) {
-    const title = `${plural(report.counts.reappeared, 'removed file')} reappeared`
+    const title = `${plural(report.counts.reappeared, `removed ${noun}`)} reappeared`
     yield { tone: 'busy', title, text: 'To list them, run “pinswarm health replication --list reappeared”.' }
   }
 }
@@ -137,12 +137,12 @@ function alertTask ({ name, text }: ActiveAlert): Task {
 }
 
 /** Returns the tasks, the most urgent first. */
-export const tasksOf = (sources: TaskSources): readonly Task[] =>
+export const tasksOf = (sources: TaskSources, noun: Noun = 'file'): readonly Task[] =>
   [
     ...sources.raft?.leader === ''
       ? [{ tone: 'bad', title: 'Files cannot be added or removed', text: raftSummary(sources.raft) } as const]
       : [],
-    ...sources.machines.flatMap((machine) => machine.isTab ? [] : machineTasks(machine, sources.alerts)),
+    ...sources.machines.flatMap((machine) => machine.isTab ? [] : machineTasks(machine, sources.alerts, noun)),
     ...sources.alerts.filter(({ name }) => !coveredAlerts.has(name)).map(alertTask),
-    ...clusterTasks(sources)
+    ...clusterTasks(sources, noun)
   ].toSorted((one, other) => Number(other.tone === 'bad') - Number(one.tone === 'bad'))

@@ -1,5 +1,6 @@
 /** Types and helpers for defining the commands of `ipfs-cluster-ctl`. */
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
+import type { Noun } from '../../../src/overview/phrases.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
 import type { Definition, Input } from '../cli/command.ts'
 import { isPinswarm } from '../cli/command.ts'
@@ -38,3 +39,6 @@ export const command = <const F extends Flags>(parts: Definition<CtlContext, F>)
 /** Returns true if `pinswarm` prints text to a terminal. Only such output may differ from that of `ipfs-cluster-ctl`. */
 export const isForPerson = ({ program, out }: CtlContext): boolean =>
   isPinswarm(program) && out.encoding === 'text' && process.stdout.isTTY
+
+/** Returns the word with which reports count pins. A pin may be a whole folder, but scripts expect the word "file". */
+export const nounOf = (context: CtlContext): Noun => isForPerson(context) ? 'item' : 'file'

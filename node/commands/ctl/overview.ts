@@ -9,6 +9,7 @@ import { asObject, asText } from '../../../src/encoding/go/json.ts'
 import { activitiesOf } from '../../../src/overview/activities.ts'
 import { type Headline, headlineOf } from '../../../src/overview/headline.ts'
 import { type Machine, machinesOf, type Member, spacesOf } from '../../../src/overview/machines.ts'
+import type { Noun } from '../../../src/overview/phrases.ts'
 import { type Task, tasksOf } from '../../../src/overview/tasks.ts'
 import type { Inventory } from '../../../src/replication/inventory/report.ts'
 import type { CtlContext } from './command.ts'
@@ -61,7 +62,7 @@ export async function loadMachines (
 }
 
 /** Returns undefined if the peer cannot count copies. */
-export async function loadSummary (context: Context): Promise<Summary | undefined> {
+export async function loadSummary (context: Context, noun: Noun): Promise<Summary | undefined> {
   const inventory = await loadInventory(context)
   if (inventory === undefined) return undefined
   const { client, signal } = context
@@ -72,9 +73,9 @@ export async function loadSummary (context: Context): Promise<Summary | undefine
     unlessUnsupported(client.raft({ signal }))
   ])
   return {
-    headline: headlineOf({ kind: 'loaded', inventory }, machines),
+    headline: headlineOf({ kind: 'loaded', inventory }, machines, { noun }),
     machines,
-    activities: activitiesOf(inventory, report),
-    tasks: tasksOf({ machines, inventory, report, alerts, raft })
+    activities: activitiesOf(inventory, report, noun),
+    tasks: tasksOf({ machines, inventory, report, alerts, raft }, noun)
   }
 }

@@ -4,9 +4,10 @@ import { memberListApi, type MemberListStatus } from '../../../src/api/definitio
 import { roleText, statusNotes } from '../../../src/overview/access.ts'
 import { formatBytes, formatCount } from '../../../src/overview/format.ts'
 import type { Machine } from '../../../src/overview/machines.ts'
+import type { Noun } from '../../../src/overview/phrases.ts'
 import type { Remedy, Task } from '../../../src/overview/tasks.ts'
 import { quoted } from '../invocation.ts'
-import { type CtlContext, isForPerson } from './command.ts'
+import { type CtlContext, nounOf } from './command.ts'
 import { table, wrapped } from './format/table.ts'
 import { machineSelectors, stateText, withListed } from './names/machines.ts'
 import { loadInventory, loadMachines, loadSummary, type Summary, unlessUnsupported } from './overview.ts'
@@ -14,7 +15,7 @@ import { loadInventory, loadMachines, loadSummary, type Summary, unlessUnsupport
 /** The length of each list in the summary. Problems come first. */
 const maxShown = 12
 
-function formatMachines (machines: readonly Machine[], limit = Infinity, list?: MemberListStatus): string {
+function formatMachines (machines: readonly Machine[], noun: Noun, limit = Infinity, list?: MemberListStatus): string {
   const roles = list && new Map(list.peers.map((peer) => [peer.id, roleText(peer)]))
   const selectorOf = machineSelectors(machines)
   const rows = machines.slice(0, limit).map((machine) => {
@@ -28,9 +29,8 @@ function formatMachines (machines: readonly Machine[], limit = Infinity, list?: 
       space === undefined || state === 'offline' ? '-' : formatBytes(space.free)
     ]
   })
-  return [...table(['MACHINE', ...roles === undefined ? [] : ['ROLE'], 'STATE', 'FILES', 'SIZE', 'FREE'], rows)].join(
-    ''
-  )
+  const header = ['MACHINE', ...roles === undefined ? [] : ['ROLE'], 'STATE', `${noun}s`.toUpperCase(), 'SIZE', 'FREE']
+  return [...table(header, rows)].join('')
 }
 
 function commandsFor (remedy: Remedy, selectorOf: (machine: Machine) => string): readonly string[] {
@@ -54,7 +54,10 @@ function commandsFor (remedy: Remedy, selectorOf: (machine: Machine) => string):
 const more = ({ length }: readonly unknown[]): string =>
   length > maxShown ? `and ${formatCount(length - maxShown)} more\n` : ''
 
-function formatSummary ({ headline: { sentence, cause, notes }, machines, activities, tasks }: Summary): string {
+function formatSummary (
+  { headline: { sentence, cause, notes }, machines, activities, tasks }: Summary,
+  noun: Noun
+): string {
   const selectorOf = machineSelectors(machines)
   const taskLines = ({ title, text, remedy }: Task): readonly string[] => [
     `  - ${title}. ${text}`,
@@ -62,7 +65,7 @@ function formatSummary ({ headline: { sentence, cause, notes }, machines, activi
   ]
   return [
     wrapped(`${sentence}${cause === undefined ? '' : `: ${cause}`}${sentence.endsWith('…') ? '' : '.'}`, ...notes),
-    formatMachines(machines, maxShown) + more(machines),
+    formatMachines(machines, noun, maxShown) + more(machines),
     wrapped(...activities.slice(0, maxShown)) + more(activities),
     tasks.length === 0
       ? ''
@@ -86,18 +89,13 @@ function lostAccessNotice (machines: readonly Machine[], list: MemberListStatus 
   return `${text}pinswarm peers set ${own.id} --role reader\n`
 }
 
-/** A counted file may be a whole folder, so a terminal says "items". */
-const inItems = (context: CtlContext, text: string): string =>
-  isForPerson(context)
-    ? text.replaceAll(/(?<=\d\s+)file(?=s?\b)/g, 'item').replace(/(?<=^MACHINE .*)FILES/m, 'ITEMS')
-    : text
-
 /** Prints the summary. Returns false, and prints nothing, if the peer cannot provide it. */
 export async function printSummary (context: CtlContext): Promise<boolean> {
-  const summary = await loadSummary(context)
+  const noun = nounOf(context)
+  const summary = await loadSummary(context, noun)
   if (summary === undefined) return false
-  const text = lostAccessNotice(summary.machines, await loadMemberList(context)) ?? formatSummary(summary)
-  await context.out.text(inItems(context, text))
+  const notice = lostAccessNotice(summary.machines, await loadMemberList(context))
+  await context.out.text(notice ?? formatSummary(summary, noun))
   return true
 }
 
@@ -106,13 +104,13 @@ export async function printMachines (context: CtlContext): Promise<boolean> {
   const machines = await loadMachines(context, await loadInventory(context))
   if (machines === undefined) return false
   const list = await loadMemberList(context)
-  await context.out.text(inItems(
-    context,
+  const noun = nounOf(context)
+  await context.out.text(
     list?.key === undefined
-      ? formatMachines(machines)
-      : `${formatMachines(withListed(machines, list), Infinity, list)}\n${
+      ? formatMachines(machines, noun)
+      : `${formatMachines(withListed(machines, list), noun, Infinity, list)}\n${
         lostAccessNotice(machines, list) ?? wrapped(...statusNotes(list))
       }`
-  ))
+  )
   return true
 }

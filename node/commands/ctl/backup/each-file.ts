@@ -6,9 +6,9 @@ import { type BackupFile, IncompleteFileError } from '../../../../src/backup/arc
 import { formatCount, plural } from '../../../../src/encoding/counts.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import { type FileList, filesOf } from '../../../backup/file-lists.ts'
-import type { CtlContext } from '../command.ts'
+import { type CtlContext, nounOf } from '../command.ts'
 import { isInteractive, statusLine } from '../progress.ts'
-import { labelOf, nounOf } from './snapshots.ts'
+import { labelOf } from './snapshots.ts'
 
 const concurrency = 16
 

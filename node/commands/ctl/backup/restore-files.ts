@@ -11,12 +11,12 @@ import { isShared } from '../../../../src/pin/sharing.ts'
 import { withArchive } from '../../../backup/backup-folder.ts'
 import type { FileList } from '../../../backup/file-lists.ts'
 import { quoted } from '../../invocation.ts'
-import { type CtlContext, DamageError } from '../command.ts'
+import { type CtlContext, DamageError, nounOf } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { withTag } from '../names/resolve.ts'
 import { type FileGroup, forEachFile } from './each-file.ts'
 import { remoteCluster } from './remote-cluster.ts'
-import { damagedList, labelOf, nounOf } from './snapshots.ts'
+import { damagedList, labelOf } from './snapshots.ts'
 
 export interface Selection {
   readonly selects: (pin: Pin) => boolean

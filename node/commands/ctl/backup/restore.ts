@@ -10,14 +10,14 @@ import type { Pin } from '../../../../src/pin/pin.ts'
 import { meets } from '../../../../src/pin/selection.ts'
 import { listFolderOf, withArchive } from '../../../backup/backup-folder.ts'
 import { type FileList, filesOf, listsIn } from '../../../backup/file-lists.ts'
-import { command, type CommandContext, toggle, UsageError } from '../command.ts'
+import { command, type CommandContext, nounOf, toggle, UsageError } from '../command.ts'
 import { formatDate } from '../format/table.ts'
 import { parseCid } from '../ids.ts'
 import { isName, publishedPrefix } from '../names/resolve.ts'
 import { filterFlags, filterOf } from '../selection.ts'
 import { snapshotFlag } from './backup-flags.ts'
 import { restoreFiles, type Selection } from './restore-files.ts'
-import { chooseSnapshot, damagedList, labelOf, nounOf, warnOfLarger } from './snapshots.ts'
+import { chooseSnapshot, damagedList, labelOf, warnOfLarger } from './snapshots.ts'
 
 const restoreFlags = {
   ...filterFlags,

@@ -4,15 +4,12 @@ import { versionOf } from '../../../../src/names/record.ts'
 import type { Pin } from '../../../../src/pin/pin.ts'
 import { listFolderOf } from '../../../backup/backup-folder.ts'
 import { type FileList, listsIn, snapshotAt } from '../../../backup/file-lists.ts'
-import { type CtlContext, DamageError, isForPerson, UsageError } from '../command.ts'
+import { type CtlContext, DamageError, nounOf, UsageError } from '../command.ts'
 import { withTag } from '../names/resolve.ts'
 
 /** Returns an argument that selects this file or version, even if others have its name. */
 export const labelOf = (pin: Pin): string =>
   pin.name === '' ? pin.cid.toString() : withTag(versionOf(pin) ?? { name: pin.name, cid: pin.cid.toString() })
-
-/** Returns the word for a pin in a report. A pin may be a whole folder, but scripts know the word "file". */
-export const nounOf = (context: CtlContext): string => isForPerson(context) ? 'item' : 'file'
 
 export const damagedList = (): DamageError =>
   new DamageError('the file list is damaged. Try an earlier one with --snapshot')

@@ -8,10 +8,10 @@ import type { DamagedCar } from '../../../backup/car-archive.ts'
 import { checkLists, type IncompleteFile, type ListFindings } from '../../../backup/check-lists.ts'
 import { type FileList, filesOf, listsIn } from '../../../backup/file-lists.ts'
 import { recordsWithoutList } from '../../../backup/uncopied.ts'
-import { type CtlContext, DamageError } from '../command.ts'
+import { type CtlContext, DamageError, nounOf } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { withStatus } from './each-file.ts'
-import { chooseSnapshot, labelOf, nounOf, snapshotsText } from './snapshots.ts'
+import { chooseSnapshot, labelOf, snapshotsText } from './snapshots.ts'
 
 function incompleteText ({ pin, loss: { paths, count }, lists, wasCopied }: IncompleteFile): string {
   const where = snapshotsText(lists)

@@ -81,5 +81,5 @@ export function useHealth (session: Session): Health {
   const knowledge: Knowledge = isOffline ? { kind: 'outdated' } : known
   const inventory = knowledge.kind === 'loaded' ? knowledge.inventory : undefined
   const machines = knowledge.kind === 'outdated' ? [] : machinesOf({ self, members, inventory, spaces })
-  return { headline: headlineOf(knowledge, machines, problemText), inventory, machines }
+  return { headline: headlineOf(knowledge, machines, { describe: problemText }), inventory, machines }
 }
