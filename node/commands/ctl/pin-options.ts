@@ -1,33 +1,11 @@
-/** Flags that several commands share: the options of a new pin, and durations. */
-import { errorText } from '../../../src/component.ts'
+/** Flags shared by all commands that create pins. */
 import { parseDuration } from '../../../src/encoding/go/duration.ts'
 import type { PinRequest } from '../../../src/pin/pin.ts'
 import { StepError } from '../cli/flags.ts'
 import { copiesFlag } from '../copies.ts'
-import type { Flag, Values } from './command.ts'
-import { integer, repeated, text, UsageError } from './command.ts'
+import type { Values } from './command.ts'
+import { integer, repeated, text } from './command.ts'
 import { parsePeers } from './ids.ts'
-
-/** Defines a flag for a Go-style duration, parsed to ms. Defaults to 0. */
-export const duration = (help: string, ...names: readonly string[]): Flag<number> => ({
-  names,
-  value: 'duration',
-  help,
-  initial: 0,
-  read: (given, name) => {
-    const invalid = (reason: string, cause?: unknown): UsageError =>
-      new UsageError(`invalid value ${JSON.stringify(given)} for flag -${name}: ${reason}`, { cause })
-    let ms: number
-    // A number without a unit means seconds, as documented in the Go implementation's help.
-    try {
-      ms = /^\d+$/.test(given) ? Number(given) * 1000 : parseDuration(given)
-    } catch (cause) {
-      throw invalid(errorText(cause), cause)
-    }
-    if (ms < 0) throw invalid('must not be negative')
-    return ms
-  }
-})
 
 export const pinFlags = {
   copies: copiesFlag('copies to keep'),
@@ -75,7 +53,3 @@ export function pinRequest (
     expireAt: expiryOf(flags.expireIn, now)
   }
 }
-
-export const searchTimeout = duration('how long the peer searches for the content, such as 90s or 5m (default: 20s)')
-export const timeoutOf = (flags: { readonly searchTimeout: number }): number | undefined =>
-  flags.searchTimeout === 0 ? undefined : flags.searchTimeout

@@ -10,9 +10,9 @@ import { parseErrorCode } from '../../../src/error-codes.ts'
 import { codeOfStatus } from '../../../src/foreign-errors.ts'
 import type { CommandContext, Flags, Values } from './command.ts'
 import { integer, toggle } from './command.ts'
+import { duration } from './duration-flags.ts'
 import { formatPin, formatStatus } from './format/pin.ts'
 import { printEach } from './many.ts'
-import { duration } from './pin-options.ts'
 import { isInteractive, waitBar } from './progress.ts'
 
 export const waitFlags = {

@@ -7,10 +7,10 @@ import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, isForPerson, text, UsageError } from '../command.ts'
 import { sourceOf } from '../content-source.ts'
 import { type Destination, download } from '../download.ts'
+import { searchTimeout, timeoutOf } from '../duration-flags.ts'
 import { storedPath } from '../names/named-pins.ts'
 import { explainMissing, namesNote, resolveReadable, type Target } from '../names/resolve.ts'
 import { createNew, safeFileName } from '../new-file.ts'
-import { searchTimeout, timeoutOf } from '../pin-options.ts'
 import { decryptionOf, identity, printFile } from './cat.ts'
 
 /** Returns the last segment of a path. Replaces `.` and `..`, so that the name cannot escape the output folder. */

@@ -13,13 +13,13 @@ import type { FileState, InventoryFile } from '../../../../src/replication/inven
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, type CommandContext, isForPerson, text, toggle } from '../command.ts'
 import { sourceOf } from '../content-source.ts'
+import { searchTimeout, timeoutOf } from '../duration-flags.ts'
 import { formatDate, table } from '../format/table.ts'
 import { parseTarget } from '../ids.ts'
 import { PartlyFailedError } from '../many.ts'
 import { type NamedPin, namedPins, pinOf } from '../names/named-pins.ts'
 import { explainMissing, isName, matchNames, publishedPrefix, selectorsOf, targetOf } from '../names/resolve.ts'
 import { unlessUnsupported } from '../overview.ts'
-import { searchTimeout, timeoutOf } from '../pin-options.ts'
 
 const flags = {
   search: text('text', 'only names that contain this text, in any letter case', 's'),

@@ -3,7 +3,7 @@ import { settingsOf } from '../../../../src/names/history.ts'
 import type { NameState, PublishOptions } from '../../../../src/names/names.ts'
 import { copiesFlag } from '../../copies.ts'
 import { type Flag, integer, repeated, toggle, type Values } from '../command.ts'
-import { duration } from '../pin-options.ts'
+import { duration } from '../duration-flags.ts'
 import { waitFlags } from '../wait.ts'
 
 /** Makes a flag undefined if it is omitted, so that the version inherits the setting. */

@@ -8,8 +8,8 @@ import { systemClock } from '../../../../src/component.ts'
 import type { Json } from '../../../../src/encoding/go/json.ts'
 import { printable } from '../../../../src/encoding/printable.ts'
 import { command, type CtlContext, text, toggle, UsageError } from '../command.ts'
+import { duration } from '../duration-flags.ts'
 import { parsePeer } from '../ids.ts'
-import { duration } from '../pin-options.ts'
 import { WaitTimeoutError } from '../wait.ts'
 
 const peerOf = (given = ''): string => parsePeer(given, 'parsing peer ID')

@@ -5,11 +5,11 @@ import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
 import { publishedName } from '../../../../../src/sharing/titles.ts'
 import { isPinswarm } from '../../../cli/command.ts'
 import { command, text, toggle, UsageError } from '../../command.ts'
+import { duration } from '../../duration-flags.ts'
 import { printResults, supported } from '../../editing.ts'
 import { failOn } from '../../lists/lists.ts'
 import { cidsToRestore, isRemovedName } from '../../names/removed-pins.ts'
 import { withTag } from '../../names/resolve.ts'
-import { duration } from '../../pin-options.ts'
 import { filterFlags, filterOf } from '../../selection.ts'
 
 /** Formats the CID and the name of a pin. A version is shown as `NAME@VERSION`. */

@@ -7,11 +7,12 @@ import type { PinEdit } from '../../../../../src/pin/editing.ts'
 import { copiesFlag } from '../../../copies.ts'
 import type { Flag, Values } from '../../command.ts'
 import { command, integer, optional, repeated, toggle, UsageError } from '../../command.ts'
+import { duration } from '../../duration-flags.ts'
 import { printResults, withProgress } from '../../editing.ts'
 import { formatPin } from '../../format/pin.ts'
 import { askToConfirm, failOn, requireTerminal } from '../../lists/lists.ts'
 import { namesNote, resolveCids } from '../../names/resolve.ts'
-import { duration, metadataOf } from '../../pin-options.ts'
+import { metadataOf } from '../../pin-options.ts'
 import { filterFlags, filterOf } from '../../selection.ts'
 
 const factor = (help: string, name: string): Flag<number | undefined> => ({

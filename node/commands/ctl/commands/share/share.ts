@@ -27,11 +27,11 @@ import { contains, innerPath, publishedName, type Shareable, titleOf } from '../
 import { quoted } from '../../../invocation.ts'
 import type { CtlContext, Flag } from '../../command.ts'
 import { command, isForPerson, optional, toggle, UsageError } from '../../command.ts'
+import { duration } from '../../duration-flags.ts'
 import { formatDate, table } from '../../format/table.ts'
 import { failOn } from '../../lists/lists.ts'
 import { siteAddress } from '../../names/address.ts'
 import { namesNote } from '../../names/resolve.ts'
-import { duration } from '../../pin-options.ts'
 import { disableGateway, enableGateway } from './gateway.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks, targetsOf } from './targets.ts'
 
