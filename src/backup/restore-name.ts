@@ -4,7 +4,7 @@ import type { AbortOptions } from '../component.ts'
 import { headsOf, newestFirst, stateOf } from '../names/history.ts'
 import type { NameState, NameVersion } from '../names/names.ts'
 import { hasUnknownFormat, versionOf } from '../names/record.ts'
-import { expendableVersions } from '../names/retention.ts'
+import { expendableVersions, type RetentionTimes } from '../names/retention.ts'
 import { versionId } from '../names/version-ids.ts'
 import type { Pin } from '../pin/pin.ts'
 import { type BackupFile, type BlockArchive, IncompleteFileError } from './archive.ts'
@@ -21,7 +21,7 @@ const versionsIn = (pins: readonly Pin[]): NameVersion[] => pins.flatMap((pin) =
 
 export const isNameVersion = (pin: Pin): boolean => storedVersion(pin) !== undefined || hasUnknownFormat(pin)
 
-/** Sorts the versions of one name in the order in which they must be restored: the current one first. */
+/** Sorts the versions of one name from newest to oldest, so that an interrupted restore has the right current one. */
 export const inRestoreOrder = (files: readonly BackupFile[]): readonly BackupFile[] =>
   files.map((file) => ({ file, version: storedVersion(file.pin) }))
     .sort(({ version: one }, { version: other }) =>
@@ -29,29 +29,42 @@ export const inRestoreOrder = (files: readonly BackupFile[]): readonly BackupFil
     )
     .map(({ file }) => file)
 
-/** Returns the versions that retention removes once its delay has passed. Without `now`, `keepFor` has passed too. */
-function expendableIn (state: NameState, now?: number): ReadonlySet<NameVersion> {
-  const times = { now: now ?? Infinity, replacedFor: () => now === undefined ? Infinity : 0, delay: 0 }
-  return new Set(expendableVersions(state, times).map(({ version }) => version))
-}
+/** Returns the versions that retention would remove at the given times, if it had no delay. */
+const expendableAt = (state: NameState, times: Omit<RetentionTimes, 'delay'>): ReadonlySet<NameVersion> =>
+  new Set(expendableVersions(state, { ...times, delay: 0 }).map(({ version }) => version))
 
-/** Returns true if adding a version replaces a head, or lets retention remove a version that it would have kept. */
+/** Returns the versions that retention will remove at some time, once `keepFor` no longer protects them. */
+const removedEventually = (state: NameState): ReadonlySet<NameVersion> =>
+  expendableAt(state, { now: Infinity, replacedFor: () => Infinity })
+
+/** Returns the versions that only the delay of retention still protects at the time `now`. */
+const removedSoon = (state: NameState, now: number): ReadonlySet<NameVersion> =>
+  expendableAt(state, { now, replacedFor: () => 0 })
+
+/**
+ * Returns true if an added version replaces the current version or a conflict, or lets retention remove a version that
+ * it would otherwise keep.
+ */
 function displaces (before: NameState, after: NameState): boolean {
-  const [heads, doomed] = [headsOf(after), expendableIn(before)]
+  const [heads, doomed] = [headsOf(after), removedEventually(before)]
   return after.current !== before.current || before.conflicts.some((conflict) => !heads.includes(conflict))
-    || [...expendableIn(after)].some((version) => before.versions.includes(version) && !doomed.has(version))
+    || [...removedEventually(after)].some((version) => before.versions.includes(version) && !doomed.has(version))
 }
 
-/** What the user must know about a restored name. */
+/** A version whose content was restored as an ordinary file, because the version would have changed its name. */
+export interface SeparateFile {
+  readonly version: NameVersion
+  /** True if the name is shared in the cluster. Publishing the file to that name then needs `--share`. */
+  readonly isNameShared: boolean
+}
+
+/** The results of restoring a name that must be reported to the user. */
 export interface RestoredName {
   /** The versions that were not restored, because they would have changed the name. */
   readonly skipped: readonly Pin[]
-  /**
-   * The requested versions that would have changed the name, and whose content became an ordinary file instead. Their
-   * `shared` is that of the name, as a publish of their content must keep it.
-   */
-  readonly separate: readonly NameVersion[]
-  /** The versions that returned to the history of a name that existed. Some may have been removed on purpose. */
+  /** The versions that the user requested, but that could be restored only as ordinary files. */
+  readonly separate: readonly SeparateFile[]
+  /** The versions that were added to the history of an existing name. The user may have removed them on purpose. */
   readonly returned: readonly NameVersion[]
   /** The restored versions that are conflicts. */
   readonly conflicts: readonly NameVersion[]
@@ -71,14 +84,14 @@ export class NameRestore {
   #existing: { readonly pins: readonly Pin[], readonly versions: readonly NameVersion[] } | undefined
   #hasFailed = false
 
-  /** `saved` are all versions of the name in the snapshot. */
+  /** `saved` lists all versions that the snapshot has of the name. */
   constructor (saved: readonly BackupFile[], archive: BlockArchive, target: NameTarget) {
     this.#saved = stateOf(versionsIn(saved.map(({ pin }) => pin)))
     this.#archive = archive
     this.#target = target
   }
 
-  /** Restores one version. Call it for one at a time, in the order of `inRestoreOrder`. */
+  /** Restores one version. Calls must not overlap, and must follow the order of `inRestoreOrder`. */
   async restore (
     file: BackupFile,
     isRequested: boolean,
@@ -116,10 +129,10 @@ export class NameRestore {
 
   summary (now: number): RestoredName {
     const state = this.#state()
-    const expendable = state && expendableIn(state, now)
+    const expendable = state && removedSoon(state, now)
     return {
       skipped: this.#skipped,
-      separate: this.#separate.map((version) => ({ ...version, shared: state?.current.shared === true })),
+      separate: this.#separate.map((version) => ({ version, isNameShared: state?.current.shared === true })),
       returned: this.#existing?.versions.length === 0 ? [] : this.#restored,
       expiring: this.#restored.filter((version) => expendable?.has(version) === true),
       conflicts: this.#restored.filter((version) => state?.conflicts.includes(version) === true),
@@ -131,14 +144,16 @@ export class NameRestore {
     return stateOf([...this.#existing?.versions ?? [], ...this.#restored, ...more])
   }
 
+  /** Returns true if a version can be restored without changing the name. */
   #fits (version: NameVersion | undefined, isRequested: boolean): boolean {
     const pins = this.#existing?.pins ?? []
-    // The effect of a record from a later release is unknown.
+    // A record from a later release cannot be decoded, so it is never combined with other versions.
     if (version === undefined || pins.some(hasUnknownFormat)) return !pins.some(isNameVersion)
     const [before, after] = [this.#state(), this.#state(version)]
     if (before === undefined || after === undefined) return true
     if (displaces(before, after)) return false
-    // A withdrawn version would return as a conflict. Only those of the snapshot's own current version are wanted.
+    // A withdrawn version would return as a conflict. Unless the user requested it, a conflict is restored only if the
+    // snapshot has it as a conflict of the same current version.
     const isSavedConflict = this.#saved?.current.cid === before.current.cid
       && this.#saved.conflicts.some(({ cid }) => cid === version.cid)
     return !after.conflicts.includes(version) || isRequested || isSavedConflict

@@ -51,10 +51,10 @@ function versionNotes (
       }`,
       `To bring one back, run: ${program} restore ${source} NAME@VERSION`
     ],
-    ...separate.flatMap((version) => [
+    ...separate.flatMap(({ version, isNameShared }) => [
       `${withTag(version)} would displace another version, so its content was restored as a separate file.`,
       `To make it current, run: ${program} publish ${version.content} --name ${quoted(version.name)}${
-        version.shared ? ' --share' : ''
+        isNameShared ? ' --share' : ''
       }`
     ]),
     ...conflicts.length === 0
