@@ -37,7 +37,9 @@ function carText ({ path, lost }: DamagedCar): string {
 /** Checks what the snapshot with this number needs, or what all snapshots need for the number 0. */
 export async function verify (context: CtlContext, folder: string, number: number): Promise<void> {
   const { out, err, signal } = context
-  const [snapshot, all] = [await chooseSnapshot(folder, number), await listsIn(await listFolderOf(folder))]
+  const snapshot = await chooseSnapshot(folder, number)
+  const listFolder = await listFolderOf(folder)
+  const all = await listsIn(listFolder)
   const isChecked = (list: FileList): boolean => number === 0 || snapshot.some(({ path }) => path === list.path)
   const warn = (line: string): void => err(`${printable(line.toWellFormed())}\n`)
   await withArchive(folder, 'check', context, async (archive) => {
@@ -47,7 +49,7 @@ export async function verify (context: CtlContext, folder: string, number: numbe
     for (const car of cars) warn(carText(car))
     const { incomplete, damaged } = await withStatus(context, progress, async () => await checkLists(all, check))
     const found = incomplete.filter(({ lists }) => lists.some(isChecked))
-    const records = number === 0 ? await recordsWithoutList(await listFolderOf(folder)) : []
+    const records = number === 0 ? await recordsWithoutList(listFolder) : []
     for (const path of records) {
       warn(`the list of files beside ${path} is missing. To give up that snapshot, delete this file too`)
     }
