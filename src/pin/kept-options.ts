@@ -7,9 +7,12 @@ type Kept = Pick<PinOptions, 'name' | 'metadata' | 'origins' | 'replicationFacto
 export const laterExpiry = (one: number | undefined, other: number | undefined): number | undefined =>
   one === undefined || other === undefined ? undefined : Math.max(one, other)
 
-/** Explains `ExistingPin.keptExpiry`. */
+/** The reason for `ExistingPin.keptExpiry`. It completes "the file is …". */
+export const keptExpiryReason = 'already stored permanently or with a later expiry'
+
+/** Returns the warning about an add whose expiry was not applied. */
 export const keptExpiryNote = (cid: string): string =>
-  `The expiry was not applied, because this content is already stored permanently or with a later expiry. To shorten its life, run: pinswarm pin set --expire-in DURATION ${cid}`
+  `The expiry was not applied, because this content is ${keptExpiryReason}. To shorten its life, run: pinswarm pin set --expire-in DURATION ${cid}`
 
 /** Completes the `given` options with those of the existing pin, except for the expiry and the mode. */
 export function keptOptions (given: Kept, existing: Kept, keepName = false): Kept {

@@ -1,5 +1,6 @@
 /** The list of uploads and their progress. */
 import type { JSX } from 'preact'
+import { keptExpiryReason } from '../../../../src/pin/kept-options.ts'
 import { hrefOf } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
 import { Badge, Button, formatBytes, formatCount, Icon, MiddleText, Notice, plural, Progress } from '../../ui/index.ts'
@@ -95,8 +96,7 @@ export function UploadList (
       {kept > 0 && (
         <Notice tone="warning">
           The expiry was not applied to {plural(kept, 'file that is', 'files that are')}{' '}
-          already stored permanently or with a later expiry. To shorten a file's life, use{' '}
-          <code>pinswarm pin set</code>.
+          {keptExpiryReason}. To shorten a file's life, use <code>pinswarm pin set</code>.
         </Notice>
       )}
       <ul>
