@@ -1,4 +1,4 @@
-/** Checks the files of all snapshots, and tells those that were lost from those that were never copied. */
+/** Checks the files of all snapshots, and separates the lost files from the files that were never copied. */
 import { hash } from 'node:crypto'
 import type { ArchiveCheck, Loss } from '../../src/backup/archive-check.ts'
 import type { BackupFile } from '../../src/backup/archive.ts'
@@ -11,7 +11,7 @@ export interface IncompleteFile {
   readonly loss: Loss
   /** The lists that have the file, newest first. */
   readonly lists: FileList[]
-  /** False if every run that listed the file has recorded that it did not copy all of it. */
+  /** True if a backup run has copied the file completely, or if that is unknown. */
   wasCopied: boolean
 }
 
@@ -21,7 +21,7 @@ export interface ListFindings {
   readonly damaged: ReadonlyArray<{ readonly list: FileList, readonly copy: FileList | undefined }>
 }
 
-/** Identifies the blocks that a file needs, whatever its name and its other options are. */
+/** Returns a key that is equal for files that need the same blocks, even if their names or options differ. */
 const contentKey = ({ pin, parts }: BackupFile): string =>
   [pin, ...parts].map(({ cid, maxDepth }) => `${cid.toString()}/${maxDepth}`).join()
 
@@ -42,7 +42,7 @@ export async function checkLists (lists: readonly FileList[], check: ArchiveChec
   /** The result for each line, by its hash. Most lines are the same in every list, and decoding them is slow. */
   const known = new Map<string, IncompleteFile | undefined>()
   for (const list of lists.toReversed()) {
-    // The lines of a damaged list could name content that never existed.
+    // A damaged line could name content that never existed, so the intact copy of a list is checked instead.
     if (damaged.some((each) => each.list === list && each.copy !== undefined)) continue
     const isUncopied = await readUncopied(list)
     for await (const line of linesOf(list)) {

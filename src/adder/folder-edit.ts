@@ -100,7 +100,7 @@ export class FolderEdit {
     const directory = unixFsNode(node.cid, await blockGet(node.cid, { signal }))
     if (directory.kind !== 'directory' && directory.kind !== 'shard') return undefined
     const folder: Folder = new Map()
-    // An edit outdates the folder's time, but not its mode.
+    // An edited folder keeps its mode. Its modification time is dropped, because it would be wrong after the edit.
     folder.attributes = encodeAttributes({ kind: 'directory', mode: directory.metadata?.mode }, { preserveMode: true })
     for await (const { name, cid, size } of directoryLinks(directory, blockGet, { signal })) {
       // This also ends the walk of a sharded directory that repeats its shards.

@@ -14,7 +14,7 @@ import type { BackupFile, BlockArchive } from './archive.ts'
 export interface Loss {
   /** The first files and folders that cannot be read. The empty path is the content as a whole. */
   readonly paths: readonly string[]
-  /** The number of all of them. */
+  /** The total number of unreadable paths. */
   readonly count: number
 }
 
@@ -40,7 +40,7 @@ function linksIn (cid: CID, bytes: Uint8Array): { isFolder: boolean, links: read
 export class ArchiveCheck {
   readonly #archive: BlockArchive
   readonly #options: AbortOptions
-  /** The results for the blocks with links, because versions share most of their folders. */
+  /** Caches the result for each block with links, because versions share most of their folders. */
   readonly #known = new LruMap<string, Loss>(500_000)
 
   constructor (archive: BlockArchive, options: AbortOptions = {}) {
@@ -56,11 +56,11 @@ export class ArchiveCheck {
     }
     const { paths, count } = await this.#below(pin.cid, pin.maxDepth)
     if (count === 0) return undefined
-    // A version cannot be restored without its record, which is outside `content`.
+    // Users know the paths below `content`. A loss outside it is the record, without which the whole version is lost.
     return { count, paths: isVersion(pin) ? paths.map((path) => /^content\/(.*)/s.exec(path)?.[1] ?? '') : paths }
   }
 
-  /** `depth` is the number of levels of links to follow, or -1 for all. */
+  /** Returns the loss below a block. `depth` is the number of levels of links to follow, or -1 for all. */
   async #below (cid: CID, depth: number): Promise<Loss> {
     this.#options.signal?.throwIfAborted()
     if (depth !== 0 && !isSupportedCodec(cid)) return whole

@@ -14,7 +14,7 @@ export interface Change {
   /** Empty for the content as a whole. */
   readonly path: string
   readonly isFolder: boolean
-  /** False for a folder that is followed by the changes inside it. Users are shown only the others. */
+  /** False for a folder whose entries follow as changes of their own. Only leaves are shown and counted. */
   readonly isLeaf: boolean
 }
 
@@ -23,7 +23,7 @@ type Entries = ReadonlyMap<string, CID>
 
 export interface Tree {
   readonly root: CID
-  /** Returns the entries of a folder. Returns undefined for anything else, and if paths cannot address them all. */
+  /** Returns the entries of a folder. Returns undefined for a file, or if names are invalid or repeated. */
   readonly entriesOf: (cid: CID) => Promise<Entries | undefined>
 }
 
@@ -44,7 +44,7 @@ export function storedTree (root: CID, read: BlockGet, options: AbortOptions = {
   }
 }
 
-/** What a tree has at a path: the entries of a folder, `file`, or nothing. */
+/** The content of one tree at a path: the entries of a folder, `file`, or undefined if the path does not exist. */
 type Side = Entries | 'file' | undefined
 
 /** Yields the changes in the order of their paths, each folder before its entries. Without `before`, all is added. */
@@ -96,5 +96,5 @@ export async function countChanges (
 export const countsText = ({ added, changed, removed }: ChangeCounts): string =>
   `${formatCount(added)} added, ${formatCount(changed)} changed, ${formatCount(removed)} removed.`
 
-/** Returns the path to show. The content as a whole has the name of its version. */
+/** Returns the path to show for a change, or `name` if the change concerns the whole content. */
 export const changePath = ({ path, isFolder }: Change, name: string): string => (path || name) + (isFolder ? '/' : '')

@@ -3,7 +3,7 @@ import { PinRefusedError } from '../errors.ts'
 
 export const headersFile = '_headers'
 
-/** The most characters at the start of a line that can decide whether it asks for a password. */
+/** The number of characters that are kept of a line that continues in the next chunk. */
 const maxLineStart = 1024
 
 /** Yields the content of the file, and throws if it asks for a password, which the gateway would not check. */

@@ -1,4 +1,4 @@
-/** Follows the symbolic links of a website. The gateway serves by this rule, and `publish` warns by it. */
+/** Follows the symbolic links of a website. The gateway and the warnings of `publish` both use this. */
 
 /** An entry of a site. `link` is the target if it is a symbolic link. */
 export interface SiteEntry<T> {
@@ -6,11 +6,11 @@ export interface SiteEntry<T> {
   readonly link?: string | undefined
 }
 
-/** The most names to look up for the targets of one path's links. This also ends loops. */
+/** The maximum number of segments in all link targets of one path. The limit also ends loops. */
 const maxSteps = 128
 
 /**
- * Returns the path without links that `path` stands for. Returns undefined if it does not exist or leaves the site.
+ * Resolves all symbolic links in `path`. Returns undefined if it does not exist or leaves the site.
  * `lookUp` finds a name in a folder.
  */
 export async function followLinks<T> (

@@ -1,4 +1,4 @@
-/** Where `ls`, `get`, `cat` and the commands that compare versions read content: in the cluster, or in a backup. */
+/** Lets commands such as `ls`, `get` and `cat` read content from either the cluster or a backup. */
 import { type ContentOptions, nodeOf, type RemoteNode } from '../../../src/api/client/content.ts'
 import { escapedPath, type JsonClient } from '../../../src/api/client/json-client.ts'
 import type { SelectionRequest } from '../../../src/api/client/query.ts'
@@ -19,13 +19,16 @@ export interface OpenBackup extends ContentSource {
   readonly blockGet: BlockGet
   /** Returns the kind and the size of some content, or nulls if its first block is lost. */
   readonly describe: (cid: string) => Promise<{ readonly kind: 'file' | 'folder' | null, readonly size: number | null }>
-  /** Adds the versions that only earlier snapshots have, unless the user has chosen a snapshot. This reads all lists. */
+  /**
+   * Adds the versions of a name that only earlier snapshots have, which requires reading all file lists. Returns the
+   * state unchanged if the user has selected a snapshot.
+   */
   readonly withEarlier: (state: NameState) => Promise<NameState>
-  /** Says how to find a file that this snapshot lacks. */
+  /** The sentences that tell the user how to read another snapshot. */
   readonly hint: string
 }
 
-/** `reader` replaces the client for files and folders, if the token cannot read by CID. */
+/** Returns the opened backup, or else the cluster. Pass `reader` for a token that cannot read content by CID. */
 export const sourceOf = (
   { client, backup }: { readonly client: JsonClient, readonly backup?: OpenBackup | undefined },
   reader: Pick<JsonClient, 'content'> = client

@@ -50,7 +50,7 @@ export function progressBar (
   }
 }
 
-/** Returns the bar of an upload, or undefined if there is no terminal or nothing to show. */
+/** Creates the progress bar of an upload. Returns undefined without a terminal, with `isQuiet`, or for 0 bytes. */
 export const uploadBar = (
   total: number | undefined,
   write: (text: string) => void,

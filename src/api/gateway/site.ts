@@ -23,14 +23,14 @@ import { contentResponse, nodeOf, startOf } from './responses.ts'
 import type { Read, Target } from './target.ts'
 import { findTarget, urlPath } from './target.ts'
 
-/** What a path of a site stands for. */
+/** The content to serve for a path of a site. */
 export interface Page {
   readonly target: Target
-  /** Set if the page must be requested at this path instead, because its relative links depend on it. */
+  /** The path to redirect to, if the relative links of the page would break at the requested path. */
   readonly location?: string
 }
 
-/** Every request needs the rules of its site, so they are kept by the CID of their file. */
+/** Caches parsed `_redirects` files by CID, because every request needs the rules of its site. */
 const knownRules = new LruMap<string, readonly RedirectRule[] | DecodeError>(16)
 
 const kindOf = async ({ cid }: Target, read: Read): Promise<string> =>
@@ -60,7 +60,8 @@ async function findPage (root: CID, path: readonly string[], hasSlash: boolean, 
   if (exact !== undefined) {
     if (!['directory', 'shard'].includes(await kindOf(exact, read))) return { target: exact }
     const index = await findInSite(root, [...path, 'index.html'], read)
-    // An index that is a link can change while its directory does not, so it needs an ETag of its own.
+    // If `index.html` is a symbolic link, its target can change while the directory's CID does not. The target is then
+    // served directly, so that the ETag is its CID.
     const isLinked = index !== undefined && !index.cid.equals((await findTarget(exact.cid, ['index.html'], read))?.cid)
     if (index !== undefined) return { target: isLinked && hasSlash ? index : exact }
   }
@@ -68,7 +69,7 @@ async function findPage (root: CID, path: readonly string[], hasSlash: boolean, 
   return page === undefined ? exact && { target: exact } : { target: page, ...hasSlash && { location: urlPath(path) } }
 }
 
-/** Returns the page that a request asks for. A client that verifies blocks gets a link instead of its target. */
+/** Returns the requested page. Requests for blocks or CAR files do not follow symbolic links, so that they verify. */
 export async function requestedPage (root: CID, exchange: Exchange): Promise<Page | undefined> {
   const { path, segments, query, headers, read } = exchange
   const isExact = asksForBlocks(query, headers.get('accept')) && segments.join('/') !== headersFile

@@ -8,7 +8,7 @@ export const backupFlags = {
   snapshot: { ...snapshotFlag, help: `with --backup, ${snapshotFlag.help}` }
 } as const
 
-/** Returns the parts of a command that open the backup, if one is given, and pass it to `run` in the context. */
+/** Returns `isOffline` and `run` for a command that supports `--backup`. The opened backup is in the context of `run`. */
 export const readingBackup = <F extends typeof backupFlags>(run: (context: CommandContext<F>) => Promise<void>) => ({
   isOffline: ({ backup }: Values<typeof backupFlags>): boolean => backup !== undefined,
   run: async (context: CommandContext<F>): Promise<void> => {

@@ -44,7 +44,7 @@ async function whyIncomplete ({ client, signal, program }: Context): Promise<str
     : undefined
 }
 
-/** Warns if a complete list has less than half of the files of the snapshot before it, as that of a rebuilt server does. */
+/** Warns if a full backup has less than half as many files as the previous snapshot, as on a rebuilt server. */
 function warnOfShrinking (context: Context, list: FileList, lists: readonly FileList[]): void {
   const previous = snapshotAt(lists, list.number - 1)
   const [number, size] = [previous[0]?.number, sizeOf(previous)]

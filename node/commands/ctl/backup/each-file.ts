@@ -34,7 +34,7 @@ export async function withStatus<T> (
 export interface Tally {
   /** The number of files that did not fail. */
   done: number
-  /** The CIDs of those that did. */
+  /** The CIDs of the files that failed. */
   readonly failed: string[]
   /** True if a list does not match its checksum, so that files may be missing from it or have wrong options. */
   hasDamagedList: boolean
@@ -45,9 +45,9 @@ export type FileGroup = readonly BackupFile[]
 
 export interface FileWork {
   readonly progress: () => string
-  /** Receives the signal that ends the run. */
+  /** Creates the function that processes each file. `signal` is aborted when the run ends. */
   readonly createJob: (signal: AbortSignal) => (file: BackupFile, group: FileGroup) => Promise<void>
-  /** @default a group for each file */
+  /** Groups the files that must not be processed concurrently. @default a group for each file */
   readonly groupsOf?: (files: AsyncIterable<BackupFile>) => AsyncIterable<FileGroup>
 }
 

@@ -55,6 +55,7 @@ async function describe (archive: BlockArchive, cid: CID): ReturnType<OpenBackup
   }
 }
 
+/** Adds the versions that any snapshot of the backup has of a name. */
 async function withAllVersions (folder: string, state: NameState): Promise<NameState> {
   const pinName = stringifyGo(versionPrefix + state.name)
   const lines = new Set<string>()
@@ -66,7 +67,7 @@ async function withAllVersions (folder: string, state: NameState): Promise<NameS
   return { ...state, versions: [...versions.values()].filter(({ name }) => name === state.name).sort(newestFirst) }
 }
 
-/** Opens a snapshot, or the latest one for the number 0, for the duration of `use`. */
+/** Opens a snapshot, calls `use`, and closes it again. The number 0 selects the latest snapshot. */
 export async function withBackup (
   context: CtlContext,
   folder: string,

@@ -20,7 +20,7 @@ import { damagedList, labelOf } from './snapshots.ts'
 
 export interface Selection {
   readonly selects: (pin: Pin) => boolean
-  /** Returns true if an argument names exactly this pin, and not only the name that it shares with others. */
+  /** Returns true if an argument selects this pin by its CID or as NAME@TAG, instead of by its name alone. */
   readonly isRequested: (pin: Pin) => boolean
 }
 
@@ -34,7 +34,7 @@ async function* groupsOf (files: AsyncIterable<BackupFile>): AsyncGenerator<File
   for (const versions of names.values()) yield inRestoreOrder(versions)
 }
 
-/** Returns what the user must know about the versions. `source` are the arguments that select the snapshot. */
+/** Returns the notes about restored versions. `source` is the part of a command that selects the snapshot. */
 function versionNotes (
   { program }: CtlContext,
   { skipped, separate, returned, conflicts, expiring }: Omit<RestoredName, 'wasShared'>,

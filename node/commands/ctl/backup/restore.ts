@@ -38,7 +38,7 @@ function argumentsOf (pin: Pin): readonly string[] {
   ]
 }
 
-/** Throws unless each name, and the filter, matches at least one. */
+/** Returns the selection of the arguments and the filter. Throws if one of them matches no file. */
 async function selectionOf ({ args: [, ...names], flags }: Context, snapshot: readonly FileList[]): Promise<Selection> {
   const filter = filterOf(flags)
   if (names.length === 0 && filter === undefined) return { selects: () => true, isRequested: () => false }

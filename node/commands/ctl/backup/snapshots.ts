@@ -14,7 +14,7 @@ export const labelOf = (pin: Pin): string =>
 export const damagedList = (): DamageError =>
   new DamageError('the file list is damaged. Try an earlier one with --snapshot')
 
-/** Returns the lists of a snapshot, or of the latest one for the number 0. */
+/** Returns the file lists of a snapshot. The number 0 selects the latest snapshot. */
 export async function chooseSnapshot (folder: string, number: number): Promise<readonly FileList[]> {
   const lists = await listsIn(await listFolderOf(folder))
   if (lists.length === 0) {
@@ -28,13 +28,13 @@ export async function chooseSnapshot (folder: string, number: number): Promise<r
   return snapshotAt(lists, number || Infinity)
 }
 
-/** Returns the number of files in the longest list of a snapshot. The lists of a selection may repeat each other. */
+/** Returns the number of files in the longest list of a snapshot. A sum would be wrong, because lists can overlap. */
 export const sizeOf = (snapshot: readonly FileList[]): number => Math.max(0, ...snapshot.map(({ count }) => count))
 
-/** A snapshot with less than half of the files of an earlier one may be that of a rebuilt or emptied cluster. */
+/** Compares the file counts of two snapshots. A drop by over half suggests that the cluster was rebuilt or emptied. */
 export const isMuchLarger = (earlier: number, later: number): boolean => earlier > 2 * later
 
-/** Names the earlier snapshots that have over twice as many files. */
+/** Prints a warning if earlier snapshots have over twice as many files as this one. */
 export async function warnOfLarger (context: CtlContext, folder: string, snapshot: readonly FileList[]): Promise<void> {
   const [size, first] = [sizeOf(snapshot), snapshot.at(-1)?.number ?? 0]
   const larger = (await listsIn(await listFolderOf(folder)))
@@ -49,7 +49,7 @@ export async function warnOfLarger (context: CtlContext, folder: string, snapsho
   )
 }
 
-/** Formats the numbers of some lists as `snapshots 1-3, 7`. */
+/** Formats the snapshot numbers of file lists, such as `snapshots 1-3, 7`. */
 export function snapshotsText (lists: readonly FileList[]): string {
   const numbers = new Set(lists.map(({ number }) => number).sort((one, other) => one - other))
   const ranges = [...numbers].filter((number) => !numbers.has(number - 1)).map((first) => {

@@ -34,7 +34,7 @@ function carText ({ path, lost }: DamagedCar): string {
   return `${path} is damaged or missing, ${rest}`
 }
 
-/** Checks what the snapshot with this number needs, or what all snapshots need for the number 0. */
+/** Checks that the backup has all content of a snapshot. The number 0 selects all snapshots. */
 export async function verify (context: CtlContext, folder: string, number: number): Promise<void> {
   const { out, err, signal } = context
   const snapshot = await chooseSnapshot(folder, number)

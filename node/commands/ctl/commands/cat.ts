@@ -10,7 +10,7 @@ export const identity = repeated('file', 'decrypt with the age keys in this file
 export const decryptionOf = async (flags: { readonly identity: readonly string[] }): Promise<Decrypt | undefined> =>
   flags.identity.length === 0 ? undefined : await (await import('../encryption.ts')).decryptionWith(flags.identity)
 
-/** Writes a file to stdout. `argument` is how the user named it, and `remedy` says what to do with a folder. */
+/** Writes a file to stdout. `argument` is the user's name for it, and `remedy` ends the error if it is not a file. */
 export async function printFile (
   context: CtlContext,
   { path, pin, reader }: Target,

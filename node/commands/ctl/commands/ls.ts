@@ -215,7 +215,7 @@ const mayBeFolder = ({ kind }: Item): boolean => kind === 'folder' || kind === n
 /** Prints the items, and returns their number. */
 async function print ({ out, backup }: Context, items: AsyncIterable<Item>): Promise<number> {
   const rows: Array<readonly string[]> = []
-  // A backup has no copies, and no state of them.
+  // The columns COPIES and STATE do not apply to a backup.
   const columnsOf = (row: readonly string[]): readonly string[] => backup === undefined ? row : row.toSpliced(2, 2)
   let count = 0
   const flush = async (): Promise<void> => {

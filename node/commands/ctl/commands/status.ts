@@ -9,7 +9,7 @@ import { formatStatus } from '../format/pin.ts'
 import { namesNote, resolveCids, withTag } from '../names/resolve.ts'
 import { givenSelection, printSelected, rejectSelection, selectionFlags } from '../selection.ts'
 
-/** On a terminal, shows a version as the argument that selects it, instead of the name of its pin. */
+/** On a terminal, replaces the internal pin name of a version with NAME@VERSION. */
 function shown ({ out }: CtlContext, pin: JsonObject): JsonObject {
   const name = asText(pin['name'], 'name')
   if (!out.isPlain || out.encoding === 'json' || !name.startsWith(versionPrefix)) return pin

@@ -97,7 +97,7 @@ export const withoutPrefix = (text: string): string =>
 const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
   tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => cid.endsWith(tag))
 
-/** In a backup, also searches the earlier snapshots for a version that is wanted. */
+/** If a backup's snapshot lacks a requested version of a name, adds the versions from the earlier snapshots. */
 async function withWantedVersions (
   { backup }: PinSource,
   pin: NamedPin,

@@ -23,7 +23,7 @@ export interface Edit {
   readonly selection: ReadonlySet<string>
 }
 
-/** Reads all of the content. A terminal shows the progress towards `size` bytes. */
+/** Hashes all of the content. `size` is its total in bytes, for the progress bar. */
 export async function hashContent (
   { err, signal, isQuiet }: PublishContext,
   content: LocalContent,
@@ -57,6 +57,7 @@ export function changesFrom (
 ): AsyncIterable<Change> {
   const blockGet: BlockGet = async (cid, options) => folderBlocks.get(cid.toString()) ?? await download(cid, options)
   const { entriesOf } = storedTree(root.cid, blockGet)
+  // Only the blocks of local folders were kept, so every other local CID is a file.
   return changesBetween(
     stored && storedTree(stored, blockGet),
     { root: root.cid, entriesOf: async (cid) => folderBlocks.has(cid.toString()) ? await entriesOf(cid) : undefined }
@@ -70,7 +71,7 @@ export function editOf (changes: readonly Change[]): Edit | undefined {
     if (change !== 'removed') selection.add(path)
     const isReplaced = change === 'removed' || (change === 'changed' && !isFolder)
     if (isReplaced && path === '') return undefined
-    // A removed folder is followed by its entries.
+    // The entries of a removed folder follow it in the list, and need no removal of their own.
     if (isReplaced && (remove.length === 0 || !path.startsWith(`${remove.at(-1)}/`))) remove.push(path)
   }
   return { remove, selection }

@@ -15,7 +15,7 @@ import { isSite, storedSiteNotes } from './site-checks.ts'
 import type { Upload } from './upload-version.ts'
 import { blocksBelow, treeOf } from './versions.ts'
 
-/** Throws if the state of the name would make a server refuse the version. */
+/** Ends a dry run. Throws if a server would refuse the version because of its options or the state of the name. */
 function conclude (
   { err }: PublishContext,
   { cid, size }: { readonly cid: CID, readonly size: number },
@@ -28,7 +28,7 @@ function conclude (
   err('This was a dry run, so nothing was published.\n')
 }
 
-/** If the current version `isReadable`, lists only the differences from it. */
+/** Lists the differences of local content from the current version. Without `isReadable`, lists all files as added. */
 export async function previewLocal (
   context: PublishContext,
   { name, content, totals, options }: Upload,

@@ -1,4 +1,4 @@
-/** The file or folder that `publish` was given, as the entries of a version. */
+/** Reads the file or folder that `publish` was given as the entries of a version. */
 import { realpath } from 'node:fs/promises'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { nameOfBytes } from '../../../../src/encoding/file-names.ts'
@@ -39,7 +39,7 @@ export class LocalContent {
 
   /** Yields the file itself, or everything below the folder. */
   async *entries (options: ReadOptions = {}): AsyncGenerator<UploadEntry> {
-    // The entry of the folder itself only sets its attributes, or clears them in an edit.
+    // The top folder needs an entry only to set its mode and time, or to clear them in an edit.
     const hasRoot = this.kind === 'file' || (options.selection?.has('') ?? this.#hasAttributes)
     for await (const entry of this.#source.entries('', options)) {
       // Below a root without a name, each path starts with a slash.

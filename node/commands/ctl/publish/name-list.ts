@@ -44,7 +44,7 @@ export const ls = command({
   }
 })
 
-/** `removed` is a version of a backup that only earlier snapshots have. */
+/** Returns the state of a version. In a backup, it is `removed` if only earlier snapshots have the version. */
 function roleOf ({ current, conflicts, versions }: NameState, { cid }: NameVersion): string {
   const isAmong = (some: readonly NameVersion[]): boolean => some.some((each) => each.cid === cid)
   return cid === current.cid ? 'current' : isAmong(conflicts) ? 'conflict' : isAmong(versions) ? 'replaced' : 'removed'

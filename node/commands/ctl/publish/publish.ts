@@ -73,7 +73,7 @@ async function readBefore (context: Context, name: string): Promise<Before> {
   return before
 }
 
-/** Compares the stored versions. The new one exists by now, so a failure must not fail the command. */
+/** Counts the changes of a new version. It has already been published, so an error is reported instead of thrown. */
 async function countStored (
   context: Context,
   { state, isReadable }: Before,

@@ -1,4 +1,4 @@
-/** Finds what a shared folder would serve differently than its author expects. */
+/** Checks a site before it is published, for files that the gateway would not serve as the author expects. */
 import { readlinkSync } from 'node:fs'
 import { SharedContentCheck } from '../../../../src/cluster/editing/names/shared-content.ts'
 import { nameOfBytes } from '../../../../src/encoding/file-names.ts'

@@ -1,4 +1,4 @@
-/** Applies `--exclude` and `--ignore-file`, and finds the patterns that protect nothing. */
+/** Applies `--exclude` and `--ignore-file`, and finds the patterns that match nothing. */
 import ignore, { type Ignore } from 'ignore'
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
@@ -38,13 +38,14 @@ interface Option {
   /** The option as the user gave it. */
   readonly label: string
   readonly patterns: readonly string[]
-  /** True if it is probably a mistake if the patterns match nothing. */
+  /** True if the user should be warned when the patterns match nothing. */
   readonly mustMatch: boolean
 }
 
 function fileOption (file: IgnoreFile, sources: readonly string[]): Option {
   const folders = locationsOf(dirname(file.path))
-  // In the own file of a project `app` that has a subfolder `app`, `app/x` means only that subfolder.
+  // If the source `app` has a subfolder `app`, the line `app/x` in `app/.gitignore` means `app/app/x`. Reading it
+  // relative to the working folder would also exclude `app/x`.
   const isAmbiguous = sources.some((source) =>
     folders.some((folder) => relativeInside(source, folder) !== undefined) && existsSync(join(source, basename(source)))
   )
@@ -56,13 +57,13 @@ function fileOption (file: IgnoreFile, sources: readonly string[]): Option {
 function argumentOption (text: string, source: string): Option {
   const { patterns, coversSource } = patternReadings(text, locationsOf('.'), locationsOf(source))
   const literal = literalReadings(text, source)
-  // gitignore has no alternatives in braces, although shells and other tools do.
+  // Only a plain wildcard may match nothing. `{a,b}` is a likely mistake, because gitignore does not expand braces.
   const isDoubtful = !/[*?]/.test(text) || /\{.*,.*\}/.test(text) || coversSource || !hasFolder(text, source)
   return {
     label: `--exclude ${JSON.stringify(text)}`,
-    // `posts/[id].html` would also match `posts/i.html`.
+    // A path that exists is not also read as a pattern, or `posts/[id].html` would exclude `posts/i.html` too.
     patterns: literal.length > 0 && text.includes('[') ? literal : [...patterns, ...literal],
-    // The walk does not reach an entry that exists if its folder is left out too.
+    // A path that exists is never a mistake, although it goes unmatched if another pattern excludes its parent.
     mustMatch: isDoubtful && literal.length === 0 && !text.startsWith('!')
   }
 }
@@ -70,9 +71,9 @@ function argumentOption (text: string, source: string): Option {
 export class Exclusions {
   readonly #arguments: readonly string[]
   readonly #files: readonly IgnoreFile[]
-  /** The patterns as gitignore reads them in the source. No other reading can bring back what these exclude. */
+  /** The unchanged patterns, relative to the source. A negation relative to another folder cannot override them. */
   readonly #plain: Ignore
-  /** Whether each option has matched in any source, or need not, by its label. */
+  /** Maps the label of each option to false while the option still needs a match in some source. */
   readonly #isSatisfied = new Map<string, boolean>()
 
   static async read ({ exclude, ignoreFile }: ExclusionFlags): Promise<Exclusions> {
@@ -86,7 +87,7 @@ export class Exclusions {
     this.#plain = rulesOf([...files.flatMap(linesOf), ...exclude])
   }
 
-  /** Returns the test for the paths below a source. They are relative to it, and those of folders end with a slash. */
+  /** Returns a function that checks if a path is excluded. Paths are relative to `source`, and folders end with `/`. */
   below (source: string): (path: string) => boolean {
     const options = [
       ...this.#files.map((file) => fileOption(file, locationsOf(source))),

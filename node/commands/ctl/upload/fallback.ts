@@ -1,6 +1,6 @@
 /**
- * Keeps the options of an existing pin through Go peers and pinswarm up to 0.3.0, which ignore `keep-options`, and its
- * later expiry through 0.4.0.
+ * Keeps the options of an existing pin on the client's side. Go peers and pinswarm up to 0.3.0 ignore `keep-options`,
+ * and 0.4.0 always replaces the expiry.
  */
 import type { CID } from 'multiformats/cid'
 import { CarImport } from '../../../../src/adder/car-import.ts'

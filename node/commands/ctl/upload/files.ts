@@ -24,7 +24,7 @@ import { UsageError } from '../command.ts'
 import { type OwnFolder, ownFolderOf } from './own-folders.ts'
 
 export interface WalkOptions {
-  /** Decides on each entry below the source. The entries of a directory that is left out are not listed. */
+  /** Returns true for each entry below the source to include. A directory that is left out is not read. */
   readonly includes: (found: Found) => boolean
   /** Skip unreadable entries inside directories. Undefined if the command has no such flag. */
   readonly skipUnreadable?: boolean | undefined

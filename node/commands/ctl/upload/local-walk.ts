@@ -18,9 +18,9 @@ export const walkFlags = {
   preserveMtime: toggle('store modification times, which `get` restores; changes the CIDs')
 } as const
 
-/** What differs between the commands. */
+/** The rules in which `add` and `publish` differ. */
 export interface WalkPolicy extends Pick<WalkOptions, 'skipUnreadable'> {
-  /** Decides on a name that starts with a dot. */
+  /** Returns true if an entry whose name starts with a dot is included. */
   readonly includesHidden: (name: string) => boolean
   /** Leave out sockets, FIFOs and devices, instead of treating them as unreadable. @default false */
   readonly skipsSpecial?: boolean
@@ -29,7 +29,7 @@ export interface WalkPolicy extends Pick<WalkOptions, 'skipUnreadable'> {
 export interface ReadOptions {
   /** The only paths to read, with all of their parents. They are relative to the source. @default all */
   readonly selection?: ReadonlySet<string> | undefined
-  /** False for a pass that uploads nothing, so that files may change during it. @default true */
+  /** Set it to false for a walk that uploads nothing. Files that change during it are not reported. @default true */
   readonly isUpload?: boolean
 }
 
@@ -75,7 +75,7 @@ export class LocalWalk {
     this.#exclusions = exclusions
   }
 
-  /** `given` is the path as the user wrote it, if `path` is the result of following a link. */
+  /** Opens a file or folder. If `path` is the target of a symbolic link, `given` is the path that the user wrote. */
   open (path: string, given = path): LocalSource {
     const isExcluded = this.#exclusions.below(given)
     const optionsOf = ({ selection }: ReadOptions = {}): WalkOptions => ({

@@ -25,7 +25,7 @@ const ownFolders: readonly OwnFolder[] = [
 const startOf = async (path: string | Buffer): Promise<string> =>
   await withHandle(open(path), async (file) => (await file.read()).buffer.toString()).catch(() => '')
 
-/** `files` are the names of the files and links in a folder, and `pathOf` locates one of them. */
+/** Identifies a folder by the names of its files and links. `pathOf` returns the path of one of them. */
 export async function ownFolderOf (
   files: ReadonlySet<string>,
   pathOf: (name: string) => string | Buffer

@@ -7,6 +7,7 @@ import { existsSync, lstatSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { basename, dirname, isAbsolute, join, posix, relative, resolve, sep } from 'node:path'
 
+/** A reading is one interpretation of a pattern, such as relative to the working folder. */
 export interface Readings {
   readonly patterns: readonly string[]
   /** True if a reading was dropped, because it would exclude the whole source. */
@@ -36,7 +37,7 @@ const matchesName = (segment: string, name: string): boolean =>
   segment === escaped(name)
   || ignore({ ignoreCase: false, allowRelativePaths: true }).add([`/${segment}`]).ignores(name)
 
-/** Returns each rest of a pattern that remains once its start has matched the path of `folder`. */
+/** Matches the start of a pattern against `folder`, and returns the remaining segments. `**` can give several results. */
 function remainders (pattern: readonly string[], folder: readonly string[]): ReadonlyArray<readonly string[]> {
   const [[first, ...rest], [name, ...below]] = [pattern, folder]
   if (name === undefined) return [pattern]
@@ -44,7 +45,7 @@ function remainders (pattern: readonly string[], folder: readonly string[]): Rea
   return first !== undefined && matchesName(first, name) ? remainders(rest, below) : []
 }
 
-/** Returns a pattern as it is, with the separators of Windows, and with the bytes of a Windows-1252 file decoded. */
+/** Returns a pattern and its variants: with backslashes read as separators, and with raw bytes read as Windows-1252. */
 function spellingsOf (pattern: string): readonly string[] {
   const decoded = pattern.replaceAll(
     /[\udc80-\udcff]/gu,
@@ -55,7 +56,7 @@ function spellingsOf (pattern: string): readonly string[] {
   return [...new Set(all.map((text) => text.normalize().replace(/(?<![\\\s])\s+$/, '')))]
 }
 
-/** Reads a pattern relative to each of `bases`, to the source, and to the root or the home folder if it names them. */
+/** Reads a pattern relative to each of `bases` and `sources`, and as an absolute path if it starts with `/` or `~/`. */
 export function patternReadings (line: string, bases: readonly string[], sources: readonly string[]): Readings {
   const negation = line.startsWith('!') ? '!' : ''
   const patterns = new Set<string>()
@@ -82,7 +83,7 @@ export function patternReadings (line: string, bases: readonly string[], sources
 const pathFrom = (base: string, text: string): string =>
   resolve(base, text.startsWith('~/') ? join(homedir(), text.slice(2)) : text)
 
-/** Returns false if the folder before the first wildcard of an argument exists in no reading, as after a typing error. */
+/** Returns true if the folder before the first wildcard exists in the working folder or in the source. */
 export function hasFolder (text: string, source: string): boolean {
   const folder = /^[^*?[]*\//.exec(text)?.[0] ?? ''
   return ['.', source].some((base) => existsSync(pathFrom(base, folder)) || existsSync(resolve(base, `./${folder}`)))

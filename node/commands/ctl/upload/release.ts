@@ -1,4 +1,4 @@
-/** Finds out whether the contacted machine would silently ignore a part of an upload. */
+/** Detects the release of the contacted machine, because older ones silently ignore some options of an upload. */
 import { asText } from '../../../../src/encoding/go/json.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 
@@ -9,7 +9,7 @@ export const olderText = 'this machine runs Go IPFS Cluster or an older pinswarm
 
 export async function releaseOf ({ client, signal }: CtlContext): Promise<Release> {
   try {
-    // The version does not identify the releases up to 0.3.0.
+    // The releases up to 0.3.0 cannot be recognized by their version string, but their API lacks `keep-options`.
     if (!JSON.stringify(await client.openApi({ signal })).includes('"keep-options"')) return 'older'
     return asText((await client.version({ signal }))['version'], 'version').endsWith('.0.4.0') ? '0.4.0' : 'current'
   } catch (error) {

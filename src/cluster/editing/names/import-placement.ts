@@ -12,7 +12,7 @@ export type AllocatePin = (pin: Pin, fitOf?: FitOf) => readonly PeerId[] | Promi
 
 export class ImportPlacement {
   readonly #components: PinEditorComponents
-  /** The last choice by pin name. A version enters the pinset only after its transfer, and may wait in a batch. */
+  /** The peers that were last chosen for each pin name. The pinset may not have a recently imported version yet. */
   readonly #lastChoice = new LruMap<string, readonly PeerId[]>(1000)
 
   constructor (components: PinEditorComponents) {
