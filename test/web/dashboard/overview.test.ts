@@ -110,6 +110,14 @@ describe('the headline', () => {
     const machines = machinesOf({ self: 'a', members, inventory, spaces: new Map() })
     expect(headlineOf({ kind: 'loaded', inventory }, machines).sentence).toBe('Checking your files…')
   })
+
+  it('counts with the given noun, and leaves the names of machines unchanged', () => {
+    const peers = [peer('2 files', { problem: 'offline', at_risk: total(4) })]
+    expect(headlineOf(loaded({ at_risk: 4 }, { peers }), [], { noun: 'item' })).toMatchObject({
+      sentence: '4 items have too few copies',
+      cause: '2 files is offline'
+    })
+  })
 })
 
 describe('machines', () => {
