@@ -8,7 +8,7 @@ export const backupFlags = {
   snapshot: { ...snapshotFlag, help: `with --backup, ${snapshotFlag.help}` }
 } as const
 
-/** Returns `isOffline` and `run` for a command that supports `--backup`. The opened backup is in the context of `run`. */
+/** Returns `isOffline` and `run` for a command that supports `--backup`. `run` gets the backup in its context. */
 export const readingBackup = <F extends typeof backupFlags>(run: (context: CommandContext<F>) => Promise<void>) => ({
   isOffline: ({ backup }: Values<typeof backupFlags>): boolean => backup !== undefined,
   run: async (context: CommandContext<F>): Promise<void> => {

@@ -37,7 +37,7 @@ const matchesName = (segment: string, name: string): boolean =>
   segment === escaped(name)
   || ignore({ ignoreCase: false, allowRelativePaths: true }).add([`/${segment}`]).ignores(name)
 
-/** Matches the start of a pattern against `folder`, and returns the remaining segments. `**` can give several results. */
+/** Matches the start of a pattern against `folder`, and returns the other segments. `**` can give several results. */
 function remainders (pattern: readonly string[], folder: readonly string[]): ReadonlyArray<readonly string[]> {
   const [[first, ...rest], [name, ...below]] = [pattern, folder]
   if (name === undefined) return [pattern]
