@@ -48,7 +48,7 @@ export async function siteNotes (content: LocalContent): Promise<readonly string
   ]
 }
 
-/** Throws if a server would refuse to share the content because of its `_redirects` or `_headers`. */
+/** Throws if a server would refuse to share the content because of a file such as `_redirects` or `_headers`. */
 export async function requireShareable (name: string, content: LocalContent): Promise<void> {
   const { files } = new SharedContentCheck(name, [])
   if (content.kind === 'file') return

@@ -1,6 +1,6 @@
 /**
- * Checks the content of a shared version: it must have no unexpected dotfiles and must not ask for a password, and a
- * site must have valid redirects.
+ * Checks the content of a shared version: it must have no unexpected dotfiles, must not be the folder of a peer, and
+ * must not ask for a password. A site must also have valid redirects.
  */
 import type { CID } from 'multiformats/cid'
 import type { AddEntry } from '../../../adder/adder.ts'
@@ -29,14 +29,29 @@ async function* validRedirects (content: AsyncIterable<Uint8Array>): AsyncGenera
   yield bytes
 }
 
+/** The number of bytes at the start of `identity.json` that are searched for a private key. */
+const identityStart = 4096
+
+/** Yields the content of an `identity.json` file, and throws if it has the private key of a peer. */
+async function* withoutPrivateKey (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let start = ''
+  for await (const chunk of content) {
+    start += new TextDecoder().decode(chunk.subarray(0, Math.max(0, identityStart - start.length)))
+    if (start.includes('"private_key"')) {
+      throw new PinRefusedError('sharing would make the private key in identity.json public. Leave out that file')
+    }
+    yield chunk
+  }
+}
+
 /** Passes the content of a file on, and throws if it is not allowed. */
 type FileCheck = (content: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>
 
 export class SharedContentCheck {
   /** The names of the dotfiles and dot folders that the content may have. */
   readonly allowed: readonly string[]
-  /** The checks of the files that configure a site, by path. */
-  readonly files = new Map<string, FileCheck>([[headersFile, withoutPassword]])
+  /** The checks of single files, by path. */
+  readonly files = new Map<string, FileCheck>([[headersFile, withoutPassword], ['identity.json', withoutPrivateKey]])
 
   constructor (name: string, allowed: readonly string[]) {
     this.allowed = allowed

@@ -54,6 +54,9 @@ it('skips the folders of peers, their disks and backups, as add does', async () 
   })
   expect((await run('publish', join(folder, '.ipfs-cluster'), '-n', 'a', '--dry-run')).stderr).toContain('private key')
   expect(await run('publish', join(folder, '.ipfs-cluster'), '-n', 'a', '--share')).toMatchObject(failure('key public'))
+  await succeed('publish', join(folder, '.ipfs-cluster'), '-n', 'a')
+  expect(await run('name', 'set', 'a', '--keep', '3', '--share')).toMatchObject(failure('key in identity.json', 2))
+  await succeed('publish', join(folder, 'site'), '-n', 'b', '--share')
 })
 
 it('lists the same changes in a dry run, in the counts of the real run, and in name diff', async () => {
