@@ -130,12 +130,14 @@ export class NameRestore {
   summary (now: number): RestoredName {
     const state = this.#state()
     const expendable = state && removedSoon(state, now)
+    const conflicts = this.#restored.filter((version) => state?.conflicts.includes(version) === true)
+    const isNew = this.#existing?.versions.length === 0
     return {
       skipped: this.#skipped,
       separate: this.#separate.map((version) => ({ version, isNameShared: state?.current.shared === true })),
-      returned: this.#existing?.versions.length === 0 ? [] : this.#restored,
+      returned: isNew ? [] : this.#restored.filter((version) => !conflicts.includes(version)),
       expiring: this.#restored.filter((version) => expendable?.has(version) === true),
-      conflicts: this.#restored.filter((version) => state?.conflicts.includes(version) === true),
+      conflicts,
       wasShared: this.#restored.some((version) => version.shared && version === state?.current)
     }
   }

@@ -44,12 +44,17 @@ it('leaves a withdrawn version out, and brings it back on request without changi
     `publish ${bad.version.content} --name docs --share\n`
   )
   expect([await state(), await succeed('cat', `docs@${bad.id}/page`)]).toEqual([before, 'bad'])
+  await backUp()
+  expect((await offline('cat', '--backup', backup, `docs@${bad.id}/page`)).stdout).toBe('bad')
 
   // After another publish, the version would return as a conflict.
   await publish({ page: 'fixed' }, '--share')
-  await succeed('restore', backup)
+  await succeed('restore', backup, '--snapshot', '1')
   expect((await state())?.conflicts).toEqual([])
-  expect((await run('restore', backup, `/name/docs@${bad.id}`)).stderr).toContain('Restored as conflicts')
+  expect((await run('restore', backup, '--snapshot', '1', `/name/docs@${bad.id}`)).stderr).toMatch(
+    /^Restored as conflicts/
+  )
+  expect(await run('cat', `docs@${bad.id}/page`)).toMatchObject(failure(`/name/docs@${bad.id}/page `))
   expect(await succeed('cat', '/name/docs/page')).toBe('fixed')
 })
 

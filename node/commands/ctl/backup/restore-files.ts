@@ -52,7 +52,9 @@ function versionNotes (
       `To bring one back, run: ${program} restore ${source} NAME@VERSION`
     ],
     ...separate.flatMap(({ version, isNameShared }) => [
-      `${withTag(version)} would displace another version, so its content was restored as a separate file.`,
+      `${
+        withTag(version)
+      } would have become current or displaced another version, so its content was restored as a separate file.`,
       `To make it current, run: ${program} publish ${version.content} --name ${quoted(version.name)}${
         isNameShared ? ' --share' : ''
       }`

@@ -97,17 +97,10 @@ export const withoutPrefix = (text: string): string =>
 const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
   tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => cid.endsWith(tag))
 
-/** If a backup's snapshot lacks a requested version of a name, adds the versions from the earlier snapshots. */
-async function withWantedVersions (
-  { backup }: PinSource,
-  pin: NamedPin,
-  wanted: ReturnType<typeof meaningsOf>
-): Promise<NamedPin> {
-  if (backup === undefined || pin.published === undefined) return pin
-  const isMissing = wanted.some(({ name, tag }) =>
-    withoutPrefix(name) === pin.name && taggedPins(pin, tag).length === 0
-  )
-  return isMissing ? { ...pin, published: await backup.withEarlier(pin.published) } : pin
+/** If a backup's snapshot lacks the version with this tag, adds the versions from the earlier snapshots. */
+async function withEarlierVersions ({ backup }: PinSource, pin: NamedPin, tag: string): Promise<NamedPin> {
+  if (backup === undefined || pin.published === undefined || taggedPins(pin, tag).length > 0) return pin
+  return { ...pin, published: await backup.withEarlier(pin.published) }
 }
 
 /** Looks up all names at once. A name may contain slashes, so the longest one that exists is used. */
@@ -121,11 +114,16 @@ export async function matchNames (
   const names = new Set([...byName.keys()].flatMap((name) => [name, withoutPrefix(name)]))
   const filters = byName.size > maxQueries || byName.has('') ? [undefined] : Array.from(names, (name) => ({ name }))
   for (const filter of filters) {
-    for await (const listed of list(context, filter)) {
-      const pin = await withWantedVersions(context, listed, wanted)
+    for await (const pin of list(context, filter)) {
       byName.get(pin.name.normalize())?.push(pin)
       if (pin.published !== undefined) byName.get(publishedPrefix + pin.name)?.push(pin)
     }
+  }
+  for (const { name, tag } of wanted) {
+    // A restore may have stored a version as a file named NAME@TAG. That file is then the only meaning.
+    if ((byName.get(`${name}@${tag}`) ?? []).length > 0) continue
+    const pins = byName.get(name) ?? []
+    for (const [at, pin] of pins.entries()) pins[at] = await withEarlierVersions(context, pin, tag)
   }
   return new Map(texts.map((text) => {
     const matches = readingsOf(text).map(({ selectors, segments }) => ({
@@ -159,7 +157,11 @@ export function onlyPin (
   }
   if (pins.length === 1) return newest
   const selectorOf = selectorsOf(pins)
-  const argumentOf = (pin: NamedPin): string => quoted([selectorOf(pin), ...segments].join('/'))
+  const argumentOf = (pin: NamedPin): string => {
+    // The name alone would select the current version.
+    const isOneVersion = pin.version !== undefined && pin.published === undefined
+    return quoted([isOneVersion ? publishedPrefix + withTag(pin) : selectorOf(pin), ...segments].join('/'))
+  }
   const rows = sorted.slice(0, maxCandidates).map((pin) => [argumentOf(pin), formatDate(pin.time, 'seconds')])
   err([...table(['NAME', 'ADDED'], rows)].join(''))
   const listAll = listCommand ?? `ls ${quoted(newest.name)}`
