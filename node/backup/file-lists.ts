@@ -5,13 +5,13 @@
 import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
 import { readdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { pipeline } from 'node:stream/promises'
 import { type BackupFile, decodeFile, encodeFile } from '../../src/backup/archive.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 import { rename } from '../system/rename.ts'
-import { recordNewList } from './uncopied.ts'
+import { recordNewList, recordsWithoutList } from './uncopied.ts'
 
 export interface FileList {
   readonly path: string
@@ -47,6 +47,12 @@ async function checksumOf (path: string): Promise<string> {
 
 export const isIntact = async ({ path, checksum }: FileList): Promise<boolean> => await checksumOf(path) === checksum
 
+/** Returns the number of a new list. The number of a list that was lost is not used again. */
+async function nextNumber (folder: string, last: FileList | undefined): Promise<number> {
+  const lost = (await recordsWithoutList(folder)).map((path) => Number.parseInt(basename(path)) || 0)
+  return Math.max(last?.number ?? 0, ...lost) + 1
+}
+
 /**
  * Saves a list, or returns the latest one if it is the same. An empty list is not saved, so that a scheduled backup of
  * a cluster that has lost everything does not become the one to restore.
@@ -69,7 +75,7 @@ export async function saveList (
     if (count === 0) return undefined
     const checksum = await checksumOf(partial)
     if (last?.checksum === checksum && last.scope === scope && await isIntact(last)) return last
-    const number = String((last?.number ?? 0) + 1).padStart(6, '0')
+    const number = String(await nextNumber(folder, last)).padStart(6, '0')
     // FAT and Windows do not allow colons in names.
     const time = `${new Date().toISOString().slice(0, 19).replaceAll(':', '.')}Z`
     const path = join(folder, `${[number, time, scope, count, checksum].join('_')}.jsonl`)

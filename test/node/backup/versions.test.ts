@@ -135,6 +135,15 @@ it('counts all files of a list as copied if its record is missing, and none if i
   expect(await offline('backup', '--verify', backup)).toMatchObject(failure('lost in snapshot 1', 4))
 })
 
+it('does not reuse the number of a lost snapshot', async () => {
+  const { cluster, backup, backUp } = await start()
+  await cluster.add('a', { name: 'a' })
+  await backUp()
+  await rm((await listsIn(join(backup, 'pins')))[0]?.path ?? '')
+  expect((await backUp()).stdout).toContain('as snapshot 2')
+  expect(await offline('backup', '--verify', backup)).toMatchObject(failure('has lost 1 snapshot', 4))
+})
+
 it('reads each folder once, however many versions have it', async () => {
   const { publish, backup, backUp } = await start()
   for (const text of ['one', 'two', 'three']) await publish({ 'a/b/c': 'same', text })
@@ -155,10 +164,13 @@ it('warns of the snapshot of a rebuilt server, when it is saved and when it is r
   await backUp()
   await rebuilt.cluster.add('new', { name: 'new' })
   const warning = 'warning: snapshot 2 has only 1 file, but snapshot 1 has 3.'
-  for (const command of [['backup'], ['restore'], ['restore', '--list'], ['ls', '--backup']]) {
+  const saved = await rebuilt.run('backup', backup)
+  expect(saved).toMatchObject(failure(warning, 0))
+  const remedy = /with: pinswarm (.*)/.exec(saved.stderr)?.[1]?.split(' ') ?? []
+  for (const command of [['restore'], ['restore', '--list'], ['ls', '--backup']]) {
     expect(await rebuilt.run(...command, backup)).toMatchObject(failure(warning, 0))
   }
-  expect(await rebuilt.run('restore', backup, '--snapshot', '1')).toMatchObject({
+  expect(await rebuilt.run(...remedy)).toMatchObject({
     stdout: 'Restored 3 files from snapshot 1.\n',
     stderr: ''
   })

@@ -12,6 +12,7 @@ import { listFolderOf, withArchive } from '../../../backup/backup-folder.ts'
 import { type FileList, listsIn, saveList, snapshotAt } from '../../../backup/file-lists.ts'
 import { recordFailures } from '../../../backup/uncopied.ts'
 import { codeOf } from '../../../system/files.ts'
+import { quoted } from '../../invocation.ts'
 import { command, type CommandContext, nounOf, toggle, UsageError } from '../command.ts'
 import { duration, timeoutOf } from '../duration-flags.ts'
 import { humanBytes } from '../format/humanize.ts'
@@ -45,14 +46,16 @@ async function whyIncomplete ({ client, signal, program }: Context): Promise<str
 }
 
 /** Warns if a full backup has less than half as many files as the previous snapshot, as on a rebuilt server. */
-function warnOfShrinking (context: Context, list: FileList, lists: readonly FileList[]): void {
+function warnOfShrinking (context: Context, folder: string, list: FileList, lists: readonly FileList[]): void {
   const previous = snapshotAt(lists, list.number - 1)
   const [number, size] = [previous[0]?.number, sizeOf(previous)]
   if (list.scope !== 'all' || !isMuchLarger(size, list.count)) return
   context.err(
     `warning: snapshot ${list.number} has only ${
       plural(list.count, nounOf(context))
-    }, but snapshot ${number} has ${size}. If this cluster has lost them, bring them back with "${context.program} restore --snapshot ${number}"\n`
+    }, but snapshot ${number} has ${size}. If this cluster has lost them, bring them back with: ${context.program} restore ${
+      printable(quoted(folder))
+    } --snapshot ${number}\n`
   )
 }
 
@@ -85,7 +88,7 @@ async function write (context: Context, folder: string, names: readonly string[]
         `nothing was backed up: ${scope === 'all' ? 'the cluster has no files' : 'no file matches the filter'}`
       )
     }
-    warnOfShrinking(context, list, earlier)
+    warnOfShrinking(context, folder, list, earlier)
     const { done, failed } = await forEachFile(context, [list], {
       progress: () => `${humanBytes(archive.bytes.written)} new`,
       createJob: (signal) => {

@@ -81,10 +81,13 @@ export async function verify (context: CtlContext, folder: string, number: numbe
     const hasLostList = damaged.some(({ list, copy }) =>
       isChecked(list) && (copy === undefined || snapshot.some(({ path }) => path === list.path))
     )
-    if (lostFiles.length + lostBlocks + records.length > 0 || hasLostList) {
+    if (lostFiles.length + lostBlocks > 0 || hasLostList) {
       throw new DamageError(
         'the backup has lost content. Check its disk, and run it again without --verify to copy what the cluster still has. If the loss remains, start a backup in a new folder'
       )
+    }
+    if (records.length > 0) {
+      throw new DamageError(`the backup has lost ${plural(records.length, 'snapshot')}, as reported above`)
     }
     if (number === 0 && all.length > 1 && found.length === 0) err(`All ${all.length} snapshots are complete.\n`)
   })
