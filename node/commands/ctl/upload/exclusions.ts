@@ -57,8 +57,10 @@ function fileOption (file: IgnoreFile, sources: readonly string[]): Option {
 function argumentOption (text: string, source: string): Option {
   const { patterns, coversSource } = patternReadings(text, locationsOf('.'), locationsOf(source))
   const literal = literalReadings(text, source)
+  // `**/drafts` names one entry, as `drafts` does.
+  const hasWildcard = /[*?]/.test(text.replaceAll(/(?<=^|\/)\*\*\//g, ''))
   // Only a plain wildcard may match nothing. `{a,b}` is a likely mistake, because gitignore does not expand braces.
-  const isDoubtful = !/[*?]/.test(text) || /\{.*,.*\}/.test(text) || coversSource || !hasFolder(text, source)
+  const isDoubtful = !hasWildcard || /\{.*,.*\}/.test(text) || coversSource || !hasFolder(text, source)
   return {
     label: `--exclude ${JSON.stringify(text)}`,
     // A path that exists is not also read as a pattern, or `posts/[id].html` would exclude `posts/i.html` too.

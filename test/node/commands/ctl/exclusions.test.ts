@@ -126,10 +126,11 @@ it('lets a negation undo a pattern in the same reading, but never one that is re
 
 it('names the arguments that match nothing, or would exclude everything', async () => {
   const { run } = await setUp()
-  const mistakes = ['draft/', 'dist', 'dist/*', 'dsit/drafts/*', '*.{md,log}']
+  const mistakes = ['draft/', 'dist', 'dist/*', 'dsit/drafts/*', '**/drfts', '*.{md,log}']
   const { excluded, warnings } = await run([
     ...mistakes,
     '*.tmp',
+    '**/*.bak',
     'dist/*.map',
     '/posts/*.map',
     '!other',
