@@ -3,20 +3,21 @@ import { startGoVoter } from './go-startup.ts'
 
 const panic = 'panic: runtime error\ngithub.com/libp2p/go-libp2p-gorpc.(*Client).makeCall(0x0, 0xc000)'
 
-/** Returns a peer whose first start logs `output` and fails. */
-function crashing (output: string) {
+/** Returns a peer whose first starts each log one of `outputs` and fail. */
+function crashing (...outputs: string[]) {
   let log = ''
-  const start = vi.fn(async () => {}).mockImplementationOnce(async () => {
-    log += output
+  const start = vi.fn(async () => {
+    if (outputs.length === 0) return
+    log += outputs.shift()
     throw new Error('exited with 2')
   })
   return { start, log: () => log }
 }
 
-it('starts a Go peer again after a Go leader made it panic', async () => {
-  const peer = crashing(panic)
+it('starts a Go peer again each time that a Go leader made it panic', async () => {
+  const peer = crashing(panic, panic)
   await startGoVoter(peer, async () => false)
-  expect(peer.start).toHaveBeenCalledTimes(2)
+  expect(peer.start).toHaveBeenCalledTimes(3)
 })
 
 it.for([[true, false], [false, true]])('fails if pinswarm led before (%s) or after (%s) the panic', async (leads) => {
@@ -24,5 +25,5 @@ it.for([[true, false], [false, true]])('fails if pinswarm led before (%s) or aft
 })
 
 it('fails after any other crash', async () => {
-  await expect(startGoVoter(crashing('panic: other'), async () => false)).rejects.toThrow('exited with 2')
+  await expect(startGoVoter(crashing(panic, 'panic: other'), async () => false)).rejects.toThrow('exited with 2')
 })
