@@ -280,7 +280,7 @@ const pinsetAndLedger: readonly Part[] = [{
   older: {
     lone: { ...reported(lostPins, expectBackupFails, pinOrphans, giveUp), returns: ['link', 'removed file'] },
     // The other server is a reader, so the payer takes the signed ledger and pinset from it, but no links.
-    pair: { says: lostPins, manual: 'A reader sends no links', returns: ['link'], remedy: [giveUp] }
+    pair: { says: lostPins, manual: 'Only a trusted server sends private links', returns: ['link'], remedy: [giveUp] }
   },
   flipped: { lone: refused(badTable, repair, pinOrphans, giveUp), pair: refused(badTable, repair, start, giveUp) },
   unwritable: notWritableAtStart('leveldb')
