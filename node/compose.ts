@@ -207,7 +207,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       return Number(repoSize - reclaimable)
     }
     const recorder = new Recorder({ cluster: () => peer, store, clock: systemClock, log, clusterUsed })
-    const peer: ClusterPeer = new ClusterPeer(
+    const peer: ClusterPeer<Replication> = new ClusterPeer(
       {
         transport: limited,
         monitor,

@@ -4,7 +4,7 @@
  */
 export type { AddedPinOptions, AddEntries, Delivery, EntryAttributes, ExistingPin, KeepOptions } from './adder/adder.ts'
 export type { AdderComponents, ChoosePeers } from './adder/components.ts'
-export type { fit, FitOf } from './allocator/allocator.ts'
+export type { fit, FitOf } from './pin/fit.ts'
 export type { eraseOutcomes, remainingReasons } from './pin/editing.ts'
 export type { BalancedOptions } from './allocator/balanced.ts'
 export type { Auth, Caller as ApiCaller, Credentials, Login } from './api/auth/auth.ts'
@@ -97,7 +97,7 @@ export type { FileMetadata } from './ipfs/dag/unixfs-node.ts'
 export type { BlockInfo, BlockStorage, DamageHandler } from './ipfs/embedded/block-storage.ts'
 export type { HeliaComponents, HeliaOptions } from './ipfs/embedded/helia.ts'
 export type { IncompletePinListener, IncompletePinSource } from './ipfs/embedded/pins/pin-check.ts'
-export type { ContentNetwork, MemberBlocks, NetworkFetchOptions } from './ipfs/embedded/fetch/remote-blocks.ts'
+export type { ContentNetwork, MemberBlocks, NetworkFetchOptions } from './ipfs/block-sources.ts'
 export type {
   Block,
   BlockPutOptions,
@@ -130,7 +130,7 @@ export type { AnnouncementRelay, RelayHost } from './crdt-map/relay/relay.ts'
 export type { ReplicaStats } from './crdt-map/crdt-map.ts'
 export type { DagSyncOptions } from './crdt-map/sync/dag-sync.ts'
 export type { BatchingOptions } from './crdt-map/writer.ts'
-export type { PinElement } from './replication/host.ts'
+export type { PinElement } from './consensus/consensus.ts'
 export type { fileKinds, fileStates, missingReasons } from './replication/inventory/report.ts'
 export type {
   BehindPeer,

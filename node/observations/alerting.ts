@@ -1,4 +1,5 @@
 /** Connects the alerting service to a server's peer, its configuration and the network. */
+import type { Replication } from '../../src/cluster/durability/replication.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { Config } from '../../src/config/config.ts'
 import { Alerting } from '../../src/history/alerting.ts'
@@ -30,7 +31,7 @@ const post: WebhookComponents['post'] = async (url, headers, body, { signal = nu
 }
 
 export const serverAlerting = (
-  peer: ClusterPeer,
+  peer: ClusterPeer<Replication>,
   history: History,
   gateway: Required<Pick<ProblemSources, 'unservedSites'>>,
   config: () => Config,

@@ -2,6 +2,7 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
+import type { Replication } from '../../src/cluster/durability/replication.ts'
 import type { ClusterPeer } from '../../src/cluster/peer.ts'
 import type { ComponentLogger } from '../../src/component.ts'
 import type { Config } from '../../src/config/config.ts'
@@ -16,7 +17,7 @@ import type { Identity } from '../folder/identity.ts'
 import { payerFiles } from './payer-files.ts'
 
 export interface RewardsServiceComponents extends Pick<RewardsComponents, 'store' | 'exchange' | 'served'> {
-  readonly peer: ClusterPeer
+  readonly peer: ClusterPeer<Replication>
   readonly transport: Libp2pTransport
   readonly list: MemberList
   readonly folder: Folder

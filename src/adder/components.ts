@@ -1,9 +1,9 @@
 /** The dependencies of the adder. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import type { FitOf } from '../allocator/allocator.ts'
 import type { AbortOptions, Clock, ComponentLogger } from '../component.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
+import type { FitOf } from '../pin/fit.ts'
 import type { Pin, PinOptions } from '../pin/pin.ts'
 import type { RpcClient } from '../rpc/rpc.ts'
 import type { AddedPinOptions } from './adder.ts'

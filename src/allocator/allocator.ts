@@ -1,18 +1,7 @@
 /** The allocator interface: selects the peers that hold a pin, based on their metrics. */
 import type { PeerId } from '@libp2p/interface'
 import type { Metric } from '../monitor/metric.ts'
-
-/** How well a pin fits on a peer. Lower is better. */
-export const fit = {
-  free: 0,
-  /** It fits, but not together with the content that is on its way to the peer. */
-  reserved: 1,
-  /** It exceeds the free space. It may still fit, because the peer may already store some of its blocks. */
-  short: 2,
-  /** It exceeds the whole store. */
-  tooSmall: 3
-} as const
-export type FitOf = (peer: PeerId) => typeof fit[keyof typeof fit]
+import type { FitOf } from '../pin/fit.ts'
 
 export interface AllocationRequest {
   readonly replicationFactorMin: number

@@ -6,7 +6,7 @@ import { replacing } from '../collections/override-methods.ts'
 import type { Startable } from '../component.ts'
 import { type ContentComponents, ContentExchange } from '../exchange/content.ts'
 import type { FetchOptions } from '../ipfs/block-exchange.ts'
-import type { MemberBlocks } from '../ipfs/embedded/fetch/remote-blocks.ts'
+import type { MemberBlocks } from '../ipfs/block-sources.ts'
 import type { BandwidthLimits } from './limits.ts'
 
 export interface ContentLanes {

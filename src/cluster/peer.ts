@@ -24,7 +24,8 @@ import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
 import type { RetainedCopy } from '../tracker/tracker.ts'
 import type { Bandwidth } from '../transport/transport.ts'
 import { version } from '../version.ts'
-import { assemblePeer, type PeerServices, type ReplicationFactory } from './assembly/assembly.ts'
+import { assemblePeer, type PeerServices } from './assembly/assembly.ts'
+import type { ReplicationFactory, ReplicationService } from './assembly/replication-service.ts'
 import type { Cluster, ClusterEvents, RemoveOptions } from './cluster.ts'
 import type { PeerComponents, PeerContext, PeerOptions } from './components.ts'
 import { removePeer } from './durability/remove-peer.ts'
@@ -62,13 +63,13 @@ export interface Peer extends Cluster, Startable {
 }
 
 /** The implementation of `Peer`. It is not part of the public API. */
-export class ClusterPeer implements Peer {
-  readonly #parts: PeerServices
+export class ClusterPeer<Replication extends ReplicationService = ReplicationService> implements Peer {
+  readonly #parts: PeerServices<Replication>
   readonly #components: Pick<PeerComponents, 'bootstrap' | 'contentStore' | 'tracing'>
   #state: 'new' | 'started' | 'stopped' = 'new'
   #starting: Promise<void> = Promise.resolve()
 
-  constructor (components: PeerComponents, options: PeerOptions, replicate?: ReplicationFactory) {
+  constructor (components: PeerComponents, options: PeerOptions, replicate?: ReplicationFactory<Replication>) {
     this.#components = components
     this.#parts = assemblePeer(components, options, replicate)
   }
@@ -78,7 +79,7 @@ export class ClusterPeer implements Peer {
     return this.#parts.context
   }
   /** Undefined if the peer was created without this service, as a browser tab is. */
-  get replication (): PeerServices['replication'] {
+  get replication (): Replication | undefined {
     return this.#parts.replication
   }
   /** Set while no trusted peer takes the changes that this peer made when it was offline. */

@@ -6,9 +6,15 @@ import type { PinJson } from '../pin/pin-json.ts'
 import type { Pin } from '../pin/pin.ts'
 import type { PinsetReader } from '../pinset/pinset.ts'
 import type { LogProgress } from '../records/progress.ts'
-import type { PinElement } from '../replication/host.ts'
 import type { RpcClient } from '../rpc/rpc.ts'
 import type { Transport } from '../transport/transport.ts'
+
+/** One live version of a pin. */
+export interface PinElement {
+  readonly pin: PinJson
+  /** True if a reconciler wrote this version. Always false with Raft. */
+  readonly marked: boolean
+}
 
 /**
  * Callbacks that report the changes to the pinset, in order. They must be idempotent, because the same change may be

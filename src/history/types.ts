@@ -86,3 +86,9 @@ export const activeAlertJson = object({
   text
 })
 export type ActiveAlert = Infer<typeof activeAlertJson>
+
+export const webhookStateJson = object({
+  pending: integer.about('events not delivered yet'),
+  error: optional(text).about('why the last delivery failed')
+})
+export type WebhookState = Infer<typeof webhookStateJson>

@@ -6,6 +6,7 @@ import { Mutex } from '../async/mutex.ts'
 import { within } from '../async/signals.ts'
 import { TaskGroup } from '../async/task-group.ts'
 import { hasHeads } from '../cluster/durability/known-changes.ts'
+import type { Replication } from '../cluster/durability/replication.ts'
 import type { ClusterPeer } from '../cluster/peer.ts'
 import { type AbortOptions, errorText, type Startable } from '../component.ts'
 import { peerIdFromText } from '../encoding/peer-ids.ts'
@@ -20,7 +21,7 @@ import { mayWrite, remainingAccess, standingsOf } from './standings.ts'
 import type { ChangeResult, Decisions, PeerStanding } from './types.ts'
 
 export interface ListManagerComponents {
-  readonly peer: ClusterPeer
+  readonly peer: ClusterPeer<Replication>
   readonly signer: ListSigner
   readonly enforcer: ListEnforcer
   /** Requests the heads of a peer that is not trusted. */

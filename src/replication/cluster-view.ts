@@ -2,6 +2,7 @@
  * Combines pings, downtime and status responses into the assessment of each pin, which every health report shows, and
  * into the states of replicas, which are the input of `plan`.
  */
+import type { StatusRequests } from '../cluster/holders/holder-status.ts'
 import type { AbortOptions } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
 import {
@@ -13,7 +14,7 @@ import {
   unknownShards
 } from './assessment.ts'
 import { Downtime } from './downtime.ts'
-import type { PeerFacts, PeerPresence, ReconcilerHost, ReportHost, StatusRequests } from './host.ts'
+import type { PeerFacts, PeerPresence, ReconcilerHost, ReportHost } from './host.ts'
 import { type Layout, layoutOf } from './placement.ts'
 import type { Replica, ReplicaState } from './plan.ts'
 import { type Problem, StatusLog } from './status-log.ts'

@@ -1,7 +1,7 @@
 /** Detects user changes that lost against a concurrent reconciler write in the CRDT. */
 import type { AbortOptions } from '../component.ts'
+import type { PinElement } from '../consensus/consensus.ts'
 import type { PinJson } from '../pin/pin-json.ts'
-import type { PinElement, ReconcilerHost } from './host.ts'
 
 export type Conflict =
   /** A user's edit was overwritten. Writing `restored` brings it back. Until then, the pin must not expire. */
@@ -30,7 +30,12 @@ export interface ConflictedPin {
   readonly kind: Conflict['kind']
 }
 
-export type ConflictSource = Pick<ReconcilerHost, 'contested' | 'elements'>
+export interface ConflictSource {
+  /** Returns the live elements of a key in the order of the CRDT, winner first. With Raft, there is at most one. */
+  elements: (cid: string, options: AbortOptions) => Promise<readonly PinElement[]>
+  /** Lists at least the CIDs for which `conflictOf` finds a conflict. Listing every marked winner is also correct. */
+  contested: (options: AbortOptions) => AsyncIterable<string>
+}
 
 export async function* conflictedPins (host: ConflictSource, options: AbortOptions): AsyncGenerator<ConflictedPin> {
   for await (const cid of host.contested(options)) {

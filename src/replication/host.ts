@@ -2,18 +2,12 @@
  * The interface between the reconciler and its peer. Peer IDs and CIDs are strings, and pins are in their stored JSON
  * form, so that a scan of millions of pins does not have to decode them.
  */
+import type { StatusRequests } from '../cluster/holders/holder-status.ts'
 import type { AbortOptions, Clock } from '../component.ts'
 import type { PinJson } from '../pin/pin-json.ts'
-import type { TrackerStatus } from '../pin/status.ts'
 import type { LagState } from '../records/progress.ts'
+import type { ConflictSource } from './conflicts.ts'
 import type { FileSizes } from './file-sizes.ts'
-
-/** One live version of a pin. */
-export interface PinElement {
-  readonly pin: PinJson
-  /** True if a reconciler wrote this version. Always false with Raft. */
-  readonly marked: boolean
-}
 
 export interface PeerPresence {
   readonly id: string
@@ -50,21 +44,6 @@ export interface PeerFacts extends PeerPresence {
   readonly free: number
 }
 
-/** A holder's status for one pin. The allocations and timestamp are those in the holder's own pinset. */
-export interface HolderStatus extends Pick<PinJson, 'cid' | 'allocations' | 'timestamp'> {
-  readonly status: TrackerStatus
-  /** True if the holder lacks the content because of a full disk or storage budget. */
-  readonly outOfSpace: boolean
-  /** With the status `pinning`, a number that grows while the transfer makes progress. */
-  readonly progress?: number | undefined
-}
-
-/**
- * The result of a status request. `isPartial` marks a response that broke off or was too long. `silent` covers timeouts
- * and all errors other than a refusal.
- */
-export type StatusResponse = (readonly HolderStatus[] & { readonly isPartial?: boolean }) | 'refused' | 'silent'
-
 /** The part of the host that a report based on pings needs. It neither writes nor sends requests. */
 export interface ReportHost<Peer extends PeerPresence = PeerPresence> {
   readonly self: string
@@ -88,21 +67,7 @@ export interface ReportHost<Peer extends PeerPresence = PeerPresence> {
     | undefined
 }
 
-export interface StatusRequests {
-  /**
-   * Requests the pins that a peer should hold and lacks. `withSkipped` includes the pins with factor -1 that do not fit
-   * in its storage budget. Must time out within 30 s.
-   */
-  unfinished: (peer: string, options: AbortOptions, withSkipped?: boolean) => Promise<StatusResponse>
-  /** Requests a peer's status for these CIDs. Must time out within 30 s. */
-  statuses: (peer: string, cids: readonly string[], options: AbortOptions) => Promise<StatusResponse>
-}
-
-export interface ReconcilerHost extends ReportHost<PeerFacts>, StatusRequests {
-  /** Returns the live elements of a key in the order of the CRDT, winner first. With Raft, there is at most one. */
-  elements: (cid: string, options: AbortOptions) => Promise<readonly PinElement[]>
-  /** Lists at least the CIDs for which `conflictOf` finds a conflict. Listing every marked winner is also correct. */
-  contested: (options: AbortOptions) => AsyncIterable<string>
+export interface ReconcilerHost extends ReportHost<PeerFacts>, ConflictSource, StatusRequests {
   /** Writes a marked pin without batching. Returns false, and writes nothing, unless `expected` is the stored pin. */
   write: (pin: PinJson, expected: PinJson, options: AbortOptions) => Promise<boolean>
   /** Returns the peers whose newest drain record is set. */

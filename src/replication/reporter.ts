@@ -1,9 +1,9 @@
 /** Reports the health of pins while no reconciler does, and scans the pinset only when the result can have changed. */
 import { TaskGroup } from '../async/task-group.ts'
+import type { StatusRequests } from '../cluster/holders/holder-status.ts'
 import type { AbortOptions } from '../component.ts'
 import { ClusterView } from './cluster-view.ts'
 import type { Findings } from './health.ts'
-import type { StatusRequests } from './host.ts'
 import type { PinReplication, ReplicationReport, ReplicationState } from './report.ts'
 import { type ScanHost, Scanner } from './scanner.ts'
 import { restAfter, type Timing } from './timing.ts'

@@ -1,8 +1,9 @@
 /** Sends status requests to holders, and remembers the replicas that are not in order. Stores nothing about the rest. */
 import { forEachConcurrently } from '../async/concurrently.ts'
+import type { HolderStatus, StatusRequests, StatusResponse } from '../cluster/holders/holder-status.ts'
 import type { AbortOptions } from '../component.ts'
 import { type PinJson, timeOfPinJson } from '../pin/pin-json.ts'
-import type { HolderStatus, ReportHost, StatusRequests, StatusResponse } from './host.ts'
+import type { ReportHost } from './host.ts'
 
 export interface Problem {
   /**

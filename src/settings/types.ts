@@ -13,6 +13,7 @@ import {
   optional,
   text
 } from '../encoding/json-codec.ts'
+import { webhookStateJson } from '../history/types.ts'
 
 const factor = integer.about({ description: 'the default for new pins; -1 = everywhere', minimum: -1 })
 const rate = optional(integer).about('in bytes per second; 0 = no limit. Absent up to pinswarm 0.3.0')
@@ -67,11 +68,7 @@ export const settingsJson = object({
     free: integer.about('the rest of the capacity')
   })).about('absent while the store does not respond, and up to pinswarm 0.3.0'),
   disk: optional(object(fieldsOf(['size', 'free'], integer.about('in bytes')))).about('absent with kubo'),
-  webhook: object({
-    pending: integer.about('events not delivered yet'),
-    error: optional(text).about('why the last delivery failed')
-  })
+  webhook: webhookStateJson
 })
 export type Settings = Infer<typeof settingsJson>
-export type WebhookState = Settings['webhook']
 export type StorageUse = NonNullable<Settings['storage']>

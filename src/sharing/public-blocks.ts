@@ -2,7 +2,7 @@
 import { withTimeout } from '../async/signals.ts'
 import type { Clock } from '../component.ts'
 import type { LocalBlocks } from '../ipfs/block-exchange.ts'
-import type { MemberBlocks } from '../ipfs/embedded/fetch/remote-blocks.ts'
+import type { MemberBlocks } from '../ipfs/block-sources.ts'
 import type { IpfsConnector } from '../ipfs/ipfs.ts'
 import type { PublicContent, Serve } from './public-content.ts'
 

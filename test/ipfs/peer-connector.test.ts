@@ -2,13 +2,13 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, vi } from 'vitest'
 import { peerTracing } from '../../src/cluster/traced-components.ts'
 import { silentLogger } from '../../src/component.ts'
+import type { MemberBlocks } from '../../src/ipfs/block-sources.ts'
 import {
   cautiousProperties,
   embeddedProperties,
   type StatedProperties,
   statedProperties
 } from '../../src/ipfs/connector-properties.ts'
-import type { MemberBlocks } from '../../src/ipfs/embedded/fetch/remote-blocks.ts'
 import { KuboConnector } from '../../src/ipfs/kubo/kubo.ts'
 import { withMembers } from '../../src/ipfs/kubo/member-fetch.ts'
 import { peerConnector } from '../../src/ipfs/peer-connector.ts'

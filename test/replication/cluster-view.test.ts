@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import type { HolderStatus, StatusResponse } from '../../src/cluster/holders/holder-status.ts'
 import { ClusterView } from '../../src/replication/cluster-view.ts'
-import type { HolderStatus, StatusResponse } from '../../src/replication/host.ts'
 import { Scanner } from '../../src/replication/scanner.ts'
 import { timingFor } from '../../src/replication/timing.ts'
 import { collect, ManualClock } from '../contract/values.ts'

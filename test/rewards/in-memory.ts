@@ -50,7 +50,7 @@ export interface Member {
   readonly key: PrivateKey
   readonly connector: MemoryConnector
   readonly store: MemoryStore
-  readonly peer: ClusterPeer
+  readonly peer: ClusterPeer<Replication>
   readonly rewards: Rewards
   readonly stop: () => Promise<void>
 }
@@ -132,7 +132,7 @@ export class MemoryCommunity {
     const exchange = new ContentExchange({ ...shared, blocks: served })
     const { auditors } = this.terms
     const { replication } = this
-    const peer: ClusterPeer = new ClusterPeer(
+    const peer: ClusterPeer<Replication> = new ClusterPeer(
       {
         ...shared,
         connector,

@@ -3,7 +3,7 @@ import { webRTCDirect } from '@libp2p/webrtc'
 import { webSockets } from '@libp2p/websockets'
 import type { BitswapLinkComponents } from '../../src/exchange/bitswap-link.ts'
 import { openBitswapLink } from '../../src/exchange/bitswap-link.ts'
-import type { ContentLink } from '../../src/ipfs/embedded/fetch/source-network.ts'
+import type { ContentLink } from '../../src/ipfs/block-sources.ts'
 
 export interface KuboLinkComponents extends Omit<BitswapLinkComponents, 'transports'> {
   readonly webRtc: boolean

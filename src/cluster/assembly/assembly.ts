@@ -26,7 +26,6 @@ import type {
   ResolvedPeerOptions
 } from '../components.ts'
 import { resolveOptions } from '../components.ts'
-import type { Replication, ReplicationComponents } from '../durability/replication.ts'
 import { ClusterEmitter } from '../events.ts'
 import { Holders } from '../holders/holders.ts'
 import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
@@ -41,17 +40,18 @@ import { Maintenance } from '../tasks/maintenance.ts'
 import { MetricsPublisher } from '../tasks/metrics-publisher.ts'
 import { peerEvents } from './peer-events.ts'
 import { peersetMonitor } from './peerset-monitor.ts'
+import type { ReplicationFactory, ReplicationService } from './replication-service.ts'
 import { rpcHandlers } from './rpc-handlers.ts'
 import { rpcService } from './rpc-service.ts'
 import { onStop } from './stop-stack.ts'
 
 /** The services that implement the peer's API. */
-export interface PeerServices {
+export interface PeerServices<Replication extends ReplicationService> {
   readonly context: PeerContext
   readonly acceptance: Acceptance
   readonly adder: Adder
   readonly background: Background
-  readonly drains: Replication['drains'] | undefined
+  readonly drains: ReplicationService['drains'] | undefined
   readonly editor: PinEditor | undefined
   readonly events: ClusterEmitter
   readonly members: Members
@@ -64,14 +64,11 @@ export interface PeerServices {
   readonly startables: readonly Startable[]
 }
 
-/** Creates the service that repairs and reports replication. Tabs have none. */
-export type ReplicationFactory = (components: ReplicationComponents) => Replication | undefined
-
-export function assemblePeer (
+export function assemblePeer<Replication extends ReplicationService> (
   components: PeerComponents,
   chosen: PeerOptions,
-  replicate?: ReplicationFactory
-): PeerServices {
+  replicate?: ReplicationFactory<Replication>
+): PeerServices<Replication> {
   if (components.informers.length === 0) throw new InvalidConfigError('informer', 'no informers are passed')
   const { transport, bootstrap, addressBook, services = [], tracing, logger = silentLogger } = components
   // These hooks and the RPC handlers use services that are declared later in this function. That is safe, because no
@@ -189,9 +186,7 @@ export function assemblePeer (
       transport,
       ...services.map((service) => typeof service === 'function' ? service(context) : service),
       monitor,
-      // The drain records are needed from the first request until the consensus has left the cluster.
-      ...drains === undefined ? [] : [drains],
-      ...replication === undefined ? [] : [replication.copies, replication.pinsetLoss],
+      ...replication === undefined ? [] : [replication.drains, replication.copies, replication.pinsetLoss],
       rpcService({ context, handlers, logger, tracer: tracing?.tracer }),
       connector,
       // Only register the tracker's shutdown here. The tracker is started elsewhere, once the IPFS node has responded.
@@ -281,7 +276,7 @@ const adderComponents = (
   { self, rpc, connector, monitor, clock, options, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
   logger: ComponentLogger,
-  space: Replication['space'] | undefined
+  space: ReplicationService['space'] | undefined
 ): PeerAdderComponents & Pick<AdderComponents, 'reserve'> => ({
   self,
   rpc,

@@ -3,46 +3,32 @@ import { CID } from 'multiformats/cid'
 import { Semaphore } from '../../async/semaphore.ts'
 import { LruMap } from '../../collections/bounded-map.ts'
 import { type AbortOptions, errorText, monotonicTime } from '../../component.ts'
+import type { PinElement } from '../../consensus/consensus.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import { freeSpaceOf } from '../../ipfs/disk-space.ts'
 import type { Metric } from '../../monitor/metric.ts'
 import type { PinJson } from '../../pin/pin-json.ts'
 import { isSynchronized, progressOfPeer } from '../../records/progress.ts'
 import { FileSizes } from '../../replication/file-sizes.ts'
-import type {
-  PeerFacts,
-  PeerPresence,
-  PinElement,
-  ReconcilerHost,
-  StatusRequests,
-  StatusResponse
-} from '../../replication/host.ts'
+import type { PeerFacts, PeerPresence, ReconcilerHost } from '../../replication/host.ts'
 import { activeAmong } from '../../replication/reconciler.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
 import { MemoryStore } from '../../store/memory.ts'
-import type { Store } from '../../store/store.ts'
-import type { PeerContext } from '../components.ts'
+import type { ReplicationComponents } from '../assembly/replication-service.ts'
 import { HolderQueries, retainedBy } from '../holders/holder-queries.ts'
-import type { Holders } from '../holders/holders.ts'
+import type { StatusRequests, StatusResponse } from '../holders/holder-status.ts'
 import { statusRequests } from '../holders/status-requests.ts'
-import type { Acceptance } from '../members/acceptance.ts'
 import { clockLead } from '../members/clock-skew.ts'
 import { exclusionOf } from '../pins/candidates.ts'
 import type { Member } from '../types.ts'
 import { ShardLists } from './shard-lists.ts'
 
-export interface HostComponents extends PeerContext {
-  readonly store?: Store | undefined
-  readonly holders: Holders
-  readonly acceptance: Acceptance
+export interface HostComponents extends Omit<ReplicationComponents, 'membership' | 'announce' | 'onLagChange'> {
   /** Returns true if changes have been missing for the grace period. @default false */
   readonly isGapOverdue?: (() => boolean) | undefined
   /** Returns true while this peer has not run long enough to know all other peers. @default false */
   readonly isStarting?: (() => boolean) | undefined
-  readonly members: () => readonly Member[]
-  /** Returns true once the peer publishes its ping. */
-  readonly isReady: () => boolean
   /** Returns the peers that are being drained. @default none */
   readonly draining?: (() => ReadonlySet<string>) | undefined
 }

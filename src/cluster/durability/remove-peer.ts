@@ -1,15 +1,26 @@
 /** Removes a peer from the cluster permanently. */
 import type { PeerId } from '@libp2p/interface'
+import type { Startable } from '../../component.ts'
 import type { RemoveOptions } from '../cluster.ts'
 import type { PeerContext } from '../components.ts'
 import type { Members } from '../members/members.ts'
-import type { Drains } from './drains.ts'
+
+/** Keeps the removal of a peer from losing content. Each method calls `remove` once the removal is safe. */
+export interface RemovalGuard extends Startable {
+  /** Returns the IDs of the peers that are being drained. */
+  draining: () => ReadonlySet<string>
+  remove: (peer: PeerId, options: RemoveOptions, remove: () => Promise<void>) => Promise<void>
+  /** Guards a removal that a Go peer has requested. */
+  removeForGo: (peer: PeerId, remove: () => Promise<void>) => Promise<void>
+  /** Guards the departure of this peer. */
+  leave: (remove: () => Promise<void>) => Promise<void>
+}
 
 export interface RemovalComponents {
   readonly context: PeerContext
   readonly members: Members
   /** Protects the replicas of the peer. Without this service, only an offline CRDT peer can be removed. */
-  readonly drains: Drains | undefined
+  readonly drains: RemovalGuard | undefined
 }
 
 export async function removePeer (

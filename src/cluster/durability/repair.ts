@@ -5,12 +5,10 @@ import { type AbortOptions, errorText } from '../../component.ts'
 import { plural } from '../../encoding/counts.ts'
 import { limitedLog } from '../../observations/rate-limited-log.ts'
 import { Reconciler, type WriteRule } from '../../replication/reconciler.ts'
+import type { ReplicationComponents } from '../assembly/replication-service.ts'
 import type { HostComponents, PeerHost } from './host.ts'
 
-export interface RepairComponents extends HostComponents {
-  /** Sets the flag that marks this peer as a reconciler candidate in its pings, and publishes a ping. */
-  readonly announce: (isCandidate: boolean, options: AbortOptions) => Promise<void>
-}
+export interface RepairComponents extends HostComponents, Pick<ReplicationComponents, 'announce'> {}
 
 /** The longest wait for a requested scan, in ms. It is shorter than the timeout of a forwarded request. */
 const scanWait = 10_000

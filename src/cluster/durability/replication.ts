@@ -3,7 +3,7 @@
  */
 import type { CID } from 'multiformats/cid'
 import { TaskGroup } from '../../async/task-group.ts'
-import type { AbortOptions, Startable } from '../../component.ts'
+import type { AbortOptions } from '../../component.ts'
 import { errorText } from '../../component.ts'
 import { parseJson } from '../../encoding/go/json.ts'
 import { peerIdFromText } from '../../encoding/peer-ids.ts'
@@ -28,24 +28,20 @@ import { Reporter, type ReporterFindings } from '../../replication/reporter.ts'
 import { type Timing, timingFor } from '../../replication/timing.ts'
 import type { RpcHandlers } from '../../rpc/rpc.ts'
 import { timedCall } from '../../rpc/timed-call.ts'
+import type { ReplicationComponents, ReplicationService } from '../assembly/replication-service.ts'
 import { CopyChecker } from '../holders/copy-checker.ts'
 import { statusRequests } from '../holders/status-requests.ts'
 import { SpaceLedger } from '../pins/space-ledger.ts'
 import type { BlockedPin } from './drain-status.ts'
-import { Drains, type DrainsComponents } from './drains.ts'
+import { Drains } from './drains.ts'
 import { HistoryGaps } from './history-gaps.ts'
 import { PeerHost } from './host.ts'
 import { InventoryService } from './inventory.ts'
 import { currentHeads } from './known-changes.ts'
-import { LagWatch, type LagWatchComponents } from './lag-watch.ts'
+import { LagWatch } from './lag-watch.ts'
 import { PinsetLoss } from './pinset-loss.ts'
-import { Repair, type RepairComponents } from './repair.ts'
+import { Repair } from './repair.ts'
 import { ReplicationWarnings } from './replication-warnings.ts'
-
-export type ReplicationComponents =
-  & RepairComponents
-  & LagWatchComponents
-  & Omit<DrainsComponents, 'reconciler' | 'lacksChanges'>
 
 /** The number of ping intervals after the start in which a holder that appears offline may just not have pinged yet. */
 const startupPings = 3
@@ -61,15 +57,12 @@ const outdatedError = (): Error =>
     errorCode: 'conflict'
   })
 
-export class Replication implements Startable {
-  /** The peer starts it earlier than this service, and stops it later. */
+export class Replication implements ReplicationService {
   readonly drains: Drains
-  /** The peer starts it before it serves requests. */
   readonly copies: CopyChecker
   readonly gaps: HistoryGaps
   readonly inventory: InventoryService
   readonly lagWatch: LagWatch
-  /** The peer starts it before it serves requests. */
   readonly pinsetLoss: PinsetLoss
   readonly space: SpaceLedger
   readonly #components: ReplicationComponents
@@ -157,7 +150,6 @@ export class Replication implements Startable {
     return this.#counts
   }
 
-  /** The number of replicas that a pin with factor -1 needs. Offline servers count. */
   get minimumOfAll (): number {
     const { presence, isAccepted } = this.#host
     const full = presence().filter(({ id, light, partial }) => !light && partial !== true && isAccepted?.(id) !== false)

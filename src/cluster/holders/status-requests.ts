@@ -9,10 +9,10 @@ import { peerIdFromText } from '../../encoding/peer-ids.ts'
 import { codeOfStatus } from '../../foreign-errors.ts'
 import type { PinInfo } from '../../pin/pin-info.ts'
 import { matchesFilter, trackerStatusBits as bits } from '../../pin/status.ts'
-import type { HolderStatus, StatusRequests, StatusResponse } from '../../replication/host.ts'
 import { responseTimeout } from '../../rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
+import type { HolderStatus, StatusRequests, StatusResponse } from './holder-status.ts'
 
 type Components = Pick<PeerContext, 'rpc' | 'monitor' | 'consensus' | 'clock' | 'log'>
 

@@ -29,6 +29,12 @@ type Components =
   & Pick<PeerContext, 'self' | 'options' | 'connector' | 'monitor' | 'clock' | 'log'>
   & Partial<Pick<PeerContext, 'consensus'>>
 
+/** Provides the position of this peer in the shared log, and the changes that it lacks. */
+export interface LagSource {
+  readonly lag: Lag | undefined
+  readonly positions: { readonly own: () => LogPosition }
+}
+
 /** Publishes metrics, and caches the last known IPFS identity. */
 export class MetricsPublisher {
   readonly #components: Components
@@ -43,7 +49,7 @@ export class MetricsPublisher {
   /** Whether the ping announces that this peer checks its blocks on request. */
   verifies = false
   /** Provides the position and the lag for the ping. Only peers with a replication service have one. */
-  lagWatch: { readonly lag: Lag | undefined, readonly positions: { readonly own: () => LogPosition } } | undefined
+  lagWatch: LagSource | undefined
 
   constructor (components: Components) {
     this.#components = components

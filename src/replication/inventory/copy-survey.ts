@@ -1,8 +1,9 @@
 /** Finds out which holders have the content of each pin, with one listing per holder and no request per pin. */
+import type { StatusRequests } from '../../cluster/holders/holder-status.ts'
 import type { AbortOptions } from '../../component.ts'
 import type { PinJson } from '../../pin/pin-json.ts'
 import { ClusterView } from '../cluster-view.ts'
-import type { ReconcilerHost, ReportHost, StatusRequests } from '../host.ts'
+import type { ReconcilerHost, ReportHost } from '../host.ts'
 import type { Timing } from '../timing.ts'
 
 export type SurveyHost = ReportHost & StatusRequests & Pick<ReconcilerHost, 'audit' | 'isAccepted'>

@@ -54,7 +54,7 @@ export class EmbeddedIpfs implements SimIpfs {
   /** Whether the next start has a member list, and whether the peer has its private key. */
   listRole: 'manager' | 'member' | undefined
   /** Called with the peer of each start, before it starts. */
-  onCreated: (peer: ClusterPeer) => void = () => {}
+  onCreated: (peer: ClusterPeer<Replication>) => void = () => {}
   /** Called when the peer unpins a CID from its store, or stops protecting an upload that others hold. */
   onUnpin: (cid: CID) => void = () => {}
   /** Called when the store unpins a complete pin that has left the pinset. */
@@ -65,7 +65,7 @@ export class EmbeddedIpfs implements SimIpfs {
   onDeleted: () => void = () => {}
   /** The bytes of content that this peer has fetched from others. */
   fetchedBytes = 0
-  #peer: ClusterPeer | undefined
+  #peer: ClusterPeer<Replication> | undefined
   #membership: SimMembership | undefined
   #links: PrivateLinks | undefined
 
@@ -75,7 +75,7 @@ export class EmbeddedIpfs implements SimIpfs {
   }
 
   /** The peer of the last start. */
-  get peer (): ClusterPeer {
+  get peer (): ClusterPeer<Replication> {
     if (this.#peer === undefined) throw new Error('the peer has never started')
     return this.#peer
   }

@@ -1,6 +1,7 @@
 /** The member list of a simulated peer, on that peer's disk. */
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { PeerComponents } from '../../../src/cluster/components.ts'
+import type { Replication } from '../../../src/cluster/durability/replication.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { silentLogger, type Startable } from '../../../src/component.ts'
 import { DivergenceWatch } from '../../../src/membership/divergence.ts'
@@ -40,7 +41,7 @@ export class SimMembership {
   }
 
   /** Creates the services that start after the peer. Simulated peers have no relay that could report their heads. */
-  servicesOf (peer: ClusterPeer): readonly Startable[] {
+  servicesOf (peer: ClusterPeer<Replication>): readonly Startable[] {
     const { signer, enforcer } = this
     const headsOf = async (): Promise<undefined> => undefined
     this.manager = new ListManager({ peer, signer, enforcer, headsOf, hasPublicInvitation: () => false })

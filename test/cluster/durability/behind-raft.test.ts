@@ -7,7 +7,7 @@ import { MemoryCluster, type MemoryMember } from '../../raft/in-memory.ts'
 import { heldBy } from './drain-helpers.ts'
 
 function replicationOf ({ peer }: MemoryMember): Replication {
-  const { replication } = peer as ClusterPeer
+  const { replication } = peer as ClusterPeer<Replication>
   if (replication === undefined) throw new Error('the peer has no replication service')
   return replication
 }

@@ -1,5 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Drains } from '../../../src/cluster/durability/drains.ts'
+import type { Replication } from '../../../src/cluster/durability/replication.ts'
 import type { ClusterPeer, Peer } from '../../../src/cluster/peer.ts'
 import { collect } from '../../contract/values.ts'
 import type { MemberOptions } from '../test-cluster.ts'
@@ -18,7 +19,7 @@ export const heldBy = (...userAllocations: readonly PeerId[]) => ({
 })
 
 export function drainsOf ({ peer }: { readonly peer: Peer }): Drains {
-  const drains = (peer as ClusterPeer).replication?.drains
+  const drains = (peer as ClusterPeer<Replication>).replication?.drains
   if (drains === undefined) throw new Error('the peer has no replication service')
   return drains
 }

@@ -7,7 +7,7 @@ import type { Member } from '../test-cluster.ts'
 
 /** Returns the replication service of an in-memory peer. Without repair, starts one, as a Node.js peer does. */
 export async function watched (member: Member): Promise<Replication> {
-  const peer = member.peer as ClusterPeer
+  const peer = member.peer as ClusterPeer<Replication>
   if (peer.replication !== undefined) return peer.replication
   const replication = new Replication({
     ...peer.context,

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../../src/component.ts'
+import type { MemberBlocks } from '../../../src/ipfs/block-sources.ts'
 import { MemoryBlockStorage } from '../../../src/ipfs/embedded/block-storage.ts'
-import type { MemberBlocks } from '../../../src/ipfs/embedded/fetch/remote-blocks.ts'
 import type { Block } from '../../../src/ipfs/ipfs.ts'
 import { ServerConnector } from '../../../src/ipfs/space/server-connector.ts'
 import { pinWith } from '../../../src/pin/pin.ts'

@@ -2,8 +2,9 @@
  * A simulated archive: one real reconciler, with a model of disks and of transfers that take time. All peers share one
  * pinset, which lets it scale to thousands of peers. `world.ts` covers the faults of gossip.
  */
+import type { HolderStatus, StatusResponse } from '../../../src/cluster/holders/holder-status.ts'
 import type { PinJson } from '../../../src/pin/pin-json.ts'
-import type { HolderStatus, PeerFacts, ReconcilerHost, StatusResponse } from '../../../src/replication/host.ts'
+import type { PeerFacts, ReconcilerHost } from '../../../src/replication/host.ts'
 import { Reconciler } from '../../../src/replication/reconciler.ts'
 import { seededRandom } from '../../doubles/random.ts'
 import { pinJson } from '../fixtures.ts'

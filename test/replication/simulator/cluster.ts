@@ -1,6 +1,7 @@
 /** Runs real reconcilers on the peers of a simulated world, and checks the invariants. */
+import type { StatusResponse } from '../../../src/cluster/holders/holder-status.ts'
 import type { PinJson } from '../../../src/pin/pin-json.ts'
-import type { ReconcilerHost, StatusResponse } from '../../../src/replication/host.ts'
+import type { ReconcilerHost } from '../../../src/replication/host.ts'
 import { Reconciler } from '../../../src/replication/reconciler.ts'
 import { pinJson } from '../fixtures.ts'
 import { Invariants } from './invariants.ts'

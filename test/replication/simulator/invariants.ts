@@ -1,7 +1,7 @@
 /** Checks the invariants of docs/contributors/replication.md. Uses none of the reconciler's code or state. */
+import type { HolderStatus } from '../../../src/cluster/holders/holder-status.ts'
 import { mergeKey, unknownKey } from '../../../src/crdt/set.ts'
 import type { PinJson } from '../../../src/pin/pin-json.ts'
-import type { HolderStatus } from '../../../src/replication/host.ts'
 import { type Block, isAllocated, minute, type Peer, type World } from './world.ts'
 
 export class Violation extends Error {

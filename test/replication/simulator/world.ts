@@ -2,12 +2,13 @@
  * A simulated cluster: the real CRDT merge and the real reconciler on each peer, with a model of gossip, of the pin
  * trackers and of the disks. Unpinned content is collected at once.
  */
+import type { HolderStatus } from '../../../src/cluster/holders/holder-status.ts'
 import { shuffled } from '../../../src/collections/shuffle.ts'
+import type { PinElement } from '../../../src/consensus/consensus.ts'
 import { type KeyState, liveIdsOf, mergeKey, unknownKey } from '../../../src/crdt/set.ts'
 import { compareBytes } from '../../../src/encoding/bytes.ts'
 import type { PinJson } from '../../../src/pin/pin-json.ts'
 import type { TrackerStatus } from '../../../src/pin/status.ts'
-import type { HolderStatus, PinElement } from '../../../src/replication/host.ts'
 import type { Reconciler } from '../../../src/replication/reconciler.ts'
 import { seededRandom } from '../../doubles/random.ts'
 

@@ -1,9 +1,9 @@
 /** Allocates the versions that a backup restores, so that those of one name go to the same peers. */
 import type { PeerId } from '@libp2p/interface'
-import { fit, type FitOf } from '../../../allocator/allocator.ts'
 import { LruMap } from '../../../collections/bounded-map.ts'
 import type { AbortOptions } from '../../../component.ts'
 import { VersionHolders } from '../../../names/version-holders.ts'
+import { fit, type FitOf } from '../../../pin/fit.ts'
 import { isEverywhere, type Pin } from '../../../pin/pin.ts'
 import { belongsToName } from '../../../pin/versions.ts'
 import type { PinEditorComponents } from '../../components.ts'

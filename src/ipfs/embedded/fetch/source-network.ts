@@ -11,34 +11,8 @@ import { TaskGroup } from '../../../async/task-group.ts'
 import { LruMap } from '../../../collections/bounded-map.ts'
 import type { Clock, ComponentLogger, Logger } from '../../../component.ts'
 import { errorText, systemClock, timeSince } from '../../../component.ts'
-import type { FetchOptions } from '../../block-exchange.ts'
+import type { ContentLink, ContentNetwork, NetworkFetchOptions } from '../../block-sources.ts'
 import type { IpfsId } from '../../ipfs.ts'
-import type { ContentNetwork, NetworkFetchOptions } from './remote-blocks.ts'
-
-/** The running libp2p node that transfers content outside the private network. */
-export interface ContentLink {
-  readonly peers: () => readonly PeerId[]
-  /** Connects to one peer using any of its addresses, each of which ends in /p2p/<id>. */
-  readonly dial: (addresses: readonly Multiaddr[], options: { readonly signal: AbortSignal }) => Promise<void>
-  /** Returns the verified bytes of a block from any peer that is connected now or connects later. */
-  readonly get: (
-    cid: CID,
-    options: Pick<FetchOptions, 'from' | 'only'> & { readonly signal: AbortSignal }
-  ) => Promise<Uint8Array>
-  /**
-   * Sends a newly stored block to peers that requested it earlier. This method is optional: it is not needed if the
-   * node serves no blocks, or if peers repeat their requests.
-   */
-  readonly offer?: ((cid: CID) => void) | undefined
-  /**
-   * Tells the node that `peer` is now allowed to fetch blocks. A node that serves either everyone or no one can omit
-   * this method.
-   */
-  readonly reconsider?: ((peer: PeerId) => void) | undefined
-  /** Closes the connections to a peer. This method is optional. */
-  readonly hangUp?: ((peer: PeerId) => void) | undefined
-  readonly stop: () => Promise<void>
-}
 
 export interface SourceNetworkComponents {
   /** The node's identity. It differs from the cluster peer's, so that the two cannot be confused. */

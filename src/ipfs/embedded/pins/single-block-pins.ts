@@ -6,11 +6,11 @@ import { withTimeout } from '../../../async/signals.ts'
 import type { AbortOptions, Clock } from '../../../component.ts'
 import type { Pin } from '../../../pin/pin.ts'
 import type { FetchOptions } from '../../block-exchange.ts'
+import type { MemberBlocks } from '../../block-sources.ts'
 import { isSupportedCodec, linksOf } from '../../block.ts'
 import { isStorageFull } from '../../errors.ts'
 import type { Block } from '../../ipfs.ts'
 import type { HeliaBackend } from '../backend.ts'
-import type { MemberBlocks } from '../fetch/remote-blocks.ts'
 import type { Pinner } from './pinner.ts'
 
 export interface SingleBlockComponents {

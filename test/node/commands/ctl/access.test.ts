@@ -7,6 +7,7 @@ import { serverMembership } from '../../../../node/membership/server-membership.
 import { createApi } from '../../../../src/api/api.ts'
 import { loginWith } from '../../../../src/api/auth/auth.ts'
 import { replicationRoutes } from '../../../../src/api/routes/replication.ts'
+import type { Replication } from '../../../../src/cluster/durability/replication.ts'
 import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import { ListEnforcer } from '../../../../src/membership/enforcer.ts'
 import { ListSigner, publicKeyOf } from '../../../../src/membership/list-signer.ts'
@@ -24,7 +25,7 @@ import { runInProcess } from '../run-in-process.ts'
 /** Serves the first peer of a cluster. It has the manager key, but has not looked for it yet. */
 async function serve (size: number, rewards?: Rewards) {
   const [cluster, key, store] = [await runningCluster(size), await generateKeyPair('Ed25519'), new MemoryStore()]
-  const [peer, storage] = [cluster.at(0).peer as ClusterPeer, listsInStore(store)]
+  const [peer, storage] = [cluster.at(0).peer as ClusterPeer<Replication>, listsInStore(store)]
   const list = await new MemberList(storage).load(publicKeyOf(key))
   const signer = new ListSigner({
     list,

@@ -1,0 +1,29 @@
+/** The requests for the statuses of many pins, and their results. Peer IDs and CIDs are strings. */
+import type { AbortOptions } from '../../component.ts'
+import type { PinJson } from '../../pin/pin-json.ts'
+import type { TrackerStatus } from '../../pin/status.ts'
+
+/** A holder's status for one pin. The allocations and timestamp are those in the holder's own pinset. */
+export interface HolderStatus extends Pick<PinJson, 'cid' | 'allocations' | 'timestamp'> {
+  readonly status: TrackerStatus
+  /** True if the holder lacks the content because of a full disk or storage budget. */
+  readonly outOfSpace: boolean
+  /** With the status `pinning`, a number that grows while the transfer makes progress. */
+  readonly progress?: number | undefined
+}
+
+/**
+ * The result of a status request. `isPartial` marks a response that broke off or was too long. `silent` covers timeouts
+ * and all errors other than a refusal.
+ */
+export type StatusResponse = (readonly HolderStatus[] & { readonly isPartial?: boolean }) | 'refused' | 'silent'
+
+export interface StatusRequests {
+  /**
+   * Requests the pins that a peer should hold and lacks. `withSkipped` includes the pins with factor -1 that do not fit
+   * in its storage budget. Must time out within 30 s.
+   */
+  unfinished: (peer: string, options: AbortOptions, withSkipped?: boolean) => Promise<StatusResponse>
+  /** Requests a peer's status for these CIDs. Must time out within 30 s. */
+  statuses: (peer: string, cids: readonly string[], options: AbortOptions) => Promise<StatusResponse>
+}
