@@ -4,11 +4,12 @@ import type { Api } from '../../src/api/api.ts'
 import { ApiResponse, empty } from '../../src/api/http/response.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
 import type { Replication } from '../../src/cluster/durability/replication.ts'
-import type { ClusterMetric, Readings } from '../../src/cluster/status/cluster-metrics.ts'
+import type { Readings } from '../../src/cluster/status/cluster-metrics.ts'
 import { clusterMetrics } from '../../src/cluster/status/cluster-metrics.ts'
 import type { ComponentLogger, Startable } from '../../src/component.ts'
 import type { MetricsConfig } from '../../src/config/sections/observations.ts'
 import type { Measures } from '../../src/observations/measures.ts'
+import type { MetricDefinition } from '../../src/observations/metric-definition.ts'
 import { rewardsMetrics, rewardsReadings } from '../../src/rewards/metrics.ts'
 import type { Rewards } from '../../src/rewards/rewards.ts'
 import { createHttpServer } from '../http/server.ts'
@@ -36,7 +37,7 @@ function ofProcess (): Registry {
 
 /** Registers a metric and returns a function that updates it. */
 function register<From> (
-  { name, help, type, label, read }: ClusterMetric<From>,
+  { name, help, type, label, read }: MetricDefinition<From>,
   registry: Registry
 ): (from: From) => void {
   const labelNames = label === undefined ? [] : [label]

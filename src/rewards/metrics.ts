@@ -1,6 +1,6 @@
 /** The Prometheus metrics of a peer with rewards. */
-import { type ClusterMetric, metric } from '../cluster/status/cluster-metrics.ts'
 import { timeSince } from '../component.ts'
+import { metric, type MetricDefinition } from '../observations/metric-definition.ts'
 import type { Rewards } from './rewards.ts'
 import { type EpochJson, type OverviewJson, ownerStates } from './views.ts'
 
@@ -40,7 +40,7 @@ function amountOf ({ agreed }: LedgerReadings, peer?: string): ReadonlyMap<strin
 
 const of = metric<RewardsReadings>
 
-export const rewardsMetrics: ReadonlyArray<ClusterMetric<RewardsReadings>> = [
+export const rewardsMetrics: ReadonlyArray<MetricDefinition<RewardsReadings>> = [
   of(
     'gauge',
     'rewards_peers',

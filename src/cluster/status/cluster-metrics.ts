@@ -1,5 +1,6 @@
 /** The Prometheus metrics of a peer. A scrape only reads existing counters, and computes nothing. */
 import type { Measures } from '../../observations/measures.ts'
+import { metric, type MetricDefinition } from '../../observations/metric-definition.ts'
 import type { LagState } from '../../records/progress.ts'
 import { type ReplicationReport, replicationStates } from '../../replication/report.ts'
 import type { Bandwidth } from '../../transport/transport.ts'
@@ -18,28 +19,11 @@ export interface Readings {
   readonly now: number
 }
 
-export interface ClusterMetric<From = Readings> {
-  readonly name: string
-  readonly type: 'gauge' | 'counter'
-  readonly help: string
-  /** The name of the label, if the metric has several values. */
-  readonly label: string | undefined
-  /** Returns a single value, or one for each value of the label. */
-  readonly read: (from: From) => number | ReadonlyMap<string, number>
-}
-
-export const metric = <From = Readings>(
-  type: ClusterMetric['type'],
-  name: string,
-  help: string,
-  read: ClusterMetric<From>['read'],
-  label?: string
-): ClusterMetric<From> => ({ name: `ipfscluster_${name}`, type, help, label, read })
 const byProtocol = ({ bandwidth }: Readings, of: (bandwidth: Bandwidth) => bigint): ReadonlyMap<string, number> =>
   new Map(Array.from(bandwidth, ([protocol, passed]) => [protocol, Number(of(passed))]))
 
 /** Metrics with the same names, types and help texts as in the Go implementation. */
-const goMetrics: readonly ClusterMetric[] = [
+const goMetrics: readonly MetricDefinition<Readings>[] = [
   metric('gauge', 'pins', 'Total number of cluster pins', ({ sync }) => sync.pins),
   metric('gauge', 'pins_pin_queued', 'Current number of pins queued for pinning', ({ sync }) => sync.pinQueued),
   metric('gauge', 'pins_pinning', 'Current number of pins currently pinning', ({ sync }) => sync.pinning),
@@ -60,7 +44,7 @@ const goMetrics: readonly ClusterMetric[] = [
 ]
 
 /** Metrics that only pinswarm exports. */
-const ownMetrics: readonly ClusterMetric[] = [
+const ownMetrics: readonly MetricDefinition<Readings>[] = [
   metric(
     'gauge',
     'pins_pin_queued_oldest_seconds',
@@ -142,4 +126,4 @@ const ownMetrics: readonly ClusterMetric[] = [
   )
 ]
 
-export const clusterMetrics: readonly ClusterMetric[] = [...goMetrics, ...ownMetrics]
+export const clusterMetrics: readonly MetricDefinition<Readings>[] = [...goMetrics, ...ownMetrics]
