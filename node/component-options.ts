@@ -1,14 +1,14 @@
 /** Translates the configuration into the options of the components that `compose.ts` creates. */
+import { longestTimer } from '../src/base/component.ts'
+import { version } from '../src/base/version.ts'
 import type { PeerOptions } from '../src/cluster/components.ts'
-import { longestTimer } from '../src/component.ts'
+import { type InformerFactory, informers } from '../src/cluster/informer/index.ts'
+import { keepWithin } from '../src/cluster/tracker/budget/budget-keeper.ts'
 import type { Config } from '../src/config/config.ts'
 import { isSynced } from '../src/config/sections/datastore.ts'
-import type { CrdtConsensusOptions } from '../src/consensus/crdt/crdt-consensus.ts'
-import { type InformerFactory, informers } from '../src/informer/index.ts'
-import { keepWithin } from '../src/tracker/budget/budget-keeper.ts'
-import type { BootstrapOptions } from '../src/transport/dial/bootstrap.ts'
-import type { Libp2pTransportOptions } from '../src/transport/libp2p/libp2p.ts'
-import { version } from '../src/version.ts'
+import type { BootstrapOptions } from '../src/network/transport/dial/bootstrap.ts'
+import type { Libp2pTransportOptions } from '../src/network/transport/libp2p/libp2p.ts'
+import type { CrdtConsensusOptions } from '../src/pinset/consensus/crdt/crdt-consensus.ts'
 import { hostIdOf } from './system/host-id.ts'
 
 const dialTimeout = (cluster: Config['cluster']): number => Math.min(cluster.dialPeerTimeout, longestTimer)

@@ -2,11 +2,18 @@
  * The types that public signatures refer to, directly or through other types. `pinswarm` exports them, and
  * `npm run api` fails if one is missing. Constants are exported only as types, for use with `typeof`.
  */
-export type { AddedPinOptions, AddEntries, Delivery, EntryAttributes, ExistingPin, KeepOptions } from './adder/adder.ts'
-export type { AdderComponents, ChoosePeers } from './adder/components.ts'
-export type { fit, FitOf } from './pin/fit.ts'
-export type { eraseOutcomes, remainingReasons } from './pin/editing.ts'
-export type { BalancedOptions } from './allocator/balanced.ts'
+export type {
+  AddedPinOptions,
+  AddEntries,
+  Delivery,
+  EntryAttributes,
+  ExistingPin,
+  KeepOptions
+} from './content/adder/adder.ts'
+export type { AdderComponents, ChoosePeers } from './content/adder/components.ts'
+export type { fit, FitOf } from './model/pin/fit.ts'
+export type { eraseOutcomes, remainingReasons } from './model/pin/editing.ts'
+export type { BalancedOptions } from './cluster/allocator/balanced.ts'
 export type { Auth, Caller as ApiCaller, Credentials, Login } from './api/auth/auth.ts'
 export type { Rights as ApiRights } from './api/auth/rights.ts'
 export type { Right as ApiRight, Scope, scopes } from './api/auth/scopes.ts'
@@ -46,7 +53,7 @@ export type { AnnounceOptions } from './cluster/tasks/background.ts'
 export type { PeerTracing } from './cluster/traced-components.ts'
 export type { Lacking, Member, StorageState, SyncState } from './cluster/types.ts'
 export type { IpfsConnectorConfig } from './config/config.ts'
-export type { PeerConnector } from './ipfs/peer-connector.ts'
+export type { PeerConnector } from './content/ipfs/peer-connector.ts'
 export type { DecodeOptions } from './config/decode.ts'
 export type { Json as ConfigJson, JsonObject as ConfigJsonObject } from './config/json.ts'
 export type {
@@ -82,22 +89,26 @@ export type {
   Reconciliation,
   TrustedPeers,
   TrustPolicy
-} from './consensus/consensus.ts'
-export type { CrdtConsensus, CrdtConsensusComponents, CrdtConsensusOptions } from './consensus/crdt/crdt-consensus.ts'
-export type { Head } from './crdt/heads.ts'
-export type { Json, JsonObject } from './encoding/go/json.ts'
-export type { BitswapComponents, BitswapExchange, BitswapOptions } from './exchange/bitswap.ts'
-export type { ContentComponents, ContentOptions as ContentExchangeOptions } from './exchange/content.ts'
-export type { DiskInformerOptions } from './informer/disk.ts'
-export type { InformerComponents, InformerFactory } from './informer/index.ts'
-export type { PinQueueInformerOptions } from './informer/pin-queue.ts'
-export type { TagsInformerOptions } from './informer/tags.ts'
-export type { FetchOptions } from './ipfs/block-exchange.ts'
-export type { FileMetadata } from './ipfs/dag/unixfs-node.ts'
-export type { BlockInfo, BlockStorage, DamageHandler } from './ipfs/embedded/block-storage.ts'
-export type { HeliaComponents, HeliaOptions } from './ipfs/embedded/helia.ts'
-export type { IncompletePinListener, IncompletePinSource } from './ipfs/embedded/pins/pin-check.ts'
-export type { ContentNetwork, MemberBlocks, NetworkFetchOptions } from './ipfs/block-sources.ts'
+} from './pinset/consensus/consensus.ts'
+export type {
+  CrdtConsensus,
+  CrdtConsensusComponents,
+  CrdtConsensusOptions
+} from './pinset/consensus/crdt/crdt-consensus.ts'
+export type { Head } from './pinset/crdt/heads.ts'
+export type { Json, JsonObject } from './base/encoding/go/json.ts'
+export type { BitswapComponents, BitswapExchange, BitswapOptions } from './network/exchange/bitswap.ts'
+export type { ContentComponents, ContentOptions as ContentExchangeOptions } from './network/exchange/content.ts'
+export type { DiskInformerOptions } from './cluster/informer/disk.ts'
+export type { InformerComponents, InformerFactory } from './cluster/informer/index.ts'
+export type { PinQueueInformerOptions } from './cluster/informer/pin-queue.ts'
+export type { TagsInformerOptions } from './cluster/informer/tags.ts'
+export type { FetchOptions } from './model/blocks/block-exchange.ts'
+export type { FileMetadata } from './content/ipfs/dag/unixfs-node.ts'
+export type { BlockInfo, BlockStorage, DamageHandler } from './content/ipfs/embedded/block-storage.ts'
+export type { HeliaComponents, HeliaOptions } from './content/ipfs/embedded/helia.ts'
+export type { IncompletePinListener, IncompletePinSource } from './content/ipfs/embedded/pins/pin-check.ts'
+export type { ContentNetwork, MemberBlocks, NetworkFetchOptions } from './model/blocks/block-sources.ts'
 export type {
   Block,
   BlockPutOptions,
@@ -108,30 +119,30 @@ export type {
   RepoGcKey,
   ResolveOptions,
   UnpinOptions
-} from './ipfs/ipfs.ts'
-export type { FreeAt } from './ipfs/kubo/disk.ts'
-export type { KuboPost, KuboPostAll, KuboReply, KuboRequest, KuboResponse } from './ipfs/kubo/http.ts'
-export type { KuboComponents, KuboOptions } from './ipfs/kubo/kubo.ts'
-export type { MetricLimits } from './monitor/metric-store.ts'
-export type { Monitor } from './monitor/monitor.ts'
-export type { PeerClock } from './monitor/peer-clocks.ts'
-export type { PubsubMonitorOptions } from './monitor/pubsub-monitor.ts'
-export type { Measures } from './observations/measures.ts'
-export type { Span, SpanAttributes, SpanOptions, TracePlace, Tracer } from './observations/tracer.ts'
-export type { PinSummary } from './pin/pin-info.ts'
-export type { PinJson } from './pin/pin-json.ts'
-export type { PinConditions, PinRange, PinSelection } from './pin/selection.ts'
-export type { StatusText } from './pin/status-text.ts'
-export type { trackerStatusBits } from './pin/status.ts'
-export type { LogPosition } from './monitor/metric.ts'
-export type { Lag, LagCause, lagCauses, LagState, lagStates, LogProgress } from './records/progress.ts'
-export type { BulkSyncOptions, SyncStreams } from './crdt-map/bulk/bulk-sync.ts'
-export type { AnnouncementRelay, RelayHost } from './crdt-map/relay/relay.ts'
-export type { ReplicaStats } from './crdt-map/crdt-map.ts'
-export type { DagSyncOptions } from './crdt-map/sync/dag-sync.ts'
-export type { BatchingOptions } from './crdt-map/writer.ts'
-export type { PinElement } from './consensus/consensus.ts'
-export type { fileKinds, fileStates, missingReasons } from './replication/inventory/report.ts'
+} from './model/blocks/connector.ts'
+export type { FreeAt } from './content/ipfs/kubo/disk.ts'
+export type { KuboPost, KuboPostAll, KuboReply, KuboRequest, KuboResponse } from './content/ipfs/kubo/http.ts'
+export type { KuboComponents, KuboOptions } from './content/ipfs/kubo/kubo.ts'
+export type { MetricLimits } from './network/monitor/metric-store.ts'
+export type { Monitor } from './network/monitor/monitor.ts'
+export type { PeerClock } from './network/monitor/peer-clocks.ts'
+export type { PubsubMonitorOptions } from './network/monitor/pubsub-monitor.ts'
+export type { Measures } from './base/observations/measures.ts'
+export type { Span, SpanAttributes, SpanOptions, TracePlace, Tracer } from './base/observations/tracer.ts'
+export type { PinSummary } from './model/pin/pin-info.ts'
+export type { PinJson } from './model/pin/pin-json.ts'
+export type { PinConditions, PinRange, PinSelection } from './model/pin/selection.ts'
+export type { StatusText } from './model/pin/status-text.ts'
+export type { trackerStatusBits } from './model/pin/status.ts'
+export type { LogPosition } from './network/monitor/metric.ts'
+export type { Lag, LagCause, lagCauses, LagState, lagStates, LogProgress } from './model/log-progress.ts'
+export type { BulkSyncOptions, SyncStreams } from './pinset/crdt-map/bulk/bulk-sync.ts'
+export type { AnnouncementRelay, RelayHost } from './pinset/crdt-map/relay/relay.ts'
+export type { ReplicaStats } from './pinset/crdt-map/crdt-map.ts'
+export type { DagSyncOptions } from './pinset/crdt-map/sync/dag-sync.ts'
+export type { BatchingOptions } from './pinset/crdt-map/writer.ts'
+export type { PinElement } from './pinset/consensus/consensus.ts'
+export type { fileKinds, fileStates, missingReasons } from './features/repair/inventory/report.ts'
 export type {
   BehindPeer,
   BlockedReason,
@@ -142,7 +153,7 @@ export type {
   ReplicationCaveat,
   replicationCaveats,
   replicationStates
-} from './replication/report.ts'
+} from './features/repair/reconciler/report.ts'
 export type {
   Call as RpcSignature,
   CopyReply,
@@ -161,17 +172,17 @@ export type {
   RpcUnaryName,
   Stream as RpcStream,
   Unary as RpcUnary
-} from './rpc/methods.ts'
-export type { RpcClient } from './rpc/rpc.ts'
-export type { Entry as MemoryStoreEntry } from './store/memory.ts'
-export type { BatchOptions } from './store/store.ts'
-export type { Keeper, KeeperComponents, Task as TrackerTask } from './tracker/keeper.ts'
-export type { LightOptions } from './tracker/light/light-keeper.ts'
-export type { SpaceReclaimer, SpaceReclaimerComponents } from './tracker/space-reclaimer.ts'
-export type { StatelessTrackerOptions } from './tracker/stateless.ts'
-export type { PinProgress, PinTracker, RecoverOptions, RetainedCopy } from './tracker/tracker.ts'
-export type { BootstrapComponents, BootstrapOptions } from './transport/dial/bootstrap.ts'
-export type { NameResolver } from './transport/dial/dns-addresses.ts'
+} from './network/rpc/methods.ts'
+export type { RpcClient } from './network/rpc/rpc.ts'
+export type { Entry as MemoryStoreEntry } from './base/store/memory.ts'
+export type { BatchOptions } from './base/store/store.ts'
+export type { Keeper, KeeperComponents, Task as TrackerTask } from './cluster/tracker/keeper.ts'
+export type { LightOptions } from './cluster/tracker/light/light-keeper.ts'
+export type { SpaceReclaimer, SpaceReclaimerComponents } from './cluster/tracker/space-reclaimer.ts'
+export type { StatelessTrackerOptions } from './cluster/tracker/stateless.ts'
+export type { PinProgress, PinTracker, RecoverOptions, RetainedCopy } from './cluster/tracker/tracker.ts'
+export type { BootstrapComponents, BootstrapOptions } from './network/transport/dial/bootstrap.ts'
+export type { NameResolver } from './network/transport/dial/dns-addresses.ts'
 export type {
   Bytes as NoiseBytes,
   Factory as Libp2pFactory,
@@ -182,8 +193,8 @@ export type {
   NoiseCrypto,
   PubSubOptions,
   StreamLimits
-} from './transport/libp2p-options.ts'
-export type { Libp2pTransportComponents } from './transport/libp2p/libp2p.ts'
-export type { AddressBook, KnownPeer, PubSubMessage, StreamHandlerOptions } from './transport/transport.ts'
-export type { DirectCertificate, IceServer, WebRtcOptions } from './transport/webrtc/webrtc.ts'
-export type { CodedError, CodedErrorOptions } from './error-codes.ts'
+} from './network/transport/libp2p-options.ts'
+export type { Libp2pTransportComponents } from './network/transport/libp2p/libp2p.ts'
+export type { AddressBook, KnownPeer, PubSubMessage, StreamHandlerOptions } from './network/transport/transport.ts'
+export type { DirectCertificate, IceServer, WebRtcOptions } from './network/transport/webrtc/webrtc.ts'
+export type { CodedError, CodedErrorOptions } from './base/error-codes.ts'

@@ -68,7 +68,7 @@ function checkStackTrace (consumer: string): void {
   const program = `import { decodeConfig } from 'pinswarm'; import { decodeJoinLink } from 'pinswarm/web'
 for (const decode of [decodeConfig, decodeJoinLink]) try { decode('#join=?') } catch (error) { console.log(error.stack) }`
   const stacks = command(process.execPath, ['--enable-source-maps', '--input-type=module', '-e', program], consumer)
-  assert.match(stacks, /src\/config\/decode\.ts:\d+[^]*src\/join\/join-link\.ts:\d+/)
+  assert.match(stacks, /src\/config\/decode\.ts:\d+[^]*src\/network\/join\/join-link\.ts:\d+/)
 }
 
 /** Checks that the SBOM is valid, lists every package that a source map names, and notes the substitutions. */

@@ -3,8 +3,8 @@ import type { PeerId } from '@libp2p/interface'
 import { ApiError } from '../src/api/errors.ts'
 import type { InventorySource } from '../src/api/routes/inventory.ts'
 import type { ClusterPeer } from '../src/cluster/peer.ts'
-import type { Inventory, InventoryFile } from '../src/replication/inventory/report.ts'
-import { timedCall } from '../src/rpc/timed-call.ts'
+import type { Inventory, InventoryFile } from '../src/features/repair/inventory/report.ts'
+import { timedCall } from '../src/network/rpc/timed-call.ts'
 
 export function forwardedInventory (peer: ClusterPeer): InventorySource {
   const { context } = peer

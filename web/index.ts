@@ -15,10 +15,10 @@ export {
   WebRtcDirectUnsupportedError
 } from './errors.ts'
 export { joinedBefore } from './profile/select-profile.ts'
-export { decodeJoinLink, encodeJoinFragment, InvalidJoinLinkError } from '../src/join/join-link.ts'
-export { InvitationError } from '../src/join/welcome.ts'
+export { decodeJoinLink, encodeJoinFragment, InvalidJoinLinkError } from '../src/network/join/join-link.ts'
+export { InvitationError } from '../src/network/join/welcome.ts'
 export { ApiError, ClusterClient, HeadsChangedError } from '../src/api/client.ts'
-export type { InvitationKey, JoinLink, JoinRole } from '../src/join/join-link.ts'
+export type { InvitationKey, JoinLink, JoinRole } from '../src/network/join/join-link.ts'
 export type { UploadEntry } from '../src/api/client.ts'
 export type * from '../src/api/client/name-client/public-types.ts'
 export type { AddInput, AddItem, FileContent } from '../src/api/client/add-input.ts'

@@ -2,7 +2,7 @@
  * Watches the page lifecycle to detect when the network may be back, when timers are throttled and when the page
  * closes.
  */
-import type { Startable } from '../src/component.ts'
+import type { Startable } from '../src/base/component.ts'
 
 export interface LifecycleListener {
   /** Called when the page becomes visible, resumes or goes online, which is a good time to reconnect to peers. */

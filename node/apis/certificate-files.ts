@@ -3,10 +3,10 @@
  */
 import { readFile } from 'node:fs/promises'
 import { createSecureContext } from 'node:tls'
-import { errorText } from '../../src/component.ts'
+import { errorText } from '../../src/base/component.ts'
+import { InvalidConfigError } from '../../src/base/errors.ts'
+import { decodeText } from '../../src/base/input/text.ts'
 import type { HttpApiConfig } from '../../src/config/sections/http-api.ts'
-import { InvalidConfigError } from '../../src/errors.ts'
-import { decodeText } from '../../src/input/text.ts'
 import type { Folder } from '../folder/folder.ts'
 import type { Certificate, TlsOptions } from '../http/server.ts'
 import { fileVersion } from '../system/files.ts'

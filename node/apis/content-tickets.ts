@@ -13,9 +13,9 @@ import { handle } from '../../src/api/routes/handle.ts'
 import type { RestRoute } from '../../src/api/routes/route.ts'
 import type { Api } from '../../src/api/service.ts'
 import { splitUrl } from '../../src/api/service.ts'
-import { LruMap } from '../../src/collections/bounded-map.ts'
-import type { Clock } from '../../src/component.ts'
-import { systemClock } from '../../src/component.ts'
+import { LruMap } from '../../src/base/collections/bounded-map.ts'
+import type { Clock } from '../../src/base/component.ts'
+import { systemClock } from '../../src/base/component.ts'
 
 /** How long a ticket is valid after it was last requested, in ms. */
 const lifetime = 3_600_000

@@ -4,13 +4,13 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { networkInterfaces } from 'node:os'
 import type { Invitation } from '../../src/api/routes/route.ts'
-import { withTimeout } from '../../src/async/signals.ts'
-import { systemClock } from '../../src/component.ts'
+import { withTimeout } from '../../src/base/async/signals.ts'
+import { systemClock } from '../../src/base/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import { replicationMode } from '../../src/config/replication.ts'
-import { browserAddresses, reachRank } from '../../src/join/browser-addresses.ts'
-import type { NameResolver } from '../../src/transport/dial/dns-addresses.ts'
-import { isDnsaddr, resolveNames } from '../../src/transport/dial/dns-addresses.ts'
+import { browserAddresses, reachRank } from '../../src/network/join/browser-addresses.ts'
+import type { NameResolver } from '../../src/network/transport/dial/dns-addresses.ts'
+import { isDnsaddr, resolveNames } from '../../src/network/transport/dial/dns-addresses.ts'
 
 /**
  * Builds an invitation: the settings that a join link passes to a new peer. The new peer will trust this peer and every

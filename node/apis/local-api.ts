@@ -5,8 +5,8 @@
  */
 import { rmSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import type { Logger } from '../../src/component.ts'
-import { errorText } from '../../src/component.ts'
+import type { Logger } from '../../src/base/component.ts'
+import { errorText } from '../../src/base/component.ts'
 import type { Config } from '../../src/config/config.ts'
 import type { Folder } from '../folder/folder.ts'
 import type { HttpServer } from '../http/server.ts'

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { existsSync, fstatSync } from 'node:fs'
 import { isatty } from 'node:tty'
-import { printableLines } from '../../src/encoding/printable.ts'
+import { printableLines } from '../../src/base/encoding/printable.ts'
 import { defaultColumns } from '../commands/cli/wrap.ts'
 
 /**

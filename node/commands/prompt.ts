@@ -1,7 +1,7 @@
 /** Reads answers to prompts and other input from stdin. */
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { TextPieces } from '../../src/input/text.ts'
+import { TextPieces } from '../../src/base/input/text.ts'
 
 /**
  * Reads text from a stream. All callers share one instance per stream, so no buffered input is lost between prompts.

@@ -3,10 +3,10 @@
  * each start and stop, in the database and in a file outside it. If the file is ahead, the database is older or new.
  */
 import { basename } from 'node:path'
-import { recordPinsetLoss } from '../../src/cluster/durability/pinset-loss.ts'
-import { errorText, type Logger } from '../../src/component.ts'
-import { checksum } from '../../src/encoding/checksum.ts'
-import type { Store } from '../../src/store/store.ts'
+import { errorText, type Logger } from '../../src/base/component.ts'
+import { checksum } from '../../src/base/encoding/checksum.ts'
+import type { Store } from '../../src/base/store/store.ts'
+import { recordPinsetLoss } from '../../src/features/repair/lag/pinset-loss.ts'
 import { hasDropped } from '../store/level-folder.ts'
 import { type LevelStoreOptions, openLevelStore } from '../store/level-store.ts'
 import { readIfExists, writeAtomic } from '../system/files.ts'

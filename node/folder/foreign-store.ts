@@ -6,7 +6,7 @@
 import { basename, join } from 'node:path'
 import type { Config } from '../../src/config/config.ts'
 import { foreignEngines } from '../../src/config/sections/datastore.ts'
-import { layoutOf } from '../../src/crdt-map/store/layout.ts'
+import { layoutOf } from '../../src/pinset/crdt-map/store/layout.ts'
 import { namesIn } from '../store/level-folder.ts'
 import { openLevelStore } from '../store/level-store.ts'
 import { hasStore } from '../store/replace-store.ts'

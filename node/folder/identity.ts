@@ -3,10 +3,10 @@ import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@
 import type { PeerId, PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { base64pad } from 'multiformats/bases/base64'
+import { lowerFields } from '../../src/base/encoding/object-fields.ts'
+import { InvalidConfigError } from '../../src/base/errors.ts'
 import type { Environment } from '../../src/config/config.ts'
 import { parseDocument } from '../../src/config/source.ts'
-import { lowerFields } from '../../src/encoding/object-fields.ts'
-import { InvalidConfigError } from '../../src/errors.ts'
 import { bytesIfExists, writeAtomic } from '../system/files.ts'
 
 export interface Identity {

@@ -6,8 +6,8 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { TokenGate } from '../../src/api/auth/token-gate.ts'
 import { newToken } from '../../src/api/auth/tokens.ts'
-import type { Logger } from '../../src/component.ts'
-import { errorText } from '../../src/component.ts'
+import type { Logger } from '../../src/base/component.ts'
+import { errorText } from '../../src/base/component.ts'
 import { readIfExists, writeAtomic } from '../system/files.ts'
 import type { Folder } from './folder.ts'
 

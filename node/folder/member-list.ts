@@ -1,10 +1,10 @@
 /** Keeps the member list and `manager.key` in the configuration folder, where `state cleanup` does not remove them. */
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
+import { DecodeError, InvalidConfigError } from '../../src/base/errors.ts'
 import type { ClusterConfig } from '../../src/config/sections/cluster.ts'
-import { DecodeError, InvalidConfigError } from '../../src/errors.ts'
-import { publicKeyOf } from '../../src/membership/list-signer.ts'
-import { type ListStorage, MemberList } from '../../src/membership/member-list.ts'
+import { publicKeyOf } from '../../src/features/access/list-signer.ts'
+import { type ListStorage, MemberList } from '../../src/features/access/member-list.ts'
 import { writeDurable } from '../system/durable-write.ts'
 import { readIfExists } from '../system/files.ts'
 import { type Folder, peerstorePath } from './folder.ts'

@@ -3,11 +3,11 @@
  * blocks.
  */
 import { readdir } from 'node:fs/promises'
-import { recordPinsetLoss } from '../../src/cluster/durability/pinset-loss.ts'
-import type { ComponentLogger } from '../../src/component.ts'
-import type { CrdtInfo } from '../../src/consensus/crdt/offline.ts'
-import { openOfflineCrdtState } from '../../src/consensus/crdt/offline.ts'
-import { StoreError } from '../../src/store/errors.ts'
+import type { ComponentLogger } from '../../src/base/component.ts'
+import { StoreError } from '../../src/base/store/errors.ts'
+import { recordPinsetLoss } from '../../src/features/repair/lag/pinset-loss.ts'
+import type { CrdtInfo } from '../../src/pinset/consensus/crdt/offline.ts'
+import { openOfflineCrdtState } from '../../src/pinset/consensus/crdt/offline.ts'
 import { checkTables, repairFolder } from '../store/level-repair.ts'
 import { openLevelStore } from '../store/level-store.ts'
 import { finishReplacing } from '../store/replace-store.ts'

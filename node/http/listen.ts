@@ -5,8 +5,8 @@ import { once } from 'node:events'
 import { rm, stat } from 'node:fs/promises'
 import type { AddressInfo, ListenOptions, Server } from 'node:net'
 import { connect } from 'node:net'
-import { errorText } from '../../src/component.ts'
-import { InvalidConfigError } from '../../src/errors.ts'
+import { errorText } from '../../src/base/component.ts'
+import { InvalidConfigError } from '../../src/base/errors.ts'
 import { socketAddress, socketPath } from '../system/unix-socket.ts'
 
 /** Returns true if any address in `all` listens on IPv4 with the same port as `address`. */

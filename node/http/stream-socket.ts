@@ -1,7 +1,7 @@
 /** Adapts a libp2p stream to the socket interface that Node's HTTP module expects. */
 import { Duplex } from 'node:stream'
-import { asError } from '../../src/component.ts'
-import type { ByteStream } from '../../src/transport/transport.ts'
+import { asError } from '../../src/base/component.ts'
+import type { ByteStream } from '../../src/network/transport/transport.ts'
 
 /** How long the remote peer has to read the remaining data and close its side, in ms. */
 const lingerTime = 5000

@@ -1,10 +1,10 @@
 /** The format of `invitations.json`, in which a peer keeps the invitations that it has issued. */
 import { invitationFields } from '../../src/api/definitions/invitations.ts'
-import { asObject, encodeJson, parseJson } from '../../src/encoding/go/json.ts'
-import { withChecksum, withoutChecksum } from '../../src/encoding/json-checksum.ts'
-import type { Infer } from '../../src/encoding/json-codec.ts'
-import { checked, listOf, optional, struct, text } from '../../src/encoding/json-codec.ts'
-import { maxRecords } from '../../src/membership/records.ts'
+import { asObject, encodeJson, parseJson } from '../../src/base/encoding/go/json.ts'
+import { withChecksum, withoutChecksum } from '../../src/base/encoding/json-checksum.ts'
+import type { Infer } from '../../src/base/encoding/json-codec.ts'
+import { checked, listOf, optional, struct, text } from '../../src/base/encoding/json-codec.ts'
+import { maxRecords } from '../../src/features/access/records.ts'
 
 /** The first bytes of every inbound connection are compared with each key, so their number is limited. */
 export const maxInvitations = 64

@@ -2,9 +2,9 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Config } from '../../src/config/config.ts'
 import { noRaftFollowers } from '../../src/config/sections/raft.ts'
-import { clusterKey } from '../../src/join/cluster-key.ts'
-import type { ListManager } from '../../src/membership/list-manager.ts'
-import type { ListSigner } from '../../src/membership/list-signer.ts'
+import type { ListManager } from '../../src/features/access/list-manager.ts'
+import type { ListSigner } from '../../src/features/access/list-signer.ts'
+import { clusterKey } from '../../src/network/join/cluster-key.ts'
 import { invitationOf } from '../apis/invitation.ts'
 import type { InvitingCluster, Terms } from './issuer.ts'
 

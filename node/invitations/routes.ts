@@ -5,8 +5,8 @@ import { invitationsApi } from '../../src/api/definitions/invitations.ts'
 import { ApiError, badRequest, forbidden, orBadRequest } from '../../src/api/errors.ts'
 import { handle } from '../../src/api/routes/handle.ts'
 import type { Invitation, RestRoute, RouteContext } from '../../src/api/routes/route.ts'
-import { parseDuration } from '../../src/encoding/go/duration.ts'
-import { defaultRole, encodeJoinFragment } from '../../src/join/join-link.ts'
+import { parseDuration } from '../../src/base/encoding/go/duration.ts'
+import { defaultRole, encodeJoinFragment } from '../../src/network/join/join-link.ts'
 import type { Issuer, Terms } from './issuer.ts'
 
 export interface InvitationHost {

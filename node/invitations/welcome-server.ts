@@ -1,12 +1,17 @@
 /** The issuer's side of the welcome protocol. */
 import type { MultiaddrConnection, PeerId, PrivateKey } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
-import { within } from '../../src/async/signals.ts'
-import type { AbortOptions } from '../../src/component.ts'
-import { systemClock } from '../../src/component.ts'
-import { nameOnlyProtocol, welcomeProtocol, welcomeTimeout, withWelcomeNode } from '../../src/join/welcome-node.ts'
-import type { Introduction, Refusal, Welcome } from '../../src/join/welcome.ts'
-import { decodeIntroduction, encodeWelcome, maxRequest } from '../../src/join/welcome.ts'
+import { within } from '../../src/base/async/signals.ts'
+import type { AbortOptions } from '../../src/base/component.ts'
+import { systemClock } from '../../src/base/component.ts'
+import {
+  nameOnlyProtocol,
+  welcomeProtocol,
+  welcomeTimeout,
+  withWelcomeNode
+} from '../../src/network/join/welcome-node.ts'
+import type { Introduction, Refusal, Welcome } from '../../src/network/join/welcome.ts'
+import { decodeIntroduction, encodeWelcome, maxRequest } from '../../src/network/join/welcome.ts'
 
 const protocols = [welcomeProtocol, nameOnlyProtocol]
 

@@ -1,8 +1,8 @@
 /** Recognizes and reports a full disk under the embedded store. */
-import { errorText } from '../../src/component.ts'
-import { StorageFullError } from '../../src/ipfs/errors.ts'
-import { diskRemedy } from '../../src/ipfs/space/errors.ts'
-import { StoreError } from '../../src/store/errors.ts'
+import { errorText } from '../../src/base/component.ts'
+import { StoreError } from '../../src/base/store/errors.ts'
+import { diskRemedy } from '../../src/content/ipfs/space/errors.ts'
+import { StorageFullError } from '../../src/model/blocks/errors.ts'
 import { codeOf } from '../system/files.ts'
 
 /** Returns true if a file or a database could not be written because of a full disk or an exceeded quota. */

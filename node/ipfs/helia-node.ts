@@ -3,16 +3,16 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { BandwidthLimits } from '../../src/bandwidth/limits.ts'
-import type { AbortOptions, ComponentLogger } from '../../src/component.ts'
+import type { AbortOptions, ComponentLogger } from '../../src/base/component.ts'
+import type { Measures } from '../../src/base/observations/measures.ts'
 import type { HeliaConfig } from '../../src/config/sections/helia.ts'
-import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
-import type { ContentNetwork, MemberBlocks } from '../../src/ipfs/block-sources.ts'
-import type { BlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
-import type { HeliaComponents } from '../../src/ipfs/embedded/helia.ts'
-import type { HeliaConnector } from '../../src/ipfs/embedded/helia.ts'
-import { ServerConnector, type ServerStoreOptions } from '../../src/ipfs/space/server-connector.ts'
-import type { Measures } from '../../src/observations/measures.ts'
+import type { BlockStorage } from '../../src/content/ipfs/embedded/block-storage.ts'
+import type { HeliaComponents } from '../../src/content/ipfs/embedded/helia.ts'
+import type { HeliaConnector } from '../../src/content/ipfs/embedded/helia.ts'
+import { ServerConnector, type ServerStoreOptions } from '../../src/content/ipfs/space/server-connector.ts'
+import type { LocalBlocks } from '../../src/model/blocks/block-exchange.ts'
+import type { ContentNetwork, MemberBlocks } from '../../src/model/blocks/block-sources.ts'
+import type { BandwidthLimits } from '../../src/network/bandwidth/limits.ts'
 import { contentNode, type ContentNodeComponents } from './content-node.ts'
 import { ipfsIdentity } from './ipfs-identity.ts'
 import type { PublicNode, PublicNodeComponents } from './public/public-node.ts'
@@ -124,7 +124,7 @@ export async function openHelia (
       : await openPublicNetwork(publicNode, shared, options)
     const network = limits?.network(unlimited) ?? unlimited
     const resolveName = async (path: string, abort: AbortOptions): Promise<string> => {
-      const [names, { DhtClient }] = await Promise.all([import('./names/names.ts'), import('./dht/dht-client.ts')])
+      const [names, { DhtClient }] = await Promise.all([import('./ipns/resolve.ts'), import('./dht/dht-client.ts')])
       return await names.resolveName(path, { dht: publicNode && new DhtClient(publicNode.libp2p) }, abort)
     }
     return new DiskConnector(disk, { storage, store, network, members, resolveName, measures, logger }, options)

@@ -6,7 +6,7 @@ import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { base64pad } from 'multiformats/bases/base64'
-import { InvalidValueError } from '../../src/errors.ts'
+import { InvalidValueError } from '../../src/base/errors.ts'
 import { checkedKey } from '../folder/identity.ts'
 import { readIfExists, writeAtomic } from '../system/files.ts'
 

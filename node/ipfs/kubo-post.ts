@@ -5,8 +5,8 @@
 import type { IncomingMessage } from 'node:http'
 import { Agent, request as httpRequest } from 'node:http'
 import { Agent as SecureAgent, request as httpsRequest } from 'node:https'
-import type { KuboPost, KuboRequest } from '../../src/ipfs/kubo/http.ts'
-import { headersOf, unixProtocol } from '../../src/ipfs/kubo/http.ts'
+import type { KuboPost, KuboRequest } from '../../src/content/ipfs/kubo/http.ts'
+import { headersOf, unixProtocol } from '../../src/content/ipfs/kubo/http.ts'
 
 export interface KuboPoster {
   readonly post: KuboPost

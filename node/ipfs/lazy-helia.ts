@@ -1,12 +1,12 @@
 /** The Helia node of a library peer. It is loaded on first use, so a daemon never pays for its startup and memory. */
 import type { Helia } from '@helia/interface'
-import type { HeliaBackend } from '../../src/ipfs/embedded/backend.ts'
+import type { HeliaBackend } from '../../src/content/ipfs/embedded/backend.ts'
 import { stubMissingAddon } from '../transport/webrtc-addon.ts'
 
 async function load (backend: HeliaBackend): Promise<{ readonly node: Helia, readonly started: () => Promise<Helia> }> {
   // The entry point of helia imports the WebRTC addon, although this node does not use it.
   await stubMissingAddon()
-  const { createStoreNode, whenStarted } = await import('../../src/ipfs/helia/node.ts')
+  const { createStoreNode, whenStarted } = await import('../../src/content/ipfs/helia/node.ts')
   const node = createStoreNode(backend)
   return { node, started: whenStarted(node) }
 }

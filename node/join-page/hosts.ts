@@ -3,7 +3,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { X509Certificate } from 'node:crypto'
 import type { NetworkInterfaceInfo } from 'node:os'
-import { isLoopback } from '../../src/transport/addresses.ts'
+import { isLoopback } from '../../src/network/transport/addresses.ts'
 
 export interface HostSources {
   /** The addresses that the listener is bound to. */

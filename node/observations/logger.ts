@@ -1,11 +1,11 @@
 /** Logger that writes to stderr in go-log's format, with a level per facility. */
 import { createWriteStream } from 'node:fs'
 import { basename, dirname } from 'node:path'
-import type { ComponentLogger, Logger } from '../../src/component.ts'
-import { errorText } from '../../src/component.ts'
+import type { ComponentLogger, Logger } from '../../src/base/component.ts'
+import { errorText } from '../../src/base/component.ts'
+import { printable } from '../../src/base/encoding/printable.ts'
+import { InvalidConfigError } from '../../src/base/errors.ts'
 import type { Environment } from '../../src/config/config.ts'
-import { printable } from '../../src/encoding/printable.ts'
-import { InvalidConfigError } from '../../src/errors.ts'
 
 const levels = ['debug', 'info', 'warn', 'error', 'fatal'] as const
 export type Level = typeof levels[number]

@@ -15,11 +15,11 @@ import {
   TracerProvider
 } from '@opentelemetry/sdk-trace'
 import { AsyncLocalStorage } from 'node:async_hooks'
-import type { ComponentLogger, Logger } from '../../src/component.ts'
-import { errorText } from '../../src/component.ts'
+import type { ComponentLogger, Logger } from '../../src/base/component.ts'
+import { errorText } from '../../src/base/component.ts'
+import type { Span, SpanAttributes, SpanOptions, TracePlace, Tracer } from '../../src/base/observations/tracer.ts'
+import { version } from '../../src/base/version.ts'
 import type { TracingConfig } from '../../src/config/sections/observations.ts'
-import type { Span, SpanAttributes, SpanOptions, TracePlace, Tracer } from '../../src/observations/tracer.ts'
-import { version } from '../../src/version.ts'
 
 export interface TracingComponents {
   readonly peername: string

@@ -1,8 +1,8 @@
 /** Edits `service.json` on behalf of a running peer. */
 import { chmod, chown, realpath, stat } from 'node:fs/promises'
 import { ApiError, badRequest } from '../../src/api/errors.ts'
-import { Mutex } from '../../src/async/mutex.ts'
-import { errorText } from '../../src/component.ts'
+import { Mutex } from '../../src/base/async/mutex.ts'
+import { errorText } from '../../src/base/component.ts'
 import type { Config, Environment } from '../../src/config/config.ts'
 import { type ReadConfig, readConfig } from '../../src/config/decode.ts'
 import { configText } from '../../src/config/encode.ts'

@@ -1,7 +1,7 @@
 /** Translates LevelDB errors into `StoreError`s. */
-import { asError, errorText } from '../../src/component.ts'
-import { levelSays } from '../../src/foreign-errors.ts'
-import { StoreError } from '../../src/store/errors.ts'
+import { asError, errorText } from '../../src/base/component.ts'
+import { levelSays } from '../../src/base/foreign-errors.ts'
+import { StoreError } from '../../src/base/store/errors.ts'
 import { writableAdvice } from '../system/files.ts'
 
 /** The remedy that error messages give for a damaged folder. */

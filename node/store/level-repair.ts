@@ -6,7 +6,7 @@
 import { ClassicLevel } from 'classic-level'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { StoreError } from '../../src/store/errors.ts'
+import { StoreError } from '../../src/base/store/errors.ts'
 import { makeFolder } from '../system/chown.ts'
 import { rename } from '../system/rename.ts'
 import { damagedError, openError } from './level-errors.ts'

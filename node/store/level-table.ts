@@ -1,6 +1,6 @@
 /** Parses LevelDB table files directly, to detect and skip damaged blocks. LevelDB itself does not verify checksums. */
 import { varint } from 'multiformats'
-import { DecodeError } from '../../src/errors.ts'
+import { DecodeError } from '../../src/base/errors.ts'
 import { uncompress } from './snappy.ts'
 
 export interface Table {

@@ -3,7 +3,7 @@
  * hyparquet 1.35) are not used, because they loop forever on corrupt input such as `01 fc fa ff ff ff`.
  */
 import { varint } from 'multiformats'
-import { DecodeError } from '../../src/errors.ts'
+import { DecodeError } from '../../src/base/errors.ts'
 
 /**
  * Decompresses `bytes`. Throws DecodeError if they are not valid Snappy data, or if the output would exceed `maxLength`

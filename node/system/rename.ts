@@ -5,7 +5,7 @@
 import type { PathLike } from 'node:fs'
 import { promises } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { backoffTime } from '../../src/async/backoff.ts'
+import { backoffTime } from '../../src/base/async/backoff.ts'
 
 const inUseCodes: ReadonlySet<string | undefined> = new Set(['EPERM', 'EACCES', 'EBUSY'])
 

@@ -1,6 +1,6 @@
 /** Reports the service's state to systemd. Uses `systemd-notify`, because Node.js has no Unix datagram sockets. */
 import { execFile } from 'node:child_process'
-import type { Logger } from '../../src/component.ts'
+import type { Logger } from '../../src/base/component.ts'
 import type { Environment } from '../../src/config/config.ts'
 
 /** Timeout for `systemd-notify` in ms, so that it cannot block the peer. */

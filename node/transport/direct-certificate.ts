@@ -6,7 +6,7 @@ import { base64url } from 'multiformats/bases/base64'
 import { create } from 'multiformats/hashes/digest'
 import type { KeyObject } from 'node:crypto'
 import { createHash, createPrivateKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto'
-import type { DirectCertificate } from '../../src/transport/webrtc/webrtc.ts'
+import type { DirectCertificate } from '../../src/network/transport/webrtc/webrtc.ts'
 import { readIfExists, writeAtomic } from '../system/files.ts'
 
 /** Loads the certificate from `path`, creating it if the file does not exist. */

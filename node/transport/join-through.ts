@@ -1,11 +1,11 @@
 /** Joins a cluster through a bootstrap address, with retries. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { backoffTime } from '../../src/async/backoff.ts'
-import { pauseFor } from '../../src/async/signals.ts'
+import { backoffTime } from '../../src/base/async/backoff.ts'
+import { pauseFor } from '../../src/base/async/signals.ts'
+import type { Logger } from '../../src/base/component.ts'
+import { errorText, systemClock } from '../../src/base/component.ts'
+import { InvalidValueError } from '../../src/base/errors.ts'
 import type { Cluster } from '../../src/cluster/cluster.ts'
-import type { Logger } from '../../src/component.ts'
-import { errorText, systemClock } from '../../src/component.ts'
-import { InvalidValueError } from '../../src/errors.ts'
 
 /** Initial and maximum delay between attempts, in ms. */
 const firstDelay = 1_000

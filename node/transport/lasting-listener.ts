@@ -6,8 +6,8 @@
  * The socket therefore stays open, refusing connections, until nothing else keeps the process alive. The next listener
  * on its port takes it over.
  */
-import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
-import { needMembers } from '../../src/transport/private-members.ts'
+import type { Libp2pComponents } from '../../src/network/transport/libp2p/libp2p.ts'
+import { needMembers } from '../../src/network/transport/private-members.ts'
 
 type TransportFactory = Libp2pComponents['transports'][number]
 

@@ -14,11 +14,11 @@ import type {
 } from '@libp2p/interface'
 import { transportSymbol } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { Logger } from '../../src/component.ts'
-import { asError, errorText } from '../../src/component.ts'
-import { isWebRtc, isWebRtcDirect } from '../../src/transport/addresses.ts'
-import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
-import type { DirectCertificate, webRtcTransports } from '../../src/transport/webrtc/webrtc.ts'
+import type { Logger } from '../../src/base/component.ts'
+import { asError, errorText } from '../../src/base/component.ts'
+import { isWebRtc, isWebRtcDirect } from '../../src/network/transport/addresses.ts'
+import type { Libp2pComponents } from '../../src/network/transport/libp2p/libp2p.ts'
+import type { DirectCertificate, webRtcTransports } from '../../src/network/transport/webrtc/webrtc.ts'
 import { lastingListener } from './lasting-listener.ts'
 import { addonFailure } from './webrtc-addon.ts'
 
@@ -142,7 +142,7 @@ export interface LazyWebRtcOptions {
 async function library (): Promise<{ readonly webRtcTransports: typeof webRtcTransports }> {
   const failure = await addonFailure()
   if (failure !== undefined) throw new Error(failure)
-  return await import('../../src/transport/webrtc/webrtc.ts')
+  return await import('../../src/network/transport/webrtc/webrtc.ts')
 }
 
 /**

@@ -15,7 +15,7 @@ import {
   generateKeyPairSync
 } from 'node:crypto'
 import { Uint8ArrayList } from 'uint8arraylist'
-import type { NoiseCrypto } from '../../src/transport/libp2p-options.ts'
+import type { NoiseCrypto } from '../../src/network/transport/libp2p-options.ts'
 
 type Bytes = Uint8Array | Uint8ArrayList
 

@@ -1,11 +1,11 @@
 /** Reads and writes the `peerstore` file, which lists the last known peer addresses, one per line. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { Logger } from '../../src/component.ts'
-import { errorText } from '../../src/component.ts'
-import { decodeText } from '../../src/input/text.ts'
-import { isNamed, isRelayed, peerOf } from '../../src/transport/addresses.ts'
-import type { KnownPeer } from '../../src/transport/transport.ts'
+import type { Logger } from '../../src/base/component.ts'
+import { errorText } from '../../src/base/component.ts'
+import { decodeText } from '../../src/base/input/text.ts'
+import { isNamed, isRelayed, peerOf } from '../../src/network/transport/addresses.ts'
+import type { KnownPeer } from '../../src/network/transport/transport.ts'
 import { bytesIfExists, writeAtomic } from '../system/files.ts'
 
 /** Maximum number of bytes to parse from the file. */

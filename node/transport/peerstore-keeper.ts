@@ -2,9 +2,9 @@
  * Keeps the `peerstore` file up to date while the peer runs, so that it can reconnect after being killed. The Go
  * implementation only writes the file on a clean shutdown.
  */
-import { TaskGroup } from '../../src/async/task-group.ts'
-import type { Logger, Startable } from '../../src/component.ts'
-import type { KnownPeer } from '../../src/transport/transport.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
+import type { Logger, Startable } from '../../src/base/component.ts'
+import type { KnownPeer } from '../../src/network/transport/transport.ts'
 import { writePeerstore } from './peerstore-file.ts'
 
 /** Interval in ms between checks for changed addresses. */

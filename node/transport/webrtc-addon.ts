@@ -3,7 +3,7 @@
  * modules that import it unconditionally, such as the entry point of Helia.
  */
 import { registerHooks } from 'node:module'
-import { errorText } from '../../src/component.ts'
+import { errorText } from '../../src/base/component.ts'
 
 /** Exports of node-datachannel that dependent modules import. */
 const names = ['IceUdpMuxListener', 'PeerConnection', 'RTCIceCandidate', 'RTCPeerConnection', 'RTCSessionDescription']

@@ -3,8 +3,8 @@ import type { Upgrader } from '@libp2p/interface'
 import type { IncomingMessage } from 'node:http'
 import type { Server } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
-import { needMembers } from '../../src/transport/private-members.ts'
+import type { Libp2pComponents } from '../../src/network/transport/libp2p/libp2p.ts'
+import { needMembers } from '../../src/network/transport/private-members.ts'
 
 type TransportFactory = Libp2pComponents['transports'][number]
 

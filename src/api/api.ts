@@ -1,6 +1,6 @@
 /** The REST API of a peer. */
+import type { JsonObject } from '../base/encoding/go/json.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { JsonObject } from '../encoding/go/json.ts'
 import { localRights } from './auth/rights.ts'
 import { clusterOf } from './auth/token-gate.ts'
 import { allRoutes, uploadScopes } from './definitions/all.ts'

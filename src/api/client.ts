@@ -3,11 +3,13 @@
  *
  * @module pinswarm/client
  */
-import type { Added } from '../adder/adder.ts'
-import { mapped } from '../async/mapped.ts'
+import { mapped } from '../base/async/mapped.ts'
+import type { AbortOptions } from '../base/component.ts'
+import type { Json, JsonObject } from '../base/encoding/go/json.ts'
+import { asText, parseJson } from '../base/encoding/go/json.ts'
 import type { RemoveOptions } from '../cluster/cluster.ts'
-import type { DrainStatus } from '../cluster/durability/drain-status.ts'
 import type { VerifyOptions, VerifyStep } from '../cluster/ipfs/verify.ts'
+import type { RetainedCopy } from '../cluster/tracker/tracker.ts'
 import type {
   ConnectGraph,
   Lacking,
@@ -17,22 +19,20 @@ import type {
   StorageState,
   SyncState
 } from '../cluster/types.ts'
-import type { AbortOptions } from '../component.ts'
-import type { Json, JsonObject } from '../encoding/go/json.ts'
-import { asText, parseJson } from '../encoding/go/json.ts'
-import type { RepoStat } from '../ipfs/ipfs.ts'
-import type { Alert, Metric } from '../monitor/metric.ts'
-import type { EditResult, EraseResult, PinEdit, RemovedPin, RestoreResult } from '../pin/editing.ts'
-import type { GlobalPinInfo } from '../pin/pin-info.ts'
-import { pinFromJson } from '../pin/pin-json.ts'
-import type { Identifier, Pin, PinRequest, PinType } from '../pin/pin.ts'
-import type { StatusFilter } from '../pin/status.ts'
-import { formatStatusFilter } from '../pin/status.ts'
-import type { Inventory, InventoryFile } from '../replication/inventory/report.ts'
-import type { PinReplication, ReplicationReport, ReplicationState } from '../replication/report.ts'
-import type { PeerInfo, RepoGc } from '../rpc/methods.ts'
-import type { RetainedCopy } from '../tracker/tracker.ts'
-import type { Bandwidth } from '../transport/transport.ts'
+import type { Added } from '../content/adder/adder.ts'
+import type { DrainStatus } from '../features/repair/drains/status.ts'
+import type { Inventory, InventoryFile } from '../features/repair/inventory/report.ts'
+import type { PinReplication, ReplicationReport, ReplicationState } from '../features/repair/reconciler/report.ts'
+import type { RepoStat } from '../model/blocks/connector.ts'
+import type { EditResult, EraseResult, PinEdit, RemovedPin, RestoreResult } from '../model/pin/editing.ts'
+import type { GlobalPinInfo } from '../model/pin/pin-info.ts'
+import { pinFromJson } from '../model/pin/pin-json.ts'
+import type { Identifier, Pin, PinRequest, PinType } from '../model/pin/pin.ts'
+import type { StatusFilter } from '../model/pin/status.ts'
+import { formatStatusFilter } from '../model/pin/status.ts'
+import type { Alert, Metric } from '../network/monitor/metric.ts'
+import type { PeerInfo, RepoGc } from '../network/rpc/methods.ts'
+import type { Bandwidth } from '../network/transport/transport.ts'
 import type { ContentOptions, RemoteNode } from './client/content.ts'
 import { fileOf, nodeOf } from './client/content.ts'
 import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
@@ -65,13 +65,13 @@ export { JsonClient } from './client/json-client.ts'
 export { localTransport, webTransport } from './client/transport.ts'
 export { WaitFailedError } from './client/wait.ts'
 export { ApiError } from './errors.ts'
-export { HeadsChangedError } from '../names/names.ts'
+export { HeadsChangedError } from '../content/versions/names.ts'
 export type { ApiEvent } from './events.ts'
 export type { AddCallOptions, ClientOptions, ScopeOptions } from './client/json-client.ts'
 export type { ContentOptions, DirectoryEntry, RemoteNode } from './client/content.ts'
 export type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './client/query.ts'
-export type { Identifier, PinRequest } from '../pin/pin.ts'
-export type { BlockedPin, BlockedPinCode, DrainStatus, Verification } from '../cluster/durability/drain-status.ts'
+export type { Identifier, PinRequest } from '../model/pin/pin.ts'
+export type { BlockedPin, BlockedPinCode, DrainStatus, Verification } from '../features/repair/drains/status.ts'
 export type {
   FileKind,
   FileState,
@@ -80,10 +80,10 @@ export type {
   InventoryFile,
   InventoryPeer,
   MissingReason
-} from '../replication/inventory/report.ts'
-export type { PinReplication, ReplicationReport, ReplicationState } from '../replication/report.ts'
+} from '../features/repair/inventory/report.ts'
+export type { PinReplication, ReplicationReport, ReplicationState } from '../features/repair/reconciler/report.ts'
 export type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
-export type { ContentState, EditResult, PinEdit, RemovedPin, RestoreResult } from '../pin/editing.ts'
+export type { ContentState, EditResult, PinEdit, RemovedPin, RestoreResult } from '../model/pin/editing.ts'
 export type { StatusOptions } from '../cluster/types.ts'
 export type { Invite } from './client/invite.ts'
 export type { ClientRequest, ClientResponse, Transport } from './client/transport.ts'

@@ -1,7 +1,7 @@
 /** REST API errors, shared by the server and the client. */
-import { errorText } from '../component.ts'
-import { CodedError, type CodedErrorOptions, errorCodeOf, httpStatusOf } from '../error-codes.ts'
-import type { Candidates } from '../errors.ts'
+import { errorText } from '../base/component.ts'
+import { CodedError, type CodedErrorOptions, errorCodeOf, httpStatusOf } from '../base/error-codes.ts'
+import type { Candidates } from '../base/errors.ts'
 
 /** An error response. `code` is the HTTP status, or 0 if no server responded. `errorCode` gives the cause. */
 export class ApiError extends CodedError {

@@ -1,9 +1,9 @@
 /** The server-sent events of `GET /events`: live updates on pins, peers, sync and alerts. */
+import type { PinProgress } from '../cluster/tracker/tracker.ts'
 import type { Member, SyncState } from '../cluster/types.ts'
-import type { Alert } from '../monitor/metric.ts'
-import type { PinInfo } from '../pin/pin-info.ts'
-import type { Pin } from '../pin/pin.ts'
-import type { PinProgress } from '../tracker/tracker.ts'
+import type { PinInfo } from '../model/pin/pin-info.ts'
+import type { Pin } from '../model/pin/pin.ts'
+import type { Alert } from '../network/monitor/metric.ts'
 
 /**
  * One server-sent event. `type` is its `event:` field and `data` is its decoded JSON. Where `data` is just a CID or a

@@ -1,7 +1,7 @@
 /** Adapts garbage collection reports for streaming responses. */
 import type { Cluster } from '../cluster/cluster.ts'
 import type { RepoGcOptions } from '../cluster/types.ts'
-import type { RepoGc } from '../rpc/methods.ts'
+import type { RepoGc } from '../network/rpc/methods.ts'
 
 /**
  * Yields the garbage collection report in parts as they arrive. If the cluster has no `repoGcParts` method, nothing is

@@ -1,5 +1,5 @@
-import { mapConcurrently } from '../async/concurrently.ts'
-import { errorText } from '../component.ts'
+import { mapConcurrently } from '../base/async/concurrently.ts'
+import { errorText } from '../base/component.ts'
 
 /**
  * Runs `work` on the inputs concurrently and yields results in completion order. Errors are thrown after all successful

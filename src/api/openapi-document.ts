@@ -1,6 +1,6 @@
 /** Generates the OpenAPI 3.1 document of the REST API from the route table. */
-import type { Json, JsonObject } from '../encoding/go/json.ts'
-import { ownVersion } from '../version.ts'
+import type { Json, JsonObject } from '../base/encoding/go/json.ts'
+import { ownVersion } from '../base/version.ts'
 import type { Endpoint, OperationName } from './definitions/operations.ts'
 import { all } from './definitions/operations.ts'
 import { statusLineType } from './http/stream.ts'

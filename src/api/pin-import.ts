@@ -5,14 +5,14 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { readCar } from '../adder/car.ts'
-import { asInteger, asObject, encodeJson, parseJson } from '../encoding/go/json.ts'
-import { DecodeError } from '../errors.ts'
-import { matchesCid } from '../ipfs/block.ts'
-import { carStream } from '../ipfs/dag/car-writer.ts'
-import type { Block } from '../ipfs/ipfs.ts'
-import type { PinImport } from '../pin/editing.ts'
-import { pinFromJson, pinToJson } from '../pin/pin-json.ts'
+import { asInteger, asObject, encodeJson, parseJson } from '../base/encoding/go/json.ts'
+import { DecodeError } from '../base/errors.ts'
+import { readCar } from '../content/adder/car.ts'
+import { carStream } from '../content/ipfs/dag/car-writer.ts'
+import { matchesCid } from '../model/blocks/block.ts'
+import type { Block } from '../model/blocks/connector.ts'
+import type { PinImport } from '../model/pin/editing.ts'
+import { pinFromJson, pinToJson } from '../model/pin/pin-json.ts'
 
 export async function* encodeImport ({ pin, size, blocks }: PinImport): AsyncGenerator<Uint8Array> {
   const bytes = new TextEncoder().encode(encodeJson({ pin: { ...pinToJson(pin) }, size }))

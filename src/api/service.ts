@@ -2,8 +2,8 @@
  * The request handling shared by all HTTP APIs of a peer: authentication, CORS, redirects and routing. An API is one
  * function from request to response; HTTP server adapters only handle the transport.
  */
-import type { Clock, Logger } from '../component.ts'
-import { systemClock } from '../component.ts'
+import type { Clock, Logger } from '../base/component.ts'
+import { systemClock } from '../base/component.ts'
 import type { Caller, Login } from './auth/auth.ts'
 import { rightsOf, whyRefused } from './auth/rights.ts'
 import { hasScope, isUploadToken } from './auth/scopes.ts'

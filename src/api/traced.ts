@@ -2,9 +2,9 @@
  * Records a tracing span for each API request, named `host:path:METHOD` as in the Go implementation. Requests pass
  * through this wrapper after the access log and before authentication.
  */
-import { onAbort } from '../async/signals.ts'
-import type { Span, Tracer } from '../observations/tracer.ts'
-import { insideSpan } from '../observations/tracer.ts'
+import { onAbort } from '../base/async/signals.ts'
+import type { Span, Tracer } from '../base/observations/tracer.ts'
+import { insideSpan } from '../base/observations/tracer.ts'
 import type { ApiResponse } from './http/response.ts'
 import { isStream } from './http/response.ts'
 import { withBody } from './http/upload-response.ts'

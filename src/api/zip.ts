@@ -1,6 +1,6 @@
 /** Packs a directory into a ZIP archive. A server streams it to the browser, and a tab builds it itself. */
 import { makeZip, predictLength } from 'client-zip'
-import { bytesOfName } from '../encoding/file-names.ts'
+import { bytesOfName } from '../base/encoding/file-names.ts'
 import { ApiError } from './errors.ts'
 
 export interface ZipEntry {

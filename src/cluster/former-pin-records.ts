@@ -1,10 +1,10 @@
 /** Stores the pins of a cluster that this peer has left, and the user's choice for them. See former-pins.ts. */
 import type { CID } from 'multiformats/cid'
-import type { AbortOptions } from '../component.ts'
-import { cidKey } from '../pin/keys.ts'
-import { decodePin, encodePin } from '../pin/pin-proto.ts'
-import type { Pin } from '../pin/pin.ts'
-import { prefixRange, type Store, type StoreOperation } from '../store/store.ts'
+import type { AbortOptions } from '../base/component.ts'
+import { prefixRange, type Store, type StoreOperation } from '../base/store/store.ts'
+import { cidKey } from '../model/pin/keys.ts'
+import { decodePin, encodePin } from '../model/pin/pin-proto.ts'
+import type { Pin } from '../model/pin/pin.ts'
 
 /** `keep` adds the former pins to the new cluster. `drop` unpins them locally. */
 export type FormerChoice = 'keep' | 'drop'

@@ -3,15 +3,15 @@
  * pinset, so that the new cluster cannot unpin or move what may be the only copy of their content. The content stays
  * pinned in the local IPFS node until the user runs `join --keep-pins` or `join --drop-pins`.
  */
-import { backoffTime } from '../async/backoff.ts'
-import { forEachConcurrently } from '../async/concurrently.ts'
-import { replacing } from '../collections/override-methods.ts'
-import type { Clock, Logger, Startable } from '../component.ts'
-import { errorText, timeSince } from '../component.ts'
-import type { IpfsConnector } from '../ipfs/ipfs.ts'
-import type { Pin } from '../pin/pin.ts'
-import { isAllocatedTo, isEverywhere } from '../pin/pin.ts'
-import type { Store } from '../store/store.ts'
+import { backoffTime } from '../base/async/backoff.ts'
+import { forEachConcurrently } from '../base/async/concurrently.ts'
+import { replacing } from '../base/collections/override-methods.ts'
+import type { Clock, Logger, Startable } from '../base/component.ts'
+import { errorText, timeSince } from '../base/component.ts'
+import type { Store } from '../base/store/store.ts'
+import type { IpfsConnector } from '../model/blocks/connector.ts'
+import type { Pin } from '../model/pin/pin.ts'
+import { isAllocatedTo, isEverywhere } from '../model/pin/pin.ts'
 import {
   deleteFormerPin,
   type FormerChoice,

@@ -1,6 +1,6 @@
 import type { CID } from 'multiformats/cid'
-import type { AbortOptions } from '../component.ts'
-import { pinWith } from '../pin/pin.ts'
+import type { AbortOptions } from '../base/component.ts'
+import { pinWith } from '../model/pin/pin.ts'
 import type { PeerContext, PinEditorComponents } from './components.ts'
 import { isFormerPin } from './former-pin-records.ts'
 

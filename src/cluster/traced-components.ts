@@ -4,14 +4,14 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import type { Allocator } from '../allocator/allocator.ts'
-import { LruMap } from '../collections/bounded-map.ts'
-import { replacing } from '../collections/override-methods.ts'
-import type { IpfsConnector } from '../ipfs/ipfs.ts'
-import type { SpanOptions, TracePlace, Tracer } from '../observations/tracer.ts'
-import { traced, tracedEach, tracedNow } from '../observations/tracer.ts'
-import type { RpcCallName, RpcStreamName } from '../rpc/methods.ts'
-import type { RpcClient } from '../rpc/rpc.ts'
+import { LruMap } from '../base/collections/bounded-map.ts'
+import { replacing } from '../base/collections/override-methods.ts'
+import type { SpanOptions, TracePlace, Tracer } from '../base/observations/tracer.ts'
+import { traced, tracedEach, tracedNow } from '../base/observations/tracer.ts'
+import type { IpfsConnector } from '../model/blocks/connector.ts'
+import type { RpcCallName, RpcStreamName } from '../network/rpc/methods.ts'
+import type { RpcClient } from '../network/rpc/rpc.ts'
+import type { Allocator } from './allocator/allocator.ts'
 
 /**
  * Maximum number of trace contexts to keep. The trace context of a pinset change is kept until the resulting IPFS

@@ -1,8 +1,8 @@
 /** Types that describe a peer and its cluster. */
 import type { PeerId } from '@libp2p/interface'
-import type { AbortOptions } from '../component.ts'
-import type { RepoStat } from '../ipfs/ipfs.ts'
-import type { LogProgress } from '../records/progress.ts'
+import type { AbortOptions } from '../base/component.ts'
+import type { RepoStat } from '../model/blocks/connector.ts'
+import type { LogProgress } from '../model/log-progress.ts'
 
 /** A current or recent cluster peer. */
 export interface Member {

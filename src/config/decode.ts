@@ -1,6 +1,6 @@
 /** Decodes a JSON document into a configuration, collecting all errors. */
-import { formatDuration } from '../encoding/go/duration.ts'
-import { isObject } from '../encoding/object-fields.ts'
+import { formatDuration } from '../base/encoding/go/duration.ts'
+import { isObject } from '../base/encoding/object-fields.ts'
 import type { Config, Environment, IpfsConnectorConfig } from './config.ts'
 import { defaultConfig } from './config.ts'
 import { componentsIn, lookUp } from './document.ts'

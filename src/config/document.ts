@@ -1,5 +1,5 @@
 /** Reads and edits sections in a raw document. Group names are case-insensitive, and `null` counts as missing. */
-import { isObject, spellingOf } from '../encoding/object-fields.ts'
+import { isObject, spellingOf } from '../base/encoding/object-fields.ts'
 import type { Json, JsonObject } from './json.ts'
 import type { Findings } from './schema/diagnostics.ts'
 import { typeName } from './schema/schema.ts'

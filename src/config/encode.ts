@@ -1,5 +1,5 @@
 /** Serializes a configuration to `service.json`. */
-import { encodeJson } from '../encoding/go/json.ts'
+import { encodeJson } from '../base/encoding/go/json.ts'
 import type { Config } from './config.ts'
 import { componentsIn, lookUp } from './document.ts'
 import type { Json, JsonObject } from './json.ts'

@@ -1,5 +1,5 @@
 /** Overrides the values of a configuration document with `CLUSTER_*` environment variables. */
-import { isObject, spellingOf } from '../encoding/object-fields.ts'
+import { isObject, spellingOf } from '../base/encoding/object-fields.ts'
 import type { Environment } from './config.ts'
 import { componentsIn } from './document.ts'
 import type { Json, JsonObject } from './json.ts'

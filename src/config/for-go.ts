@@ -1,7 +1,7 @@
 /** Converts a configuration for use by a Go peer. Settings that the Go peer would misread are removed or rejected. */
-import { formatDuration, parseDuration } from '../encoding/go/duration.ts'
-import { isObject, spellingOf } from '../encoding/object-fields.ts'
-import { InvalidConfigError } from '../errors.ts'
+import { formatDuration, parseDuration } from '../base/encoding/go/duration.ts'
+import { isObject, spellingOf } from '../base/encoding/object-fields.ts'
+import { InvalidConfigError } from '../base/errors.ts'
 import { lookUp } from './document.ts'
 import type { Json, JsonObject } from './json.ts'
 import type { Fields, Schema } from './schema/schema.ts'

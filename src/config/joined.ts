@@ -1,7 +1,7 @@
 /** Rewrites `service.json` for a peer that joins another cluster. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { isObject, spellingOf } from '../encoding/object-fields.ts'
+import { isObject, spellingOf } from '../base/encoding/object-fields.ts'
 import { withKeys, withSection } from './document.ts'
 import { replaced } from './for-go.ts'
 import type { JsonObject } from './json.ts'

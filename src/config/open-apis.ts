@@ -1,6 +1,6 @@
 /** Warnings about APIs that other machines or web pages can use without credentials. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { isLoopback } from '../transport/addresses.ts'
+import { isLoopback } from '../network/transport/addresses.ts'
 import type { Config } from './config.ts'
 import type { Findings } from './schema/diagnostics.ts'
 

@@ -1,6 +1,6 @@
 /** Turns repair on or off in a configuration document, and warns about settings that do not act as expected. */
-import { formatDuration } from '../encoding/go/duration.ts'
-import { isObject } from '../encoding/object-fields.ts'
+import { formatDuration } from '../base/encoding/go/duration.ts'
+import { isObject } from '../base/encoding/object-fields.ts'
 import { lookUp, withKeys, withSection } from './document.ts'
 import { replaced } from './for-go.ts'
 import type { Json, JsonObject } from './json.ts'

@@ -1,6 +1,6 @@
 /** Edits the configuration during a rotation of the cluster secret. */
-import { isObject, spellingOf } from '../encoding/object-fields.ts'
-import { InvalidConfigError } from '../errors.ts'
+import { isObject, spellingOf } from '../base/encoding/object-fields.ts'
+import { InvalidConfigError } from '../base/errors.ts'
 import { lookUp } from './document.ts'
 import { replaced } from './for-go.ts'
 import type { Json, JsonObject } from './json.ts'

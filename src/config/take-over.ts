@@ -1,5 +1,5 @@
 /** Determines which configuration changes a running peer can apply, and which require a restart. */
-import { isObject } from '../encoding/object-fields.ts'
+import { isObject } from '../base/encoding/object-fields.ts'
 import type { Config, IpfsConnectorConfig } from './config.ts'
 import { encodeConfig } from './encode.ts'
 import type { Json } from './json.ts'
@@ -79,7 +79,7 @@ function withGateway (running: Config['gateway'], next: Config['gateway']): Conf
 }
 
 /**
- * Applies the keys that can change without a restart: those of `src/settings`, `consensus.crdt.trusted_peers`, most of
+ * Applies the keys that can change without a restart: those of `src/config/settings`, `consensus.crdt.trusted_peers`, most of
  * `gateway`, and each API's `basic_auth_credentials`. Credentials are applied only if the API has some both before and
  * after the change.
  */

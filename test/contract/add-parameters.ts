@@ -4,8 +4,8 @@
  */
 import { expect, it } from 'vitest'
 import type { Peer } from '../../src/cluster/peer.ts'
-import type { Pin } from '../../src/pin/pin.ts'
-import { runningCluster } from '../cluster/test-cluster.ts'
+import type { Pin } from '../../src/model/pin/pin.ts'
+import { runningCluster } from '../src/cluster/test-cluster.ts'
 import { collect } from './values.ts'
 
 export interface UploadResponse {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { AllocationRequest, Allocator } from '../../src/allocator/allocator.ts'
+import type { AllocationRequest, Allocator } from '../../src/cluster/allocator/allocator.ts'
 import { testMetric, testPeer, testPeers } from './values.ts'
 
 /**

@@ -2,8 +2,8 @@
 import fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import type { BlockStorage } from '../../src/ipfs/embedded/block-storage.ts'
-import type { Block } from '../../src/ipfs/ipfs.ts'
+import type { BlockStorage } from '../../src/content/ipfs/embedded/block-storage.ts'
+import type { Block } from '../../src/model/blocks/connector.ts'
 import { numberedBlock } from './numbered-block.ts'
 import { collect } from './values.ts'
 

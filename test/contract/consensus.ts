@@ -1,13 +1,13 @@
 /** Contract tests for every Consensus implementation. */
 import type { PeerId } from '@libp2p/interface'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { stopAll } from '../../src/component.ts'
-import type { Consensus, PinLog, Reconciliation } from '../../src/consensus/consensus.ts'
-import type { Metric } from '../../src/monitor/metric.ts'
-import { encodePinLine } from '../../src/pin/pin-json.ts'
-import type { Pin, PinOptions } from '../../src/pin/pin.ts'
-import { pinTypeFlag, pinWith } from '../../src/pin/pin.ts'
-import type { PinsFilter } from '../../src/pinset/pinset.ts'
+import { stopAll } from '../../src/base/component.ts'
+import { encodePinLine } from '../../src/model/pin/pin-json.ts'
+import type { Pin, PinOptions } from '../../src/model/pin/pin.ts'
+import { pinTypeFlag, pinWith } from '../../src/model/pin/pin.ts'
+import type { Metric } from '../../src/network/monitor/metric.ts'
+import type { Consensus, PinLog, Reconciliation } from '../../src/pinset/consensus/consensus.ts'
+import type { PinsFilter } from '../../src/pinset/reader/pinset.ts'
 import { collect, testCid, testMetric, testPeer } from './values.ts'
 
 /** A started peer of the cluster under test, connected to the others. */

@@ -2,9 +2,9 @@
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { startAll, stopAll } from '../../src/component.ts'
-import type { BlockExchange, LocalBlocks } from '../../src/ipfs/block-exchange.ts'
-import type { Transport } from '../../src/transport/transport.ts'
+import { startAll, stopAll } from '../../src/base/component.ts'
+import type { BlockExchange, LocalBlocks } from '../../src/model/blocks/block-exchange.ts'
+import type { Transport } from '../../src/network/transport/transport.ts'
 
 export interface Member {
   readonly transport: Transport

@@ -10,7 +10,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { identity } from 'multiformats/hashes/identity'
 import { describe, expect, it } from 'vitest'
-import { concat } from '../../src/encoding/bytes.ts'
+import { concat } from '../../src/base/encoding/bytes.ts'
 import { nodeBlock, rawBlock } from './ipfs-connector.ts'
 import { collect } from './values.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { Informer } from '../../src/informer/informer.ts'
+import type { Informer } from '../../src/cluster/informer/informer.ts'
 
 /** Contract tests for every informer. `open` returns an informer whose data sources are available. */
 export function informerContract (name: string, open: () => Informer): void {

@@ -5,8 +5,8 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { Block, IpfsConnector } from '../../src/ipfs/ipfs.ts'
-import { pinWith } from '../../src/pin/pin.ts'
+import type { Block, IpfsConnector } from '../../src/model/blocks/connector.ts'
+import { pinWith } from '../../src/model/pin/pin.ts'
 import { collect } from './values.ts'
 
 export interface ConnectorUnderTest {

@@ -3,8 +3,8 @@
  * node.
  */
 import { expect, it, onTestFinished } from 'vitest'
-import type { Measures } from '../../src/observations/measures.ts'
-import { pinWith } from '../../src/pin/pin.ts'
+import type { Measures } from '../../src/base/observations/measures.ts'
+import { pinWith } from '../../src/model/pin/pin.ts'
 import type { ConnectorUnderTest } from './ipfs-connector.ts'
 import { each, putAll, rawBlock, sampleDag } from './ipfs-connector.ts'
 import { collect } from './values.ts'

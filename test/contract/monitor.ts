@@ -1,9 +1,9 @@
 import type { PeerId } from '@libp2p/interface'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import type { Alert, Metric } from '../../src/monitor/metric.ts'
-import type { Monitor } from '../../src/monitor/monitor.ts'
-import { encodePingValue } from '../../src/monitor/ping-value.ts'
-import type { Transport } from '../../src/transport/transport.ts'
+import type { Alert, Metric } from '../../src/network/monitor/metric.ts'
+import type { Monitor } from '../../src/network/monitor/monitor.ts'
+import { encodePingValue } from '../../src/network/monitor/ping-value.ts'
+import type { Transport } from '../../src/network/transport/transport.ts'
 import { createMemoryNetwork } from '../doubles/memory-network.ts'
 import { ManualClock, testMetric, testPeer } from './values.ts'
 

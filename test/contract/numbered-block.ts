@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
-import type { Block } from '../../src/ipfs/ipfs.ts'
+import type { Block } from '../../src/model/blocks/connector.ts'
 
 /** Returns a block of `size` bytes whose content is derived from `number`. */
 export async function numberedBlock (number: number, size = 100): Promise<Block> {

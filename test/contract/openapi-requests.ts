@@ -2,7 +2,7 @@
 import type { Arbitrary } from 'fast-check'
 import fc from 'fast-check'
 import { statusLineType } from '../../src/api/http/stream.ts'
-import { alpha, beta } from '../api/memory-cluster.ts'
+import { alpha, beta } from '../src/api/memory-cluster.ts'
 import type { DescribedOperation, DescribedParameter, OpenApi } from './response-validator.ts'
 import type { TestRequest } from './rest-api-cases.ts'
 import { cid, multipart, unknown, upload } from './rest-api-cases.ts'

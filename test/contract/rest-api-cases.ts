@@ -5,9 +5,9 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import type { ApiOptions } from '../../src/api/api.ts'
 import { statusLineType } from '../../src/api/http/stream.ts'
-import type { Candidates } from '../../src/errors.ts'
-import type { MemoryCluster } from '../api/memory-cluster.ts'
-import { alpha, beta } from '../api/memory-cluster.ts'
+import type { Candidates } from '../../src/base/errors.ts'
+import type { MemoryCluster } from '../src/api/memory-cluster.ts'
+import { alpha, beta } from '../src/api/memory-cluster.ts'
 
 /** The CID that is pinned before each case. */
 export const cid = 'bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky'

@@ -1,8 +1,8 @@
 /** Contract tests for every Store implementation. */
 import fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import type { Store, StoreOperation, StoreRange } from '../../src/store/store.ts'
-import { prefixRange } from '../../src/store/store.ts'
+import type { Store, StoreOperation, StoreRange } from '../../src/base/store/store.ts'
+import { prefixRange } from '../../src/base/store/store.ts'
 
 const text = (bytes: Uint8Array | undefined): string | undefined =>
   bytes === undefined ? undefined : new TextDecoder().decode(bytes)

@@ -1,7 +1,7 @@
 /** Contract tests for every Transport implementation. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { stopAll } from '../../src/component.ts'
-import type { ByteStream, PubSubMessage, Transport } from '../../src/transport/transport.ts'
+import { stopAll } from '../../src/base/component.ts'
+import type { ByteStream, PubSubMessage, Transport } from '../../src/network/transport/transport.ts'
 
 /** Returns started transports that can reach each other but are not connected yet. */
 export type OpenTransports = (count: number) => Promise<readonly Transport[]>

@@ -4,8 +4,8 @@ import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
 import * as Digest from 'multiformats/hashes/digest'
 import { identity } from 'multiformats/hashes/identity'
-import type { AbortOptions, Clock } from '../../src/component.ts'
-import type { Metric } from '../../src/monitor/metric.ts'
+import type { AbortOptions, Clock } from '../../src/base/component.ts'
+import type { Metric } from '../../src/network/monitor/metric.ts'
 
 const numbered = (size: number, number: number): Uint8Array<ArrayBuffer> => {
   const bytes = new Uint8Array(size)

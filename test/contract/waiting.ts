@@ -1,5 +1,5 @@
 /** Promises that wait for real time or for an abort signal. */
-import type { AbortOptions } from '../../src/component.ts'
+import type { AbortOptions } from '../../src/base/component.ts'
 
 export async function sleep (ms: number): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, ms))

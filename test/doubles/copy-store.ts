@@ -1,5 +1,5 @@
-import { MemoryStore } from '../../src/store/memory.ts'
-import type { Store } from '../../src/store/store.ts'
+import { MemoryStore } from '../../src/base/store/memory.ts'
+import type { Store } from '../../src/base/store/store.ts'
 
 /** Returns a backup of the store. */
 export async function copyOf (store: Store): Promise<MemoryStore> {

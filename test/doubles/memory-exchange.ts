@@ -1,11 +1,11 @@
 /** An in-memory block exchange for tests, in which peers read each other's blocks directly. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { withAnySignal } from '../../src/async/signals.ts'
-import type { Clock } from '../../src/component.ts'
-import { systemClock } from '../../src/component.ts'
-import type { BlockExchange, FetchOptions, LocalBlocks } from '../../src/ipfs/block-exchange.ts'
-import type { Transport } from '../../src/transport/transport.ts'
+import { withAnySignal } from '../../src/base/async/signals.ts'
+import type { Clock } from '../../src/base/component.ts'
+import { systemClock } from '../../src/base/component.ts'
+import type { BlockExchange, FetchOptions, LocalBlocks } from '../../src/model/blocks/block-exchange.ts'
+import type { Transport } from '../../src/network/transport/transport.ts'
 
 export interface MemoryExchangeOptions {
   readonly clock?: Clock | undefined

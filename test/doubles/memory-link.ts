@@ -1,6 +1,6 @@
-import { onAbort } from '../../src/async/signals.ts'
-import { StreamResetError } from '../../src/transport/errors.ts'
-import type { ByteStream } from '../../src/transport/transport.ts'
+import { onAbort } from '../../src/base/async/signals.ts'
+import { StreamResetError } from '../../src/network/transport/errors.ts'
+import type { ByteStream } from '../../src/network/transport/transport.ts'
 
 /** A connection between two peers of the in-memory network. Closing it resets its streams. */
 export class MemoryLink {

@@ -1,26 +1,32 @@
 /** The transport of one peer on an in-memory network. */
 import type { PeerId, PrivateKey } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { onAbort } from '../../src/async/signals.ts'
-import { LruMap } from '../../src/collections/bounded-map.ts'
-import { type AbortOptions, type Clock, type ComponentLogger, errorText, type Logger } from '../../src/component.ts'
-import { signedBytes } from '../../src/crdt-map/relay/announcement.ts'
-import { BandwidthCounter } from '../../src/transport/bandwidth.ts'
+import { onAbort } from '../../src/base/async/signals.ts'
+import { LruMap } from '../../src/base/collections/bounded-map.ts'
+import {
+  type AbortOptions,
+  type Clock,
+  type ComponentLogger,
+  errorText,
+  type Logger
+} from '../../src/base/component.ts'
+import { BandwidthCounter } from '../../src/network/transport/bandwidth.ts'
 import {
   DialError,
   DuplicateProtocolHandlerError,
   NotStartedError,
   StreamResetError,
   UnsupportedProtocolError
-} from '../../src/transport/errors.ts'
-import { PeerBans } from '../../src/transport/libp2p/peer-bans.ts'
+} from '../../src/network/transport/errors.ts'
+import { PeerBans } from '../../src/network/transport/libp2p/peer-bans.ts'
 import type {
   ByteStream,
   PubSub,
   PubSubMessage,
   StreamHandlerOptions,
   Transport
-} from '../../src/transport/transport.ts'
+} from '../../src/network/transport/transport.ts'
+import { signedBytes } from '../../src/pinset/crdt-map/relay/announcement.ts'
 import type { MemoryLink } from './memory-link.ts'
 
 /** The network operations that a peer's transport depends on. */

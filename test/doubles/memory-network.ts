@@ -1,8 +1,8 @@
 /** An in-memory private network for tests, simulations and running several peers in one process. */
 import type { PeerId, PrivateKey } from '@libp2p/interface'
-import { type Clock, type ComponentLogger, silentLogger, systemClock } from '../../src/component.ts'
-import { DialError, StreamResetError } from '../../src/transport/errors.ts'
-import type { ByteStream, PubSubMessage, Transport } from '../../src/transport/transport.ts'
+import { type Clock, type ComponentLogger, silentLogger, systemClock } from '../../src/base/component.ts'
+import { DialError, StreamResetError } from '../../src/network/transport/errors.ts'
+import type { ByteStream, PubSubMessage, Transport } from '../../src/network/transport/transport.ts'
 import { MemoryLink } from './memory-link.ts'
 import { Member, type NetworkBackend } from './memory-member.ts'
 import { memoryStreamPair } from './memory-stream.ts'

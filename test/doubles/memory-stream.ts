@@ -1,11 +1,11 @@
 /** Streams for the in-memory network, with bounded buffers, half-close and reset like a real muxer. */
 import type { PeerId } from '@libp2p/interface'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import { pauseFor, raceSignal } from '../../src/async/signals.ts'
-import type { AbortOptions, Clock } from '../../src/component.ts'
-import type { ByteCounter } from '../../src/transport/bandwidth.ts'
-import { StreamResetError, StreamStateError } from '../../src/transport/errors.ts'
-import type { ByteStream } from '../../src/transport/transport.ts'
+import { pauseFor, raceSignal } from '../../src/base/async/signals.ts'
+import type { AbortOptions, Clock } from '../../src/base/component.ts'
+import type { ByteCounter } from '../../src/network/transport/bandwidth.ts'
+import { StreamResetError, StreamStateError } from '../../src/network/transport/errors.ts'
+import type { ByteStream } from '../../src/network/transport/transport.ts'
 
 export interface PipeOptions {
   readonly clock: Clock

@@ -1,4 +1,4 @@
-import type { ContentNetwork } from '../../src/ipfs/block-sources.ts'
+import type { ContentNetwork } from '../../src/model/blocks/block-sources.ts'
 import { untilAborted } from '../contract/waiting.ts'
 
 /** An IPFS network without peers. A fetch waits until it is aborted. */

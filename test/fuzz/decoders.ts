@@ -8,8 +8,8 @@ import { CID } from 'multiformats/cid'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
-import { decodeIndex } from '../../node/backup/car-index.ts'
 import { readInvitation } from '../../node/commands/service/join/invitation-text.ts'
+import { decodeIndex } from '../../node/features/backup/car-index.ts'
 import { decodeInvitations, encodeInvitations } from '../../node/invitations/invitations-file.ts'
 import { decodeCounterName } from '../../node/ipfs/disks/counter.ts'
 import { decodeDiskList, decodeDiskReport } from '../../node/ipfs/store/disk-list.ts'
@@ -17,7 +17,6 @@ import { readManifest } from '../../node/store/level-manifest.ts'
 import { readTable as readLevelTable } from '../../node/store/level-table.ts'
 import { uncompress } from '../../node/store/snappy.ts'
 import { decodeProposal, encodeProposal } from '../../node/transport/data-connections/proposal.ts'
-import { readCar } from '../../src/adder/car.ts'
 import { decodeTokens, encodeTokens } from '../../src/api/auth/tokens.ts'
 import { allRoutes } from '../../src/api/definitions/all.ts'
 import type { Definition } from '../../src/api/definitions/definition.ts'
@@ -29,73 +28,92 @@ import { entryOf } from '../../src/api/multipart/entries.ts'
 import { parseMultipart } from '../../src/api/multipart/parser.ts'
 import { multipartChunks } from '../../src/api/multipart/writer.ts'
 import { decodeImport, encodeImport } from '../../src/api/pin-import.ts'
+import { readPinList } from '../../src/api/pin-lists/pin-list.ts'
 import { readPin } from '../../src/api/pinsvc/body.ts'
 import { parseCreated } from '../../src/api/pinsvc/created.ts'
 import { parseTarget } from '../../src/api/proxy/target.ts'
-import { decodeFile, encodeFile } from '../../src/backup/archive.ts'
-import { decodeRemoval, encodeRemoval } from '../../src/cluster/editing/removal-log.ts'
+import { concat } from '../../src/base/encoding/bytes.ts'
+import { decodeCid, readContentName } from '../../src/base/encoding/content-name.ts'
+import { framesOf } from '../../src/base/encoding/frames.ts'
+import { parseDuration } from '../../src/base/encoding/go/duration.ts'
+import { parseJson } from '../../src/base/encoding/go/json.ts'
+import { formatGoTime, parseGoTime } from '../../src/base/encoding/go/time.ts'
+import { canonicalKey } from '../../src/base/encoding/ipns-key.ts'
+import type { Codec } from '../../src/base/encoding/json-codec.ts'
+import type { Schema } from '../../src/base/encoding/msgpack/msgpack.ts'
+import { decode, encode } from '../../src/base/encoding/msgpack/msgpack.ts'
+import { ValueScanner } from '../../src/base/encoding/msgpack/scanner.ts'
+import { ValueReader } from '../../src/base/encoding/msgpack/value-reader.ts'
+import { readPeerId } from '../../src/base/input/peer-id.ts'
+import { readRate } from '../../src/base/input/rate.ts'
+import { readSize } from '../../src/base/input/size.ts'
+import { decodeText, parseJsonText } from '../../src/base/input/text.ts'
 import { decodeMember, encodeMember } from '../../src/cluster/members/member-records.ts'
-import { decodeScrubProgress, encodeScrubProgress, newPass } from '../../src/cluster/tasks/scrub-progress.ts'
 import { defaultConfig } from '../../src/config/config.ts'
 import { decodeConfig } from '../../src/config/decode.ts'
 import { encodeConfig } from '../../src/config/encode.ts'
 import { parseDocument } from '../../src/config/source.ts'
+import { readCar } from '../../src/content/adder/car.ts'
+import { unixFsNode } from '../../src/content/ipfs/dag/unixfs-node.ts'
+import { decodePinValue, encodePinValue } from '../../src/content/ipfs/embedded/pins/pin-value.ts'
+import * as kubo from '../../src/content/ipfs/kubo/responses.ts'
+import { decodeBinKey, decodeBinTime } from '../../src/content/ipfs/space/bin.ts'
+import { applyRedirects, parseRedirects } from '../../src/content/sites/redirects.ts'
+import { encodeRecord as encodeVersion, isVersion } from '../../src/content/versions/record.ts'
+import { decodeRecords as decodeMemberRecords } from '../../src/features/access/records.ts'
+import { webhookReason } from '../../src/features/alerts/webhook-reason.ts'
+import { decodeFile, encodeFile } from '../../src/features/backup/archive.ts'
+import { decodeRemoval, encodeRemoval } from '../../src/features/editing/removal-log.ts'
+import { measurementOf } from '../../src/features/repair/reconciler/file-sizes.ts'
+import { pinReplicationJson, replicationJson } from '../../src/features/repair/reconciler/report-json.ts'
+import { decodeScrubProgress, encodeScrubProgress, newPass } from '../../src/features/repair/scrub/progress.ts'
+import {
+  decodeAs,
+  encodeAs,
+  greeting,
+  linkRecord,
+  position,
+  receipt
+} from '../../src/features/sharing/private-links/records.ts'
+import { linksOf } from '../../src/model/blocks/block.ts'
+import { encodePinLine, parseLines, pinFromJson, summaryOfPinJson } from '../../src/model/pin/pin-json.ts'
+import { decodePin, encodePin } from '../../src/model/pin/pin-proto.ts'
+import { pinWith } from '../../src/model/pin/pin.ts'
+import { hasSameOptions, isMarked, withMark } from '../../src/model/pin/reconciled.ts'
+import { frameMessage, readMessages } from '../../src/network/exchange/bitswap-frames.ts'
+import {
+  decodeMessage,
+  emptyMessage,
+  encodeMessage,
+  hashBlock,
+  prefixOf
+} from '../../src/network/exchange/bitswap-message.ts'
+import {
+  decodeRequest,
+  decodeResponse,
+  encodeRequest,
+  responseParts
+} from '../../src/network/exchange/content-frames.ts'
+import { decodeJoinLink, encodeJoinFragment } from '../../src/network/join/join-link.ts'
+import { decodeWelcome, encodeWelcome } from '../../src/network/join/welcome.ts'
+import { decodeMetric, encodeMetric } from '../../src/network/monitor/metric-codec.ts'
+import { decodePingValue, encodePingValue } from '../../src/network/monitor/ping-value.ts'
+import { readReport } from '../../src/network/rpc/gc-report.ts'
+import { methodSchemas } from '../../src/network/rpc/method-schemas.ts'
+import { decodeProofFrame, encodeProofFrame } from '../../src/network/transport/webrtc/member-proof.ts'
 import {
   decodeSyncRequest,
   decodeSyncResponse,
   encodeSyncRequest,
   encodeSyncResponse
-} from '../../src/crdt-map/bulk/frames.ts'
-import { decodeElement, encodeElement } from '../../src/crdt-map/store/elements.ts'
-import { decodeDelta, encodeBlock, encodeDelta, readBlock } from '../../src/crdt/block.ts'
-import { decodeBroadcast, encodeBroadcast } from '../../src/crdt/broadcast.ts'
-import { concat } from '../../src/encoding/bytes.ts'
-import { decodeCid, readContentName } from '../../src/encoding/content-name.ts'
-import { framesOf } from '../../src/encoding/frames.ts'
-import { parseDuration } from '../../src/encoding/go/duration.ts'
-import { parseJson } from '../../src/encoding/go/json.ts'
-import { formatGoTime, parseGoTime } from '../../src/encoding/go/time.ts'
-import { canonicalKey } from '../../src/encoding/ipns-key.ts'
-import type { Codec } from '../../src/encoding/json-codec.ts'
-import type { Schema } from '../../src/encoding/msgpack/msgpack.ts'
-import { decode, encode } from '../../src/encoding/msgpack/msgpack.ts'
-import { ValueScanner } from '../../src/encoding/msgpack/scanner.ts'
-import { ValueReader } from '../../src/encoding/msgpack/value-reader.ts'
-import { frameMessage, readMessages } from '../../src/exchange/bitswap-frames.ts'
-import { decodeMessage, emptyMessage, encodeMessage, hashBlock, prefixOf } from '../../src/exchange/bitswap-message.ts'
-import { decodeRequest, decodeResponse, encodeRequest, responseParts } from '../../src/exchange/content-frames.ts'
-import { webhookReason } from '../../src/history/webhook-reason.ts'
-import { readPeerId } from '../../src/input/peer-id.ts'
-import { readPinList } from '../../src/input/pin-list.ts'
-import { readRate } from '../../src/input/rate.ts'
-import { readSize } from '../../src/input/size.ts'
-import { decodeText, parseJsonText } from '../../src/input/text.ts'
-import { linksOf } from '../../src/ipfs/block.ts'
-import { unixFsNode } from '../../src/ipfs/dag/unixfs-node.ts'
-import { decodePinValue, encodePinValue } from '../../src/ipfs/embedded/pins/pin-value.ts'
-import * as kubo from '../../src/ipfs/kubo/responses.ts'
-import { decodeBinKey, decodeBinTime } from '../../src/ipfs/space/bin.ts'
-import { decodeJoinLink, encodeJoinFragment } from '../../src/join/join-link.ts'
-import { decodeWelcome, encodeWelcome } from '../../src/join/welcome.ts'
-import { decodeRecords as decodeMemberRecords } from '../../src/membership/records.ts'
-import { decodeMetric, encodeMetric } from '../../src/monitor/metric-codec.ts'
-import { decodePingValue, encodePingValue } from '../../src/monitor/ping-value.ts'
-import { encodeRecord as encodeVersion, isVersion } from '../../src/names/record.ts'
-import { encodePinLine, parseLines, pinFromJson, summaryOfPinJson } from '../../src/pin/pin-json.ts'
-import { decodePin, encodePin } from '../../src/pin/pin-proto.ts'
-import { pinWith } from '../../src/pin/pin.ts'
-import { hasSameOptions, isMarked, withMark } from '../../src/pin/reconciled.ts'
-import { decodeAs, encodeAs, greeting, linkRecord, position, receipt } from '../../src/private-links/records.ts'
-import { decodeRecord, encodeRecord } from '../../src/records/record.ts'
-import { measurementOf } from '../../src/replication/file-sizes.ts'
-import { pinReplicationJson, replicationJson } from '../../src/replication/report-json.ts'
-import { readReport } from '../../src/rpc/gc-report.ts'
-import { methodSchemas } from '../../src/rpc/method-schemas.ts'
-import { applyRedirects, parseRedirects } from '../../src/sharing/redirects.ts'
-import { decodeProofFrame, encodeProofFrame } from '../../src/transport/webrtc/member-proof.ts'
+} from '../../src/pinset/crdt-map/bulk/frames.ts'
+import { decodeElement, encodeElement } from '../../src/pinset/crdt-map/store/elements.ts'
+import { decodeDelta, encodeBlock, encodeDelta, readBlock } from '../../src/pinset/crdt/block.ts'
+import { decodeBroadcast, encodeBroadcast } from '../../src/pinset/crdt/broadcast.ts'
+import { decodeRecord, encodeRecord } from '../../src/pinset/records/record.ts'
 import { testCid, testMetric, testPeer } from '../contract/values.ts'
-import { gitDag, jwe, jws } from '../ipfs/codec-blocks.ts'
-import { sampleRecord, versionPin } from '../names/versions.ts'
+import { sampleRecord, versionPin } from '../src/content/versions/versions.ts'
+import { gitDag, jwe, jws } from '../src/model/blocks/codec-blocks.ts'
 import crdt from '../vectors/wire/crdt.json' with { type: 'json' }
 import live from '../vectors/wire/live-capture.json' with { type: 'json' }
 import values from '../vectors/wire/msgpack.json' with { type: 'json' }
@@ -668,7 +686,7 @@ const files: readonly Decoder[] = [
   }
 ]
 
-/** Parsers for user input and JSON, from `src/input` and related modules. */
+/** Parsers for user input and JSON, from `src/base/input` and related modules. */
 const texts: readonly Decoder[] = [
   {
     name: 'text',

@@ -8,8 +8,8 @@ import {
   encodeAddProvider
 } from '../../node/ipfs/dht/messages.ts'
 import { decodeProviders as decodeRouted } from '../../node/ipfs/public/providers.ts'
-import { concat } from '../../src/encoding/bytes.ts'
-import { MessageWriter } from '../../src/encoding/protobuf.ts'
+import { concat } from '../../src/base/encoding/bytes.ts'
+import { MessageWriter } from '../../src/base/encoding/protobuf.ts'
 import type { Decoder } from './decoder.ts'
 
 const { bytes } = multiaddr('/ip4/11.1.0.2/tcp/4011')

@@ -2,7 +2,7 @@
  * Generates inputs by replacing one number in a valid input with a value at or beyond the end of its range. Random
  * mutation needs millions of tries to find such inputs.
  */
-import { concat } from '../../src/encoding/bytes.ts'
+import { concat } from '../../src/base/encoding/bytes.ts'
 
 /** Extreme JSON numbers. 1e999 parses as Infinity, and 1e16 is beyond the range of Date. */
 const texts = ['1e999', '-1e999', '1e300', '1e16', '-1', '0.5'].map((text) => new TextEncoder().encode(text))

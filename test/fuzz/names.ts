@@ -1,13 +1,13 @@
 /** The decoders of the RPC methods through which tabs change names, and of the special files of a site. */
-import { parseJson } from '../../src/encoding/go/json.ts'
-import { readPublish } from '../../src/names/publish-decoder.ts'
-import { versionJson } from '../../src/names/version-json.ts'
-import type { PublishPart } from '../../src/rpc/methods.ts'
-import { withoutPassword } from '../../src/sharing/site-headers.ts'
-import { followLinks } from '../../src/sharing/site-links.ts'
+import { parseJson } from '../../src/base/encoding/go/json.ts'
+import { withoutPassword } from '../../src/content/sites/headers.ts'
+import { followLinks } from '../../src/content/sites/symlinks.ts'
+import { versionJson } from '../../src/content/versions/version-json.ts'
+import { readPublish } from '../../src/features/publishing/publish-decoder.ts'
+import type { PublishPart } from '../../src/network/rpc/methods.ts'
 import { each } from '../contract/ipfs-connector.ts'
 import { collect } from '../contract/values.ts'
-import { sampleRecord } from '../names/versions.ts'
+import { sampleRecord } from '../src/content/versions/versions.ts'
 import type { Decoder } from './decoder.ts'
 
 const errors = ['DecodeError', 'InvalidValueError']

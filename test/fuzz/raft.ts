@@ -1,17 +1,17 @@
 /** Fuzz targets for the messages between Raft peers. */
 import { fromHex } from 'multiformats/bytes'
-import type { Response } from '../../src/consensus/raft/core/messages.ts'
-import { decodeSnapshot, readCommand } from '../../src/consensus/raft/wire/commands.ts'
-import { type Change, changesSchema } from '../../src/consensus/raft/wire/forward-frames.ts'
-import type { Frame } from '../../src/consensus/raft/wire/frames.ts'
+import { decode, encode } from '../../src/base/encoding/msgpack/msgpack.ts'
+import type { Response } from '../../src/pinset/consensus/raft/core/messages.ts'
+import { decodeSnapshot, readCommand } from '../../src/pinset/consensus/raft/wire/commands.ts'
+import { type Change, changesSchema } from '../../src/pinset/consensus/raft/wire/forward-frames.ts'
+import type { Frame } from '../../src/pinset/consensus/raft/wire/frames.ts'
 import {
   decodeRequest,
   decodeResponse,
   encodeRequest,
   encodeResponse,
   kindOf
-} from '../../src/consensus/raft/wire/frames.ts'
-import { decode, encode } from '../../src/encoding/msgpack/msgpack.ts'
+} from '../../src/pinset/consensus/raft/wire/frames.ts'
 import raft from '../vectors/wire/raft.json' with { type: 'json' }
 import { type Decoder, pieces, readAll } from './decoder.ts'
 

@@ -1,7 +1,7 @@
 /** Fuzz target for the signed head announcements that peers pass on. */
-import { decodeAnnouncement } from '../../src/crdt-map/relay/announcement.ts'
-import { signedAnnouncement } from '../crdt-map/relay/announcements.ts'
-import { keyNamed } from '../rewards/values.ts'
+import { decodeAnnouncement } from '../../src/pinset/crdt-map/relay/announcement.ts'
+import { keyNamed } from '../src/features/rewards/values.ts'
+import { signedAnnouncement } from '../src/pinset/crdt-map/relay/announcements.ts'
 import type { Decoder } from './decoder.ts'
 
 export const relayDecoders: readonly Decoder[] = [{

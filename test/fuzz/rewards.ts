@@ -3,9 +3,9 @@
  * audit.
  */
 import * as dagCbor from '@ipld/dag-cbor'
-import { readRecord } from '../../src/rewards/ledger/records.ts'
-import { decodeRequest, decodeResponse } from '../../src/rewards/protocol.ts'
-import { signedEpoch } from '../rewards/values.ts'
+import { readRecord } from '../../src/features/rewards/ledger/records.ts'
+import { decodeRequest, decodeResponse } from '../../src/features/rewards/protocol.ts'
+import { signedEpoch } from '../src/features/rewards/values.ts'
 import type { Decoder } from './decoder.ts'
 
 export const rewardsDecoders: readonly Decoder[] = [

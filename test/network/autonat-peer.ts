@@ -11,7 +11,7 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import { pskProtector } from '../../src/transport/pnet/psk.ts'
+import { pskProtector } from '../../src/network/transport/pnet/psk.ts'
 
 const node = await createLibp2p({
   addresses: { listen: ['/ip4/0.0.0.0/tcp/9096'] },

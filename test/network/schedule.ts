@@ -1,7 +1,7 @@
 /** Timing and CPU scheduling helpers that the concurrent network scenarios share. */
 import { availableParallelism } from 'node:os'
 import { vi } from 'vitest'
-import { Semaphore } from '../../src/async/semaphore.ts'
+import { Semaphore } from '../../src/base/async/semaphore.ts'
 
 const soak = process.env['NETWORK_SOAK_MINUTES']
 /** How long every cluster runs in a soak test. Undefined in an ordinary run. */

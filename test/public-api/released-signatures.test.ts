@@ -3,9 +3,9 @@ import { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
 import type { AddEntry, PeerComponents, Pin, RepoGc } from '../../src/index.ts'
 import { createAdder, defaultPinOptions } from '../../src/index.ts'
-import { file } from '../adder/fake-cluster.ts'
-import { runningCluster } from '../cluster/test-cluster.ts'
 import { collect } from '../contract/values.ts'
+import { runningCluster } from '../src/cluster/test-cluster.ts'
+import { file } from '../src/content/adder/fake-cluster.ts'
 
 type PeerAdderComponents = Parameters<PeerComponents['adder']>[0]
 

@@ -33,29 +33,26 @@ interface Check extends Scheduling {
 export type Suite = TestSuite | Check
 
 /** The tests of `src`, which run in Node.js and in browsers. */
-const core = [
-  'component',
-  '{adder,allocator,api,async,cluster,collections,config,consensus,crdt,crdt-map,encoding,exchange,history}/**/*',
-  '{informer,input,ipfs,join,membership,monitor,names,observations,pin,pinset,public-api,raft,replication}/**/*',
-  '{rewards,rpc,sharing,store,tracker,transport}/**/*',
-  'chaos/*'
-]
+const core = ['src/**/*', 'runs/*/*', 'public-api/*', 'chaos/*']
 
 /** Platform-independent tests of `src`. They are slow, so Chromium runs them only with ALL_IN_CHROMIUM=1. */
 const portable = [
-  '{allocator,chaos,cluster,config,consensus,crdt,crdt-map,exchange,history,monitor,observations,pin,pinset}/**/*',
-  '{public-api,raft,replication,rpc,sharing,tracker}/**/*',
-  'adder/shards',
-  'api/{embedded-proxy,multipart,openapi,openapi-requests,pinsvc,pinsvc-paging,proxy,query,rest-api,vectors,auth/*}',
-  'encoding/{parse-address,msgpack/*}',
-  'input/pin-list-{random,shapes}',
-  'ipfs/{dag/*,space/*,kubo/http,kubo/responses}',
-  'transport/{memory,stream-scheduler,libp2p/stream,libp2p/patches/yamux-window}'
+  '{chaos,public-api,runs}/**/*',
+  'src/{config,pinset}/**/*',
+  'src/cluster/{*,!(informer)/**/*}',
+  'src/api/{embedded-proxy,multipart,openapi,openapi-requests,pinsvc,pinsvc-paging,proxy,query,rest-api,vectors}',
+  'src/api/{auth/*,metrics/*,pin-lists/pin-list-random,pin-lists/pin-list-shapes}',
+  'src/base/{encoding/parse-address,encoding/msgpack/*,observations/*}',
+  'src/content/{adder/shards,ipfs/dag/*,ipfs/space/*,ipfs/kubo/http,ipfs/kubo/responses}',
+  'src/features/{alerts,editing,repair,sharing}/**/*',
+  'src/model/pin/*',
+  'src/network/{exchange,monitor,rpc}/*',
+  'src/network/transport/{memory,stream-scheduler,libp2p/stream,libp2p/patches/yamux-window}'
 ]
 
 /** The tests of `node` that start daemons or other programs, or that need root or kubo. */
 const withProcesses = [
-  'node/{drain,readiness,sharing,stop}',
+  'node/{features/repair/drain,features/sharing/sharing,readiness,stop}',
   'node/apis/nftstorage-client',
   'node/commands/{completion,follow,golden,pinswarm,streams,usage}',
   'node/commands/ctl/{add,add-options,editing,encryption,health-replication,hosts,lists,progress,publish/*}',
@@ -82,7 +79,8 @@ const withServers = [
   'chaos/processes/*',
   'network/privacy',
   'interop/{kubo/ipfs-proxy,kubo/keeps-pins,kubo/removals,website}',
-  'node/{member-list,private-links,raft,rewards/rewards,upload-tokens}',
+  'node/{raft,upload-tokens}',
+  'node/features/{access/member-list,rewards/rewards,sharing/private-links}',
   'node/{commands/ctl/access,commands/service/reload,folder/foreign-store,stored/cluster/members}',
   'node/{commands/service,transport}/invitations',
   'node/ipfs/store/*'
@@ -102,7 +100,8 @@ const damageInCi = ['node/damage/{lone,pair-access}']
 /** Long tests that guard neither data nor access, or that only add seeds and cases to those of CI. */
 const slow = [
   'chaos/content/more-seeds',
-  'node/{apis/openapi-requests,gateway-memory,rewards/cheats,rewards/community}',
+  'node/apis/openapi-requests',
+  'node/features/{rewards/cheats,rewards/community,sharing/gateway-memory}',
   'node/project/{bench,container,docs-shell}'
 ]
 

@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ClusterClient } from '../../src/api/client.ts'
-import { forEachConcurrently } from '../../src/async/concurrently.ts'
+import { forEachConcurrently } from '../../src/base/async/concurrently.ts'
 import { createPeerProcess, type PeerProcess } from '../processes.ts'
 
 /** The storage limit of each server, by name. The dashboard is that of the first one, and the last one fails. */

@@ -4,7 +4,7 @@
  */
 import { openDB } from 'idb'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import type { Store } from '../../src/store/store.ts'
+import type { Store } from '../../src/base/store/store.ts'
 import { createWebPeer } from '../../web/index.ts'
 import type { DatabaseOptions } from '../../web/store/database.ts'
 import { deleteDatabase } from '../../web/store/database.ts'

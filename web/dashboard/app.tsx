@@ -1,7 +1,7 @@
 /** The root component. Shows the connection screens until a session exists, then the dashboard shell. */
 import type { JSX } from 'preact'
 import { useCallback, useEffect, useState } from 'preact/hooks'
-import { errorText } from '../../src/component.ts'
+import { errorText } from '../../src/base/component.ts'
 import type { WebPeer } from '../web-peer.ts'
 import { endPinList } from './pin-list/pin-list.ts'
 import { navigate, useRoute } from './route.ts'

@@ -1,6 +1,6 @@
 /** Presents the assessment of one pin for its page. */
-import type { PinInfoShort } from '../../src/pin/pin-info.ts'
-import type { Pin } from '../../src/pin/pin.ts'
+import type { PinInfoShort } from '../../src/model/pin/pin-info.ts'
+import type { Pin } from '../../src/model/pin/pin.ts'
 import { assessStatuses, type Statuses } from './pin-list/assess-statuses.ts'
 import { type Health, healthFilters } from './pin-list/health.ts'
 import type { Members } from './session/members.ts'

@@ -1,10 +1,10 @@
 /** Formats numbers, sizes and times for display, in the browser's locale. */
-import type { NameVersion } from '../../src/names/names.ts'
-import { formatBytes, formatDuration, plural } from '../../src/overview/format.ts'
-import { publishedName } from '../../src/sharing/titles.ts'
-import type { PinProgress } from '../../src/tracker/tracker.ts'
+import { formatBytes, formatDuration, plural } from '../../src/api/overview/format.ts'
+import type { PinProgress } from '../../src/cluster/tracker/tracker.ts'
+import type { NameVersion } from '../../src/content/versions/names.ts'
+import { publishedName } from '../../src/features/sharing/titles.ts'
 
-export { formatBytes, formatCount, formatDuration, plural } from '../../src/overview/format.ts'
+export { formatBytes, formatCount, formatDuration, plural } from '../../src/api/overview/format.ts'
 
 const dateTime = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' })
 const dateOnly = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' })

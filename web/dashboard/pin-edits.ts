@@ -1,8 +1,8 @@
 /** Changes some options of pins, and keeps the others. */
 import type { ClusterClient, PinRequest } from '../../src/api/client.ts'
-import { mapConcurrently } from '../../src/async/concurrently.ts'
-import type { PinEdit } from '../../src/pin/editing.ts'
-import type { Pin } from '../../src/pin/pin.ts'
+import { mapConcurrently } from '../../src/base/async/concurrently.ts'
+import type { PinEdit } from '../../src/model/pin/editing.ts'
+import type { Pin } from '../../src/model/pin/pin.ts'
 import { httpStatus } from './problem.ts'
 
 const concurrency = 8

@@ -1,8 +1,8 @@
 /** Bulk-pins a list of CIDs. The run continues while other views are shown. */
 import type { PinRequest } from '../../src/api/client.ts'
 import { absent, outcomes } from '../../src/api/client/many.ts'
-import { listedRequest } from '../../src/input/list/request.ts'
-import type { ListedPin } from '../../src/input/pin-list.ts'
+import type { ListedPin } from '../../src/api/pin-lists/pin-list.ts'
+import { listedRequest } from '../../src/api/pin-lists/request.ts'
 import { subscribeTo } from './listeners.ts'
 import { problemText } from './problem.ts'
 import type { Session } from './session/session.ts'

@@ -2,10 +2,10 @@
  * Translates peer errors, which are written for operators, into messages that tell dashboard users the cause and the
  * remedy.
  */
-import { errorText } from '../../src/component.ts'
-import { type ErrorCode, errorCodeOf } from '../../src/error-codes.ts'
-import { codeOfText, peerCountsIn } from '../../src/foreign-errors.ts'
-import type { PinInfoShort } from '../../src/pin/pin-info.ts'
+import { errorText } from '../../src/base/component.ts'
+import { type ErrorCode, errorCodeOf } from '../../src/base/error-codes.ts'
+import { codeOfText, peerCountsIn } from '../../src/base/foreign-errors.ts'
+import type { PinInfoShort } from '../../src/model/pin/pin-info.ts'
 import { plural } from './format.ts'
 
 /** Returns the HTTP status of a failed request, or 0 if there was no response. */

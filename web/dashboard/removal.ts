@@ -1,6 +1,6 @@
 /** Decides whether a removal needs confirmation, and says what it would remove. */
-import type { NameState } from '../../src/names/names.ts'
-import { isShared } from '../../src/pin/sharing.ts'
+import type { NameState } from '../../src/content/versions/names.ts'
+import { isShared } from '../../src/model/pin/sharing.ts'
 import { inspect } from './content/read.ts'
 import { listText, plural, titleOf } from './format.ts'
 import { pinListOf } from './pin-list/pin-list.ts'

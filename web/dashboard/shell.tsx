@@ -1,7 +1,7 @@
 /** The layout around every view: the header, the navigation and the banners. */
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { Headline } from '../../src/overview/headline.ts'
+import type { Headline } from '../../src/api/overview/headline.ts'
 import { isBlockedByBrowser } from '../transport/webrtc-direct.ts'
 import type { Route } from './route.ts'
 import { hrefOf, redirect, useRoute } from './route.ts'

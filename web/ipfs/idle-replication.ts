@@ -2,9 +2,9 @@
  * Throttles the replication of other peers' pins. Blocks are fetched one at a time while the app is idle, until a size
  * limit is reached.
  */
-import type { AbortOptions } from '../../src/component.ts'
-import { systemClock } from '../../src/component.ts'
-import { StorageFullError } from '../../src/ipfs/errors.ts'
+import type { AbortOptions } from '../../src/base/component.ts'
+import { systemClock } from '../../src/base/component.ts'
+import { StorageFullError } from '../../src/model/blocks/errors.ts'
 
 /** By default, replication stops once this many bytes are stored. */
 export const defaultCopyMax = 50_000_000n

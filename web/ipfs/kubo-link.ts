@@ -1,9 +1,9 @@
 /** Configures the browser transports of the libp2p node that connects to cluster peers' kubo nodes. */
 import { webRTCDirect } from '@libp2p/webrtc'
 import { webSockets } from '@libp2p/websockets'
-import type { BitswapLinkComponents } from '../../src/exchange/bitswap-link.ts'
-import { openBitswapLink } from '../../src/exchange/bitswap-link.ts'
-import type { ContentLink } from '../../src/ipfs/block-sources.ts'
+import type { ContentLink } from '../../src/model/blocks/block-sources.ts'
+import type { BitswapLinkComponents } from '../../src/network/exchange/bitswap-link.ts'
+import { openBitswapLink } from '../../src/network/exchange/bitswap-link.ts'
 
 export interface KuboLinkComponents extends Omit<BitswapLinkComponents, 'transports'> {
   readonly webRtc: boolean

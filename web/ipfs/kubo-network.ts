@@ -5,11 +5,11 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { ComponentLogger } from '../../src/component.ts'
-import type { LocalBlocks } from '../../src/ipfs/block-exchange.ts'
-import type { ContentNetwork } from '../../src/ipfs/block-sources.ts'
-import { SourceNetwork } from '../../src/ipfs/embedded/fetch/source-network.ts'
-import { isLoopback } from '../../src/transport/addresses.ts'
+import type { ComponentLogger } from '../../src/base/component.ts'
+import { SourceNetwork } from '../../src/content/ipfs/embedded/fetch/source-network.ts'
+import type { LocalBlocks } from '../../src/model/blocks/block-exchange.ts'
+import type { ContentNetwork } from '../../src/model/blocks/block-sources.ts'
+import { isLoopback } from '../../src/network/transport/addresses.ts'
 import { openKuboLink } from './kubo-link.ts'
 
 export interface KuboNetworkOptions {

@@ -3,13 +3,13 @@
  * content, the browser asks for confirmation before the page closes. This is because the content is available only
  * while a page of the app is open, and is lost if the user clears the site data.
  */
-import type { Added } from '../../src/adder/adder.ts'
 import type { AddCallOptions, ClusterClient } from '../../src/api/client.ts'
 import type { UploadEntries } from '../../src/api/client/upload.ts'
 import { hasOwnPin } from '../../src/api/client/wait.ts'
-import { withTimeout } from '../../src/async/signals.ts'
-import { systemClock } from '../../src/component.ts'
-import { keptExpiryNote } from '../../src/pin/kept-options.ts'
+import { withTimeout } from '../../src/base/async/signals.ts'
+import { systemClock } from '../../src/base/component.ts'
+import type { Added } from '../../src/content/adder/adder.ts'
+import { keptExpiryNote } from '../../src/model/pin/kept-options.ts'
 
 /** An entry added in this browser. */
 export interface AddedHere extends Added {

@@ -4,10 +4,10 @@
  * created and `begin` is called.
  */
 import type { CID } from 'multiformats/cid'
-import { TaskGroup } from '../../src/async/task-group.ts'
-import { systemClock } from '../../src/component.ts'
-import { evictUnpinned } from '../../src/ipfs/embedded/evict.ts'
-import { UnreadablePinError } from '../../src/ipfs/errors.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
+import { systemClock } from '../../src/base/component.ts'
+import { evictUnpinned } from '../../src/content/ipfs/embedded/evict.ts'
+import { UnreadablePinError } from '../../src/model/blocks/errors.ts'
 import { FreedSpace } from '../store/reserve.ts'
 import type { TabConnector } from './tab-connector.ts'
 

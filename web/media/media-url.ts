@@ -1,7 +1,7 @@
 /** Implements `peer.url`, which gives images and players a URL for a file of the cluster. */
 import type { ClusterClient } from '../../src/api/client.ts'
-import { onAbort } from '../../src/async/signals.ts'
-import { type AbortOptions, errorText } from '../../src/component.ts'
+import { onAbort } from '../../src/base/async/signals.ts'
+import { type AbortOptions, errorText } from '../../src/base/component.ts'
 import { blobOf, dataUrlOf, headOf, maxBlobSize } from './blobs.ts'
 import { mediaOf, svgType } from './media-type.ts'
 import { streamUrl } from './worker-client.ts'

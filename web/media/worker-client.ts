@@ -1,8 +1,8 @@
 /** Serves images, audio and video from a peer in this browser, by responding to the requests of `media-worker.js`. */
 import type { ClusterClient } from '../../src/api/client.ts'
 import { parseRange } from '../../src/api/http/range.ts'
-import { onAbort, within } from '../../src/async/signals.ts'
-import { systemClock } from '../../src/component.ts'
+import { onAbort, within } from '../../src/base/async/signals.ts'
+import { systemClock } from '../../src/base/component.ts'
 import { blobOf } from './blobs.ts'
 
 /** The most bytes in the response to a range request. The player requests the rest when it needs it. */

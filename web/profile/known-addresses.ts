@@ -1,10 +1,10 @@
 /** Persists peer addresses, so that a tab can find the cluster even if the peer in its join link is gone. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import { TaskGroup } from '../../src/async/task-group.ts'
-import type { Logger, Startable } from '../../src/component.ts'
-import type { Store } from '../../src/store/store.ts'
-import type { Libp2pTransport } from '../../src/transport/libp2p/libp2p.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
+import type { Logger, Startable } from '../../src/base/component.ts'
+import type { Store } from '../../src/base/store/store.ts'
+import type { Libp2pTransport } from '../../src/network/transport/libp2p/libp2p.ts'
 
 /** The datastore key of the saved addresses. It lies outside the key namespace of the consensus component. */
 const key = 'web/known-addresses'

@@ -3,12 +3,12 @@
  * has its own profile. A page uses the profile of the cluster that was last joined from its URL path, so two apps on
  * one origin do not share a membership. Clusters joined with version 0.1.0 stay in that version's single profile.
  */
-import { clusterKey } from '../../src/join/cluster-key.ts'
-import type { JoinLink } from '../../src/join/join-link.ts'
-import { InvalidJoinLinkError, noTabsInRaft } from '../../src/join/join-link.ts'
-import { decodeJoinLink } from '../../src/join/join-link.ts'
-import type { Store } from '../../src/store/store.ts'
-import { prefixRange } from '../../src/store/store.ts'
+import type { Store } from '../../src/base/store/store.ts'
+import { prefixRange } from '../../src/base/store/store.ts'
+import { clusterKey } from '../../src/network/join/cluster-key.ts'
+import type { JoinLink } from '../../src/network/join/join-link.ts'
+import { InvalidJoinLinkError, noTabsInRaft } from '../../src/network/join/join-link.ts'
+import { decodeJoinLink } from '../../src/network/join/join-link.ts'
 import { NotJoinedError } from '../errors.ts'
 import type { WebPeerOptions } from '../web-peer.ts'
 import type { Profile, ProfileOptions } from './profile.ts'

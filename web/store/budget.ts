@@ -1,5 +1,5 @@
 /** Tracks how many bytes of content may be stored: the configured limit, capped by the browser's remaining quota. */
-import { timeSince } from '../../src/component.ts'
+import { timeSince } from '../../src/base/component.ts'
 import type { QuotaEstimate } from './quota.ts'
 
 export interface BudgetOptions {

@@ -3,8 +3,8 @@
  * deletes the database, which can happen at any time.
  */
 import { deleteDB, openDB, unwrap } from 'idb'
-import { errorText } from '../../src/component.ts'
-import { StoreError, type StoreErrorReason } from '../../src/store/errors.ts'
+import { errorText } from '../../src/base/component.ts'
+import { StoreError, type StoreErrorReason } from '../../src/base/store/errors.ts'
 import { committed, results } from './transaction.ts'
 
 /**

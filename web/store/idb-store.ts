@@ -1,8 +1,8 @@
 /** The key-value store of a browser tab, backed by one IndexedDB object store and written by one tab at a time. */
-import type { AbortOptions } from '../../src/component.ts'
-import { StoreError } from '../../src/store/errors.ts'
-import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../src/store/store.ts'
-import { rangeAfter } from '../../src/store/store.ts'
+import type { AbortOptions } from '../../src/base/component.ts'
+import { StoreError } from '../../src/base/store/errors.ts'
+import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../src/base/store/store.ts'
+import { rangeAfter } from '../../src/base/store/store.ts'
 import type { DatabaseOptions, Migration } from './database.ts'
 import { Database } from './database.ts'
 import { GroupCommit } from './group-commit.ts'

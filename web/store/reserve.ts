@@ -3,7 +3,7 @@
  * report more free space than they grant, so content could otherwise fill the storage. Content may be stored only while
  * the reserve exists. When the pinset needs the space, the reserve is deleted.
  */
-import { systemClock, timeSince } from '../../src/component.ts'
+import { systemClock, timeSince } from '../../src/base/component.ts'
 import type { Database } from './database.ts'
 import { committed } from './transaction.ts'
 

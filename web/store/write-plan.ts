@@ -1,6 +1,6 @@
 /** Applies a list of block changes within one transaction, tracking the bytes used. */
 import type { CID } from 'multiformats/cid'
-import { StorageFullError } from '../../src/ipfs/errors.ts'
+import { StorageFullError } from '../../src/model/blocks/errors.ts'
 import { tight } from './transaction.ts'
 
 /** A change to one block. A change of type `check` verifies the block and removes it if it is corrupt. */

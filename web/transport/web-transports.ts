@@ -2,9 +2,9 @@
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { Libp2pComponents } from '../../src/transport/libp2p/libp2p.ts'
-import type { WebRtcOptions } from '../../src/transport/webrtc/webrtc.ts'
-import { webRtcTransports } from '../../src/transport/webrtc/webrtc.ts'
+import type { Libp2pComponents } from '../../src/network/transport/libp2p/libp2p.ts'
+import type { WebRtcOptions } from '../../src/network/transport/webrtc/webrtc.ts'
+import { webRtcTransports } from '../../src/network/transport/webrtc/webrtc.ts'
 
 /**
  * Whether WebRTC is available; it is not in workers. Without it, the WebRTC transport must stay disabled, or the peer

@@ -5,7 +5,7 @@
  * In such a browser, a dial fails at once, and libp2p continues with the peer's other addresses.
  */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { isWebRtcDirect } from '../../src/transport/addresses.ts'
+import { isWebRtcDirect } from '../../src/network/transport/addresses.ts'
 
 /** Returns true if the browser has no WebRTC, or rejects an offer with replaced ICE credentials. */
 async function rejectsWebRtcDirect (): Promise<boolean> {

@@ -1,5 +1,5 @@
 /** Formats errors for stderr. Messages carry no prefix: it is added here, in the style of the program. */
-import { errorText } from '../../../src/component.ts'
+import { errorText } from '../../../src/base/component.ts'
 import type { Command } from './command.ts'
 import { isPinswarm } from './command.ts'
 import { StepError, UsageError } from './flags.ts'

@@ -1,6 +1,6 @@
 /** Types and helpers for defining command-line flags. */
-import { errorText } from '../../../src/component.ts'
-import { parseBool } from '../../../src/encoding/go/bool.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { parseBool } from '../../../src/base/encoding/go/bool.ts'
 
 /** Invalid use of the program. Printed to stderr, with exit code 1. The program adds the `error` prefix. */
 export class UsageError extends Error {

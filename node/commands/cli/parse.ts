@@ -2,7 +2,7 @@
  * Parses flags with the syntax and error messages of Go's flag package: any name takes one or two dashes, and a boolean
  * flag accepts `=false`.
  */
-import { parseBool } from '../../../src/encoding/go/bool.ts'
+import { parseBool } from '../../../src/base/encoding/go/bool.ts'
 import type { Flag, Flags } from './flags.ts'
 import { dashed, UsageError } from './flags.ts'
 

@@ -1,6 +1,6 @@
 /** Types and helpers for defining the commands of `ipfs-cluster-ctl`. */
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
-import type { Noun } from '../../../src/overview/phrases.ts'
+import type { Noun } from '../../../src/api/overview/phrases.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
 import type { Definition, Input } from '../cli/command.ts'
 import { isPinswarm } from '../cli/command.ts'

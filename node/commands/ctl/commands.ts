@@ -1,5 +1,5 @@
 /** The command tree of `ipfs-cluster-ctl`. Each command is loaded on demand, so that the program starts quickly. */
-import { version } from '../../../src/version.ts'
+import { version } from '../../../src/base/version.ts'
 import type { Command, Definition, Program } from '../cli/command.ts'
 import type { CtlContext } from './command.ts'
 import { globalFlags } from './globals.ts'

@@ -2,9 +2,9 @@
 import { type ContentOptions, nodeOf, type RemoteNode } from '../../../src/api/client/content.ts'
 import { escapedPath, type JsonClient } from '../../../src/api/client/json-client.ts'
 import type { SelectionRequest } from '../../../src/api/client/query.ts'
-import type { JsonObject } from '../../../src/encoding/go/json.ts'
-import type { BlockGet } from '../../../src/ipfs/dag/resolve.ts'
-import type { NameState } from '../../../src/names/names.ts'
+import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
+import type { BlockGet } from '../../../src/content/ipfs/dag/resolve.ts'
+import type { NameState } from '../../../src/content/versions/names.ts'
 
 export interface ContentSource {
   /** Opens a CID or a content path. */

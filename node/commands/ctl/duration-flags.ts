@@ -1,6 +1,6 @@
 /** Flags whose value is a duration. */
-import { errorText } from '../../../src/component.ts'
-import { parseDuration } from '../../../src/encoding/go/duration.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { parseDuration } from '../../../src/base/encoding/go/duration.ts'
 import { type Flag, UsageError } from './command.ts'
 
 /** Defines a flag for a Go-style duration, parsed to ms. Defaults to 0. */

@@ -1,8 +1,8 @@
 /** Progress, results and errors of `pin set`, `pin restore` and `pin erase`. */
-import { formatCount } from '../../../src/encoding/counts.ts'
-import type { JsonObject } from '../../../src/encoding/go/json.ts'
-import { asText } from '../../../src/encoding/go/json.ts'
-import { printable } from '../../../src/encoding/printable.ts'
+import { formatCount } from '../../../src/base/encoding/counts.ts'
+import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
+import { asText } from '../../../src/base/encoding/go/json.ts'
+import { printable } from '../../../src/base/encoding/printable.ts'
 import type { CtlContext } from './command.ts'
 import { UsageError } from './command.ts'
 import { countBar, isInteractive, statusLine } from './progress.ts'

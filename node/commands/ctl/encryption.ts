@@ -2,8 +2,8 @@
 import { Decrypter, Encrypter } from 'age-encryption'
 import { readFile } from 'node:fs/promises'
 import type { UploadEntry } from '../../../src/api/multipart/writer.ts'
-import { DecodeError } from '../../../src/errors.ts'
-import { TextPieces } from '../../../src/input/text.ts'
+import { DecodeError } from '../../../src/base/errors.ts'
+import { TextPieces } from '../../../src/base/input/text.ts'
 import { UsageError } from './command.ts'
 import { chunksOf, fileError, type Totals } from './upload/files.ts'
 

@@ -58,7 +58,7 @@ function overLibp2p (text: string, { secret, onClose }: Libp2pOptions): Endpoint
   const connect = async (): Promise<Libp2pHttpClient> => {
     const [{ connectLibp2pHttp }, { parseSecret }] = await Promise.all([
       import('../../http/libp2p-http.ts'),
-      import('../../../src/transport/pnet/secret.ts')
+      import('../../../src/network/transport/pnet/secret.ts')
     ])
     return await connectLibp2pHttp(text, parseSecret(secret))
   }

@@ -1,10 +1,10 @@
 /** Parses a garbage collection report as a stream. The report is a single JSON value that may list millions of keys. */
 import { JSONParser } from '@streamparser/json'
 import type { GcPart } from '../../../src/api/json/repo-gc.ts'
-import { errorText } from '../../../src/component.ts'
-import type { JsonObject } from '../../../src/encoding/go/json.ts'
-import { asText } from '../../../src/encoding/go/json.ts'
-import { DecodeError } from '../../../src/errors.ts'
+import { errorText } from '../../../src/base/component.ts'
+import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
+import { asText } from '../../../src/base/encoding/go/json.ts'
+import { DecodeError } from '../../../src/base/errors.ts'
 
 /**
  * Yields the garbage collection report in parts, grouped by peer. The first part for a peer contains no keys. If the

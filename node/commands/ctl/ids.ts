@@ -1,7 +1,7 @@
 /** Validates CIDs, paths and peer IDs in arguments before any request is sent. */
-import { errorText } from '../../../src/component.ts'
-import { contentPathOf, decodeCid, readContentName } from '../../../src/encoding/content-name.ts'
-import { readPeerId } from '../../../src/input/peer-id.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { contentPathOf, decodeCid, readContentName } from '../../../src/base/encoding/content-name.ts'
+import { readPeerId } from '../../../src/base/input/peer-id.ts'
 import { StepError } from '../cli/flags.ts'
 import { UsageError } from './command.ts'
 

@@ -1,7 +1,7 @@
 /** Runs an operation on several arguments, reporting and counting the failures. */
 import { outcomes } from '../../../src/api/client/many.ts'
-import { errorText } from '../../../src/component.ts'
-import type { Json } from '../../../src/encoding/go/json.ts'
+import { errorText } from '../../../src/base/component.ts'
+import type { Json } from '../../../src/base/encoding/go/json.ts'
 import type { CommandContext, Flags } from './command.ts'
 
 /** Thrown if some items of a batch failed. Each failure has already been reported. */

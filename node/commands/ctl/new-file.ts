@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { lstatSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { printable } from '../../../src/encoding/printable.ts'
+import { printable } from '../../../src/base/encoding/printable.ts'
 import { retryWhileInUse } from '../../system/rename.ts'
 import { UsageError } from './command.ts'
 

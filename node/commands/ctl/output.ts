@@ -1,7 +1,7 @@
 /** Prints command output as human-readable text, or as JSON identical to that of the Go implementation. */
-import type { Json } from '../../../src/encoding/go/json.ts'
-import { encodeJson } from '../../../src/encoding/go/json.ts'
-import { printable, printableLines } from '../../../src/encoding/printable.ts'
+import type { Json } from '../../../src/base/encoding/go/json.ts'
+import { encodeJson } from '../../../src/base/encoding/go/json.ts'
+import { printable, printableLines } from '../../../src/base/encoding/printable.ts'
 import { inPlainWords } from '../cli/vocabulary.ts'
 import { wrap } from '../cli/wrap.ts'
 

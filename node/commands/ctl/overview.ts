@@ -1,17 +1,17 @@
-/** Loads the state of files and machines, from which `src/overview` derives the same answers as in the dashboard. */
+/** Loads the state of files and machines, from which `src/api/overview` derives the same answers as in the dashboard. */
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { healthApi } from '../../../src/api/definitions/health.ts'
 import { historyApi } from '../../../src/api/definitions/history.ts'
 import { peersApi } from '../../../src/api/definitions/peers.ts'
 import { replicationApi } from '../../../src/api/definitions/replication.ts'
 import { ApiError } from '../../../src/api/errors.ts'
-import { asObject, asText } from '../../../src/encoding/go/json.ts'
-import { activitiesOf } from '../../../src/overview/activities.ts'
-import { type Headline, headlineOf } from '../../../src/overview/headline.ts'
-import { type Machine, machinesOf, type Member, spacesOf } from '../../../src/overview/machines.ts'
-import type { Noun } from '../../../src/overview/phrases.ts'
-import { type Task, tasksOf } from '../../../src/overview/tasks.ts'
-import type { Inventory } from '../../../src/replication/inventory/report.ts'
+import { activitiesOf } from '../../../src/api/overview/activities.ts'
+import { type Headline, headlineOf } from '../../../src/api/overview/headline.ts'
+import { type Machine, machinesOf, type Member, spacesOf } from '../../../src/api/overview/machines.ts'
+import type { Noun } from '../../../src/api/overview/phrases.ts'
+import { type Task, tasksOf } from '../../../src/api/overview/tasks.ts'
+import { asObject, asText } from '../../../src/base/encoding/go/json.ts'
+import type { Inventory } from '../../../src/features/repair/inventory/report.ts'
 import type { CtlContext } from './command.ts'
 
 type Context = Pick<CtlContext, 'client' | 'signal'>

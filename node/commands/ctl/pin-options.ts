@@ -1,6 +1,6 @@
 /** Flags shared by all commands that create pins. */
-import { parseDuration } from '../../../src/encoding/go/duration.ts'
-import type { PinRequest } from '../../../src/pin/pin.ts'
+import { parseDuration } from '../../../src/base/encoding/go/duration.ts'
+import type { PinRequest } from '../../../src/model/pin/pin.ts'
 import { StepError } from '../cli/flags.ts'
 import { copiesFlag } from '../copies.ts'
 import type { Values } from './command.ts'

@@ -1,7 +1,7 @@
 /** Progress bars on a terminal's stderr. */
-import { formatCount } from '../../../src/encoding/counts.ts'
-import type { JsonObject } from '../../../src/encoding/go/json.ts'
-import { asObject, asText } from '../../../src/encoding/go/json.ts'
+import { formatCount } from '../../../src/base/encoding/counts.ts'
+import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
+import { asObject, asText } from '../../../src/base/encoding/go/json.ts'
 import { humanBytes } from './format/humanize.ts'
 
 const interval = 100

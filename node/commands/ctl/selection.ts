@@ -1,7 +1,7 @@
 /** Filter and pagination flags for commands that list pins. */
 import type { SelectionRequest } from '../../../src/api/client/query.ts'
-import type { JsonObject } from '../../../src/encoding/go/json.ts'
-import { asText } from '../../../src/encoding/go/json.ts'
+import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
+import { asText } from '../../../src/base/encoding/go/json.ts'
 import type { CommandContext, Values } from './command.ts'
 import { dashed, integer, repeated, text, UsageError } from './command.ts'
 import { parseCid } from './ids.ts'

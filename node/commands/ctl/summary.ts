@@ -1,15 +1,15 @@
 /** Formats the dashboard's overview for a terminal, with commands in place of its buttons. */
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { memberListApi, type MemberListStatus } from '../../../src/api/definitions/member-list.ts'
-import { roleText, statusNotes } from '../../../src/overview/access.ts'
-import { formatBytes, formatCount } from '../../../src/overview/format.ts'
-import type { Machine } from '../../../src/overview/machines.ts'
-import type { Noun } from '../../../src/overview/phrases.ts'
-import type { Remedy, Task } from '../../../src/overview/tasks.ts'
+import { roleText, statusNotes } from '../../../src/api/overview/access.ts'
+import { formatBytes, formatCount } from '../../../src/api/overview/format.ts'
+import type { Machine } from '../../../src/api/overview/machines.ts'
+import type { Noun } from '../../../src/api/overview/phrases.ts'
+import type { Remedy, Task } from '../../../src/api/overview/tasks.ts'
 import { quoted } from '../invocation.ts'
 import { type CtlContext, nounOf } from './command.ts'
 import { table, wrapped } from './format/table.ts'
-import { machineSelectors, stateText, withListed } from './names/machines.ts'
+import { machineSelectors, stateText, withListed } from './lookup/machines.ts'
 import { loadInventory, loadMachines, loadSummary, type Summary, unlessUnsupported } from './overview.ts'
 
 /** The length of each list in the summary. Problems come first. */

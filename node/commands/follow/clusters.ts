@@ -1,7 +1,7 @@
 /** `ipfs-cluster-follow` without arguments: lists the configured clusters. */
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { errorText } from '../../../src/component.ts'
+import { errorText } from '../../../src/base/component.ts'
 import { exists } from '../../folder/setup.ts'
 import { codeOf } from '../../system/files.ts'
 import { FollowError, programName } from './context.ts'

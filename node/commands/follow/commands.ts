@@ -1,5 +1,5 @@
 /** The command tree of `ipfs-cluster-follow`. Implementations are imported on demand, because they are slow to load. */
-import { version } from '../../../src/version.ts'
+import { version } from '../../../src/base/version.ts'
 import type { Program } from '../cli/command.ts'
 import { commandFactory } from '../cli/command.ts'
 import { optional, toggle, versionFlag } from '../cli/flags.ts'

@@ -1,7 +1,7 @@
 /** `ipfs-cluster-follow <name> info`. */
-import { errorText, silentLogger } from '../../../src/component.ts'
+import { errorText, silentLogger } from '../../../src/base/component.ts'
+import { splitCredentials } from '../../../src/base/encoding/basic-auth.ts'
 import { sourceOf, SourceUnavailableError } from '../../../src/config/source.ts'
-import { splitCredentials } from '../../../src/encoding/basic-auth.ts'
 import { readDocument } from '../../folder/folder.ts'
 import { exists } from '../../folder/setup.ts'
 import { followerClient } from './client.ts'

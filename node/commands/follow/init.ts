@@ -1,5 +1,5 @@
 /** `ipfs-cluster-follow <name> init <URL>`: stores the configuration URL and creates an identity. */
-import { errorText } from '../../../src/component.ts'
+import { errorText } from '../../../src/base/component.ts'
 import { exists, setUpFromSource } from '../../folder/setup.ts'
 import type { FollowContext } from './context.ts'
 import { FollowError, programName } from './context.ts'

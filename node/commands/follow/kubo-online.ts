@@ -1,9 +1,9 @@
 /** Checks whether kubo is reachable. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { silentLogger } from '../../../src/component.ts'
+import { silentLogger } from '../../../src/base/component.ts'
+import { newMeasures } from '../../../src/base/observations/measures.ts'
 import type { IpfsHttpConfig } from '../../../src/config/sections/ipfs-http.ts'
-import { KuboConnector } from '../../../src/ipfs/kubo/kubo.ts'
-import { newMeasures } from '../../../src/observations/measures.ts'
+import { KuboConnector } from '../../../src/content/ipfs/kubo/kubo.ts'
 import { nodeKuboPost } from '../../ipfs/kubo-post.ts'
 
 type KuboAt = Pick<IpfsHttpConfig, 'nodeMultiaddress' | 'nodeAuthorization'>

@@ -2,7 +2,8 @@
  * Builds a follower's configuration from its remote source, its local settings and the settings enforced for all
  * followers.
  */
-import type { AbortOptions, Logger } from '../../../src/component.ts'
+import type { AbortOptions, Logger } from '../../../src/base/component.ts'
+import { isObject, lowerFields } from '../../../src/base/encoding/object-fields.ts'
 import type { Config, Environment } from '../../../src/config/config.ts'
 import type { Json, JsonObject } from '../../../src/config/json.ts'
 import { Findings } from '../../../src/config/schema/diagnostics.ts'
@@ -12,7 +13,6 @@ import { withEnvironment } from '../../../src/config/schema/section-variables.ts
 import { encodeSection } from '../../../src/config/schema/write-section.ts'
 import type { IpfsHttpConfig } from '../../../src/config/sections/ipfs-http.ts'
 import { ipfsHttpSchema } from '../../../src/config/sections/ipfs-http.ts'
-import { isObject, lowerFields } from '../../../src/encoding/object-fields.ts'
 import type { Loaded } from '../../folder/folder.ts'
 import { loadFolder, readDocument } from '../../folder/folder.ts'
 import type { FollowContext } from './context.ts'

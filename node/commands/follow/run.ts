@@ -1,9 +1,9 @@
 /** `ipfs-cluster-follow <name> run [--init URL]`: runs the follower until a signal ends it. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { AbortOptions } from '../../../src/component.ts'
-import { errorText } from '../../../src/component.ts'
+import type { AbortOptions } from '../../../src/base/component.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { ForeignRecordsError } from '../../../src/base/store/errors.ts'
 import type { Environment } from '../../../src/config/config.ts'
-import { ForeignRecordsError } from '../../../src/store/errors.ts'
 import type { Loaded } from '../../folder/folder.ts'
 import { ForeignStoreError } from '../../folder/foreign-store.ts'
 import { FolderLockedError } from '../../folder/lock.ts'

@@ -3,6 +3,9 @@
  * `{"source": "https://…", "follow": {"ipfs": "helia", "max_storage": "75GB"}}`.
  * The Go implementation reads only `source` and ignores the rest.
  */
+import { lowerFields } from '../../../src/base/encoding/object-fields.ts'
+import { InvalidConfigError } from '../../../src/base/errors.ts'
+import { lacksUnit } from '../../../src/base/input/size.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
 import { field } from '../../../src/config/schema/fields.ts'
 import { decodeSection } from '../../../src/config/schema/read-section.ts'
@@ -10,9 +13,6 @@ import type { SchemaValues } from '../../../src/config/schema/schema.ts'
 import { schema } from '../../../src/config/schema/schema.ts'
 import { oneOf, sizeKind } from '../../../src/config/schema/value-types.ts'
 import { encodeSection } from '../../../src/config/schema/write-section.ts'
-import { lowerFields } from '../../../src/encoding/object-fields.ts'
-import { InvalidConfigError } from '../../../src/errors.ts'
-import { lacksUnit } from '../../../src/input/size.ts'
 import { confirm } from '../prompt.ts'
 import type { FollowContext } from './context.ts'
 import { FollowError } from './context.ts'

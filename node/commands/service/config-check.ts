@@ -1,13 +1,13 @@
 /** `ipfs-cluster-service config check`: reports all startup errors and warnings without starting the peer. */
+import { splitCredentials } from '../../../src/base/encoding/basic-auth.ts'
+import { plural } from '../../../src/base/encoding/counts.ts'
+import { printable } from '../../../src/base/encoding/printable.ts'
 import type { Finding } from '../../../src/config/schema/diagnostics.ts'
 import { Findings } from '../../../src/config/schema/diagnostics.ts'
 import { sourceOf } from '../../../src/config/source.ts'
-import { splitCredentials } from '../../../src/encoding/basic-auth.ts'
-import { plural } from '../../../src/encoding/counts.ts'
-import { printable } from '../../../src/encoding/printable.ts'
+import { inspectRewards } from '../../features/rewards/inspect-rewards.ts'
 import { inspectFolder } from '../../folder/folder.ts'
 import { inspectStart } from '../../preflight.ts'
-import { inspectRewards } from '../../rewards/inspect-rewards.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError } from './context.ts'
 

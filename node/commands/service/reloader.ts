@@ -1,7 +1,7 @@
 /** Reloads the configuration of a running peer, on request or when `service.json` changes. */
 import type { PeerId } from '@libp2p/interface'
-import { TaskGroup } from '../../../src/async/task-group.ts'
-import type { AbortOptions, Logger, Startable } from '../../../src/component.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
+import type { AbortOptions, Logger, Startable } from '../../../src/base/component.ts'
 import type { Config, Environment } from '../../../src/config/config.ts'
 import type { Loaded } from '../../folder/folder.ts'
 import type { NodePeer } from '../../peer.ts'

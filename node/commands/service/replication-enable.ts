@@ -1,11 +1,11 @@
 /** `ipfs-cluster-service replication enable`: turns on repair and scrubbing in `service.json`. */
+import { formatDuration } from '../../../src/base/encoding/go/duration.ts'
+import { graceText } from '../../../src/cluster/holders/timing.ts'
 import type { Config, Environment } from '../../../src/config/config.ts'
 import { configText } from '../../../src/config/encode.ts'
 import { applyEnvironment } from '../../../src/config/environment.ts'
 import type { JsonObject } from '../../../src/config/json.ts'
 import { replicationChanges, type ReplicationMode, withRepair } from '../../../src/config/replication.ts'
-import { formatDuration } from '../../../src/encoding/go/duration.ts'
-import { graceText } from '../../../src/replication/timing.ts'
 import { writeAtomic } from '../../system/files.ts'
 import { doing, type ServiceContext } from './context.ts'
 import { localDocument } from './folder-access.ts'

@@ -1,10 +1,10 @@
 /** Runs a peer until it receives a signal. Shared by `daemon` and `npm start`. */
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { onAbort } from '../../../src/async/signals.ts'
-import type { AbortOptions } from '../../../src/component.ts'
+import { onAbort } from '../../../src/base/async/signals.ts'
+import type { AbortOptions } from '../../../src/base/component.ts'
+import { version } from '../../../src/base/version.ts'
 import type { Config } from '../../../src/config/config.ts'
 import { multiaddrText } from '../../../src/config/schema/value-types.ts'
-import { version } from '../../../src/version.ts'
 import type { Loaded } from '../../folder/folder.ts'
 import { loadFolder } from '../../folder/folder.ts'
 import { FolderLockedError } from '../../folder/lock.ts'

@@ -7,11 +7,11 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { lookup } from 'node:dns/promises'
 import { isIPv6 } from 'node:net'
-import { Semaphore } from '../../../src/async/semaphore.ts'
-import { raceSignal } from '../../../src/async/signals.ts'
-import { replacing } from '../../../src/collections/override-methods.ts'
-import { hiddenBy, isLocal, isNamed, isRelayed } from '../../../src/transport/addresses.ts'
-import { isDnsaddr, resolveNames } from '../../../src/transport/dial/dns-addresses.ts'
+import { Semaphore } from '../../../src/base/async/semaphore.ts'
+import { raceSignal } from '../../../src/base/async/signals.ts'
+import { replacing } from '../../../src/base/collections/override-methods.ts'
+import { hiddenBy, isLocal, isNamed, isRelayed } from '../../../src/network/transport/addresses.ts'
+import { isDnsaddr, resolveNames } from '../../../src/network/transport/dial/dns-addresses.ts'
 
 /** Ranges that are not local, but reserved or translated to IPv4 addresses that may be. */
 const isReserved = hiddenBy([

@@ -2,7 +2,7 @@
  * The Kademlia lookup. The library's lookup skips every server that is farther from the key than the one that named
  * it. It can therefore miss some of the closest servers, and many keys share the result of one lookup here.
  */
-import { distance, positionOf, replication } from '../../../src/sharing/keyspace.ts'
+import { distance, positionOf, replication } from '../../../src/features/sharing/keyspace.ts'
 import type { EncodedPeer } from './messages.ts'
 
 export interface Candidate extends EncodedPeer {

@@ -8,8 +8,8 @@
  */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { Mutex } from '../../../src/async/mutex.ts'
-import { prefixRange, type Store } from '../../../src/store/store.ts'
+import { Mutex } from '../../../src/base/async/mutex.ts'
+import { prefixRange, type Store } from '../../../src/base/store/store.ts'
 import { isDiskFull } from '../disk-full.ts'
 import { closeFile, type FileSystem, unlinkIfExists } from './file-system.ts'
 

@@ -4,10 +4,10 @@
  *
  * damaged/<block key>   the pack or the folder that holds the block
  */
-import { backoffTime } from '../../../src/async/backoff.ts'
-import { plural } from '../../../src/encoding/counts.ts'
-import { isBlockKey } from '../../../src/ipfs/block-key.ts'
-import { prefixRange, type Store } from '../../../src/store/store.ts'
+import { backoffTime } from '../../../src/base/async/backoff.ts'
+import { plural } from '../../../src/base/encoding/counts.ts'
+import { prefixRange, type Store } from '../../../src/base/store/store.ts'
+import { isBlockKey } from '../../../src/model/blocks/block-key.ts'
 
 const prefix = 'damaged/'
 

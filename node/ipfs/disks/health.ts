@@ -1,6 +1,6 @@
 /** Notices that the writes to one folder fail, or that its disk hangs. */
-import { startTimer } from '../../../src/async/signals.ts'
-import { type Clock, errorText } from '../../../src/component.ts'
+import { startTimer } from '../../../src/base/async/signals.ts'
+import { type Clock, errorText } from '../../../src/base/component.ts'
 import { codeOf, lacksDescriptors } from '../../system/files.ts'
 import { isDiskFull } from '../disk-full.ts'
 

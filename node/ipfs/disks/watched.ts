@@ -1,10 +1,10 @@
 /** Passes the calls to one disk or database through its `DiskHealth`. */
 import { join } from 'node:path'
-import { Semaphore } from '../../../src/async/semaphore.ts'
-import { TaskGroup } from '../../../src/async/task-group.ts'
-import { replacing } from '../../../src/collections/override-methods.ts'
-import { systemClock } from '../../../src/component.ts'
-import type { Store } from '../../../src/store/store.ts'
+import { Semaphore } from '../../../src/base/async/semaphore.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
+import { replacing } from '../../../src/base/collections/override-methods.ts'
+import { systemClock } from '../../../src/base/component.ts'
+import type { Store } from '../../../src/base/store/store.ts'
 import { closeFile, type FileSystem, type OpenFile, unlinkIfExists, withFile, writeAll } from './file-system.ts'
 import { DiskHealth } from './health.ts'
 

@@ -1,7 +1,7 @@
 /** Recognizes a DAG-PB leaf by its damaged bytes, because block files have no index that could tell. */
 import { varint } from 'multiformats'
 import type { CID } from 'multiformats/cid'
-import { isPbLeaf, matchesCid } from '../../../src/ipfs/block.ts'
+import { isPbLeaf, matchesCid } from '../../../src/model/blocks/block.ts'
 
 /** Returns a copy that starts like a DAG-PB leaf of the same size. */
 function withLeafPrefix (bytes: Uint8Array): Uint8Array {

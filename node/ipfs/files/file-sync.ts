@@ -1,7 +1,7 @@
 /**
  * Syncs written files to disk in batches. All sync requests made while a batch is running are served by the next batch.
  */
-import { forEachConcurrently } from '../../../src/async/concurrently.ts'
+import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
 import { codeOf } from '../../system/files.ts'
 import { syncFolder } from '../../system/fsync-directory.ts'
 import { syncFile } from './file-io.ts'

@@ -1,7 +1,7 @@
 /** Compares the counter of a folder of block files with that in the pin database. */
 import { join } from 'node:path'
-import { schedulePinCheck } from '../../../src/ipfs/embedded/pins/pin-check.ts'
-import { addUnclaimed } from '../../../src/ipfs/space/unclaimed-records.ts'
+import { schedulePinCheck } from '../../../src/content/ipfs/embedded/pins/pin-check.ts'
+import { addUnclaimed } from '../../../src/content/ipfs/space/unclaimed-records.ts'
 import { codeOf } from '../../system/files.ts'
 import { type CounterComponents, type DiskAge, DiskCounter } from '../disks/counter.ts'
 import { isBlockName } from './block-names.ts'

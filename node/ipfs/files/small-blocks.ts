@@ -4,8 +4,8 @@
  * the next batch and share one fsync.
  */
 import { equals } from 'multiformats/bytes'
-import type { Store } from '../../../src/store/store.ts'
-import { prefixRange } from '../../../src/store/store.ts'
+import type { Store } from '../../../src/base/store/store.ts'
+import { prefixRange } from '../../../src/base/store/store.ts'
 
 /** Typical disk page size in bytes, which is the minimum space that a file occupies. */
 export const smallBlock = 4096

@@ -1,8 +1,8 @@
 /** Tests quickly whether a block folder has the files that the pin records refer to. */
 import type { CID } from 'multiformats/cid'
-import { blockKey, inlineBlock, linksOf } from '../../../src/ipfs/block.ts'
-import { PinRecords } from '../../../src/ipfs/embedded/pins/pin-records.ts'
-import type { Store } from '../../../src/store/store.ts'
+import type { Store } from '../../../src/base/store/store.ts'
+import { PinRecords } from '../../../src/content/ipfs/embedded/pins/pin-records.ts'
+import { blockKey, inlineBlock, linksOf } from '../../../src/model/blocks/block.ts'
 import { blockFile } from './block-names.ts'
 import { stat } from './file-io.ts'
 import { SmallBlocks } from './small-blocks.ts'

@@ -6,9 +6,9 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { TaskGroup } from '../../../src/async/task-group.ts'
-import type { Logger } from '../../../src/component.ts'
-import { errorText } from '../../../src/component.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
+import type { Logger } from '../../../src/base/component.ts'
+import { errorText } from '../../../src/base/component.ts'
 import { readIfExists, writeAtomic } from '../../system/files.ts'
 import { syncFolder } from '../../system/fsync-directory.ts'
 

@@ -1,6 +1,6 @@
 /** Decides whether a block fits under the storage limit and on a disk, and compacts packs until it does. */
-import { TaskGroup } from '../../../src/async/task-group.ts'
-import { LimitReachedError } from '../../../src/ipfs/space/errors.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
+import { LimitReachedError } from '../../../src/content/ipfs/space/errors.ts'
 import { DiskFullError } from '../disk-full.ts'
 import type { Disk } from './disk.ts'
 import type { Maintenance } from './maintenance.ts'

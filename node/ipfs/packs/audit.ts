@@ -1,6 +1,6 @@
 /** Compares the index with the packs, and scans those that it does not explain. */
 import { join } from 'node:path'
-import { forEachConcurrently } from '../../../src/async/concurrently.ts'
+import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
 import { isDiskFull } from '../disk-full.ts'
 import type { Disk } from './disk.ts'
 import { Pack } from './pack.ts'

@@ -1,6 +1,6 @@
 /** Moves the live blocks out of a pack, and deletes it. This is the only code that removes stored bytes. */
-import { errorText } from '../../../src/component.ts'
-import { plural } from '../../../src/encoding/counts.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { plural } from '../../../src/base/encoding/counts.ts'
 import { type CompactionContext, type Destination, Mover } from './mover.ts'
 import type { Pack } from './pack.ts'
 

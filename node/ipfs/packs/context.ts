@@ -1,5 +1,5 @@
-import type { Logger } from '../../../src/component.ts'
-import type { DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
+import type { Logger } from '../../../src/base/component.ts'
+import type { DamageHandler } from '../../../src/content/ipfs/embedded/block-storage.ts'
 import type { DamagedBlocks } from '../disks/damaged-blocks.ts'
 import type { Disks } from './disks.ts'
 import type { NewerPacks } from './newer-packs.ts'

@@ -1,9 +1,9 @@
 /** One folder of the pack store: whether its disk is present, its health, its free space, and its reserve. */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { Mutex } from '../../../src/async/mutex.ts'
-import { type Clock, monotonicTime } from '../../../src/component.ts'
-import type { Store } from '../../../src/store/store.ts'
+import { Mutex } from '../../../src/base/async/mutex.ts'
+import { type Clock, monotonicTime } from '../../../src/base/component.ts'
+import type { Store } from '../../../src/base/store/store.ts'
 import { codeOf } from '../../system/files.ts'
 import { DiskCounter } from '../disks/counter.ts'
 import { type FileSystem, type Space, withFile, writeAll } from '../disks/file-system.ts'

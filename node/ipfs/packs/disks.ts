@@ -1,5 +1,5 @@
 /** The disks of a pack store: notices their loss and return, and chooses the one that receives blocks. */
-import { asError, errorText, type Logger, monotonicTime } from '../../../src/component.ts'
+import { asError, errorText, type Logger, monotonicTime } from '../../../src/base/component.ts'
 import { lacksDescriptors } from '../../system/files.ts'
 import type { DiskAge } from '../disks/counter.ts'
 import { Disk, type DiskComponents, type DiskSettings } from './disk.ts'

@@ -1,7 +1,7 @@
 /** Finds the packs that may still hold a copy of an erased block, so that an erasure rewrites no others. */
 import { CID } from 'multiformats/cid'
-import { blockKey, matchesCid } from '../../../src/ipfs/block.ts'
-import type { ErasedBlock } from '../../../src/ipfs/embedded/block-storage.ts'
+import type { ErasedBlock } from '../../../src/content/ipfs/embedded/block-storage.ts'
+import { blockKey, matchesCid } from '../../../src/model/blocks/block.ts'
 import { readRange, withFile } from '../disks/file-system.ts'
 import type { PackContext } from './context.ts'
 import type { Pack } from './pack.ts'

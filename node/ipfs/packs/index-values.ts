@@ -1,6 +1,6 @@
 /** The keys and values of the index. Each value ends with a CRC-32, because LevelDB's reads verify no checksums. */
 import { crc32 } from 'node:zlib'
-import type { StoreOperation } from '../../../src/store/store.ts'
+import type { StoreOperation } from '../../../src/base/store/store.ts'
 import type { Usage } from './pack.ts'
 
 export const entryPrefix = 'at/'

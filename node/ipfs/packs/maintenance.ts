@@ -1,7 +1,7 @@
 /** Decides which packs to compact, and runs one audit or compaction at a time. */
-import { Mutex } from '../../../src/async/mutex.ts'
-import { type AbortOptions, asError } from '../../../src/component.ts'
-import type { ErasedBlock } from '../../../src/ipfs/embedded/block-storage.ts'
+import { Mutex } from '../../../src/base/async/mutex.ts'
+import { type AbortOptions, asError } from '../../../src/base/component.ts'
+import type { ErasedBlock } from '../../../src/content/ipfs/embedded/block-storage.ts'
 import { codeOf } from '../../system/files.ts'
 import { isDiskFull } from '../disk-full.ts'
 import { damageProblem } from '../disks/damaged-blocks.ts'

@@ -1,6 +1,6 @@
 /** Copies the blocks of a pack to another place, and finds out what is left. */
-import { cidOfKey } from '../../../src/ipfs/block-key.ts'
-import { matchesCid } from '../../../src/ipfs/block.ts'
+import { cidOfKey } from '../../../src/model/blocks/block-key.ts'
+import { matchesCid } from '../../../src/model/blocks/block.ts'
 import { type Entry, isSameLocation, type Location } from './index-values.ts'
 import type { Keyed } from './pack-index.ts'
 import type { Pack } from './pack.ts'

@@ -4,8 +4,8 @@
  *
  * newer/<pack>   a flag in the pin database
  */
-import { addUnclaimed } from '../../../src/ipfs/space/unclaimed-records.ts'
-import { prefixRange, type Store } from '../../../src/store/store.ts'
+import { prefixRange, type Store } from '../../../src/base/store/store.ts'
+import { addUnclaimed } from '../../../src/content/ipfs/space/unclaimed-records.ts'
 import type { Keyed, PackIndex } from './pack-index.ts'
 import type { Pack } from './pack.ts'
 

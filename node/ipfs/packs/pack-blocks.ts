@@ -1,13 +1,18 @@
 /** Stores blocks in append-only packs on one or more disks. See docs/contributors/pack-store.md. */
 import type { CID } from 'multiformats/cid'
-import { raceSignal } from '../../../src/async/signals.ts'
-import { TaskGroup } from '../../../src/async/task-group.ts'
-import type { AbortOptions, Clock, Logger } from '../../../src/component.ts'
-import { monotonicTime, systemClock } from '../../../src/component.ts'
-import type { BlockInfo, BlockStorage, DamageHandler, ErasedBlock } from '../../../src/ipfs/embedded/block-storage.ts'
-import { damageWait } from '../../../src/ipfs/embedded/block-storage.ts'
-import type { Block } from '../../../src/ipfs/ipfs.ts'
-import type { Store } from '../../../src/store/store.ts'
+import { raceSignal } from '../../../src/base/async/signals.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
+import type { AbortOptions, Clock, Logger } from '../../../src/base/component.ts'
+import { monotonicTime, systemClock } from '../../../src/base/component.ts'
+import type { Store } from '../../../src/base/store/store.ts'
+import type {
+  BlockInfo,
+  BlockStorage,
+  DamageHandler,
+  ErasedBlock
+} from '../../../src/content/ipfs/embedded/block-storage.ts'
+import { damageWait } from '../../../src/content/ipfs/embedded/block-storage.ts'
+import type { Block } from '../../../src/model/blocks/connector.ts'
 import { isDiskFull } from '../disk-full.ts'
 import { type DiskAge, endUpgrade, predatesCounters } from '../disks/counter.ts'
 import { DamagedBlocks } from '../disks/damaged-blocks.ts'

@@ -3,9 +3,9 @@
  * justifies removing bytes. All changes pass through one queue.
  */
 import { randomBytes } from 'node:crypto'
-import { Mutex } from '../../../src/async/mutex.ts'
-import { StoreError } from '../../../src/store/errors.ts'
-import { prefixRange, type Store, type StoreOperation, type StoreRange } from '../../../src/store/store.ts'
+import { Mutex } from '../../../src/base/async/mutex.ts'
+import { StoreError } from '../../../src/base/store/errors.ts'
+import { prefixRange, type Store, type StoreOperation, type StoreRange } from '../../../src/base/store/store.ts'
 import { isDiskFull } from '../disk-full.ts'
 import type { Entry, Location, PackValue } from './index-values.ts'
 import { decodeEntry, decodeMark, decodePack, putEntry, putMark, putPack } from './index-values.ts'

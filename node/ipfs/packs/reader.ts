@@ -1,6 +1,6 @@
 /** Reads blocks from packs through a limited number of open files, and checks that the packs still exist. */
-import { Semaphore } from '../../../src/async/semaphore.ts'
-import { TaskGroup } from '../../../src/async/task-group.ts'
+import { Semaphore } from '../../../src/base/async/semaphore.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
 import { closeFile } from '../disks/file-system.ts'
 import type { PackContext } from './context.ts'
 import { GroupedReads } from './grouped-reads.ts'

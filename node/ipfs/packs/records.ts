@@ -1,10 +1,10 @@
 /** The format of a pack, which is a CARv1 file, and a scanner that finds its intact records despite damage. */
 import { varint } from 'multiformats'
 import { CID } from 'multiformats/cid'
-import { matchesCid, maxBlockSize } from '../../../src/ipfs/block.ts'
-import { carHeader } from '../../../src/ipfs/dag/car-writer.ts'
-import { hashOf, hasLength } from '../../../src/ipfs/hashes.ts'
-import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { carHeader } from '../../../src/content/ipfs/dag/car-writer.ts'
+import { matchesCid, maxBlockSize } from '../../../src/model/blocks/block.ts'
+import type { Block } from '../../../src/model/blocks/connector.ts'
+import { hashOf, hasLength } from '../../../src/model/blocks/hashes.ts'
 import { type OpenFile, readRange } from '../disks/file-system.ts'
 
 export const packHeader = carHeader([CID.parse('bafkqaaa')])

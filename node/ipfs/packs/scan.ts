@@ -1,8 +1,8 @@
 /** Scans a sealed pack, and gives each intact record an entry unless its block has another intact copy. */
-import { backoffTime } from '../../../src/async/backoff.ts'
-import { asError, errorText } from '../../../src/component.ts'
-import { blockKey, isPbLeaf, matchesCid } from '../../../src/ipfs/block.ts'
-import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { backoffTime } from '../../../src/base/async/backoff.ts'
+import { asError, errorText } from '../../../src/base/component.ts'
+import { blockKey, isPbLeaf, matchesCid } from '../../../src/model/blocks/block.ts'
+import type { Block } from '../../../src/model/blocks/connector.ts'
 import { rereadDelay } from '../disks/damaged-blocks.ts'
 import { type OpenFile, withFile, writeAll } from '../disks/file-system.ts'
 import type { PackContext } from './context.ts'

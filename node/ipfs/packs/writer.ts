@@ -1,9 +1,9 @@
 /** Appends records to the open pack, and commits them: it syncs the pack, and only then writes their entries. */
 import { randomBytes } from 'node:crypto'
-import { Mutex } from '../../../src/async/mutex.ts'
-import { errorText } from '../../../src/component.ts'
-import { isPbLeaf } from '../../../src/ipfs/block.ts'
-import type { Block } from '../../../src/ipfs/ipfs.ts'
+import { Mutex } from '../../../src/base/async/mutex.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { isPbLeaf } from '../../../src/model/blocks/block.ts'
+import type { Block } from '../../../src/model/blocks/connector.ts'
 import { isDiskFull } from '../disk-full.ts'
 import { closeFile, type OpenFile, writeAll } from '../disks/file-system.ts'
 import type { PackContext } from './context.ts'

@@ -4,11 +4,11 @@
  */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import { pauseFor } from '../../../src/async/signals.ts'
-import { shuffled } from '../../../src/collections/shuffle.ts'
-import type { Clock, Logger } from '../../../src/component.ts'
-import { errorText, timeSince } from '../../../src/component.ts'
-import { isRelayed } from '../../../src/transport/addresses.ts'
+import { pauseFor } from '../../../src/base/async/signals.ts'
+import { shuffled } from '../../../src/base/collections/shuffle.ts'
+import type { Clock, Logger } from '../../../src/base/component.ts'
+import { errorText, timeSince } from '../../../src/base/component.ts'
+import { isRelayed } from '../../../src/network/transport/addresses.ts'
 import { mayBePublic } from '../dht/address-guard.ts'
 
 /** The stored addresses of DHT servers, one per line. */

@@ -3,7 +3,7 @@
  * open. libp2p refuses inbound connections at its limit, but never closes any to get below that limit.
  */
 import type { Connection, Libp2p } from '@libp2p/interface'
-import type { TaskGroup } from '../../../src/async/task-group.ts'
+import type { TaskGroup } from '../../../src/base/async/task-group.ts'
 
 type TrimmedNode = Pick<Libp2p, 'getConnections' | 'peerStore' | 'addEventListener'>
 

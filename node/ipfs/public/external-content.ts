@@ -1,14 +1,14 @@
 /** Decides whether a request to pin or read a CID asks for content from outside the cluster (docs/sharing.md). */
 import type { CID } from 'multiformats/cid'
-import { TimeoutError, within } from '../../../src/async/signals.ts'
+import { TimeoutError, within } from '../../../src/base/async/signals.ts'
+import type { AbortOptions, Clock } from '../../../src/base/component.ts'
 import type { Member } from '../../../src/cluster/types.ts'
-import type { AbortOptions, Clock } from '../../../src/component.ts'
-import type { MemberBlocks } from '../../../src/ipfs/block-sources.ts'
-import { linksOf, versionsOf } from '../../../src/ipfs/block.ts'
-import { parsePath } from '../../../src/ipfs/dag/resolve.ts'
-import type { IpfsConnector } from '../../../src/ipfs/ipfs.ts'
-import type { PinsetReader } from '../../../src/pinset/pinset.ts'
-import type { Transport } from '../../../src/transport/transport.ts'
+import { parsePath } from '../../../src/content/ipfs/dag/resolve.ts'
+import type { MemberBlocks } from '../../../src/model/blocks/block-sources.ts'
+import { linksOf, versionsOf } from '../../../src/model/blocks/block.ts'
+import type { IpfsConnector } from '../../../src/model/blocks/connector.ts'
+import type { Transport } from '../../../src/network/transport/transport.ts'
+import type { PinsetReader } from '../../../src/pinset/reader/pinset.ts'
 
 export interface ExternalContentComponents {
   readonly pinset: Pick<PinsetReader, 'get'>

@@ -1,11 +1,11 @@
 /** Fetches verified blocks from one trustless gateway, and adapts the number of parallel requests to it. */
 import type { CID } from 'multiformats/cid'
-import { backoffTime } from '../../../src/async/backoff.ts'
-import { withTimeout } from '../../../src/async/signals.ts'
-import type { Clock, Logger } from '../../../src/component.ts'
-import { errorText, timeSince } from '../../../src/component.ts'
-import { matchesCid, maxBlockSize } from '../../../src/ipfs/block.ts'
-import { BlockMismatchError } from '../../../src/ipfs/errors.ts'
+import { backoffTime } from '../../../src/base/async/backoff.ts'
+import { withTimeout } from '../../../src/base/async/signals.ts'
+import type { Clock, Logger } from '../../../src/base/component.ts'
+import { errorText, timeSince } from '../../../src/base/component.ts'
+import { matchesCid, maxBlockSize } from '../../../src/model/blocks/block.ts'
+import { BlockMismatchError } from '../../../src/model/blocks/errors.ts'
 import type { HttpClient } from './http-client.ts'
 
 export interface HttpSourceComponents {

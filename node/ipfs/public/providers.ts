@@ -5,9 +5,9 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import type { Logger } from '../../../src/component.ts'
-import { errorText } from '../../../src/component.ts'
-import { decoding } from '../../../src/encoding/decoding.ts'
+import type { Logger } from '../../../src/base/component.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { decoding } from '../../../src/base/encoding/decoding.ts'
 import type { HttpClient } from './http-client.ts'
 
 export interface Provider {

@@ -5,8 +5,8 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { abortWith, onAbort, pauseFor, withTimeout } from '../../../src/async/signals.ts'
-import { timeSince } from '../../../src/component.ts'
+import { abortWith, onAbort, pauseFor, withTimeout } from '../../../src/base/async/signals.ts'
+import { timeSince } from '../../../src/base/component.ts'
 import type { HttpSourceComponents } from './http-source.ts'
 import { HttpSource } from './http-source.ts'
 import type { Provider } from './providers.ts'

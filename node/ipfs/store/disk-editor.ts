@@ -1,8 +1,8 @@
 /** Inspects and changes the disks of a pack store through its files, whether or not the peer runs. */
 import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve, sep } from 'node:path'
-import { forEachConcurrently } from '../../../src/async/concurrently.ts'
-import { errorText } from '../../../src/component.ts'
+import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
+import { errorText } from '../../../src/base/component.ts'
 import { isFolderLocked, lockFile } from '../../folder/lock.ts'
 import { namesIn } from '../../store/level-folder.ts'
 import { diskSpace } from '../../system/disk-free.ts'

@@ -3,8 +3,8 @@
  * within seconds, and responds with a report.
  */
 import { join, resolve } from 'node:path'
-import { errorText } from '../../../src/component.ts'
-import { checked, type Infer, listOf, mark, optional, struct, text } from '../../../src/encoding/json-codec.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { checked, type Infer, listOf, mark, optional, struct, text } from '../../../src/base/encoding/json-codec.ts'
 import { readIfExists } from '../../system/files.ts'
 import { writeStoreFile } from './layout.ts'
 

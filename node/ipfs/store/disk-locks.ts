@@ -1,6 +1,6 @@
 /** The locks of the disks that one open store uses. */
-import { within } from '../../../src/async/signals.ts'
-import { systemClock } from '../../../src/component.ts'
+import { within } from '../../../src/base/async/signals.ts'
+import { systemClock } from '../../../src/base/component.ts'
 import { DiskLock } from '../disks/lock.ts'
 import { storeCommand } from './layout.ts'
 import { WrongDiskError } from './store-id.ts'

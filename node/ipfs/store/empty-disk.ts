@@ -2,7 +2,7 @@
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { asError } from '../../../src/component.ts'
+import { asError } from '../../../src/base/component.ts'
 import { isFolderLocked, lockFolder } from '../../folder/lock.ts'
 import { fileVersion } from '../../system/files.ts'
 import { isCounterName } from '../disks/counter.ts'

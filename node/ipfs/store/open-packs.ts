@@ -1,9 +1,9 @@
 /** Opens the packs of a store together with their index, and replaces an index that is damaged. */
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { errorText } from '../../../src/component.ts'
-import { StoreError } from '../../../src/store/errors.ts'
-import type { Store } from '../../../src/store/store.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { StoreError } from '../../../src/base/store/errors.ts'
+import type { Store } from '../../../src/base/store/store.ts'
 import { namesIn } from '../../store/level-folder.ts'
 import { openLevelStore } from '../../store/level-store.ts'
 import { isStoreFile } from '../../store/replace-store.ts'

@@ -1,5 +1,5 @@
 /** Repairs the databases of the embedded store of a stopped peer. */
-import { StoreError } from '../../../src/store/errors.ts'
+import { StoreError } from '../../../src/base/store/errors.ts'
 import { repairStore, type RepairStoreOptions } from '../../folder/repair-state.ts'
 import { checkTables } from '../../store/level-repair.ts'
 import { openLevelStore } from '../../store/level-store.ts'

@@ -2,11 +2,11 @@
  * Keeps the pin records and the blocks of the embedded store open while their disk is present. Without the disk, every
  * operation rejects with the cause. They are opened again when the disk returns or is accepted.
  */
-import { TaskGroup } from '../../../src/async/task-group.ts'
-import type { AbortOptions, Logger } from '../../../src/component.ts'
-import { errorText } from '../../../src/component.ts'
-import type { BlockStorage, DamageHandler } from '../../../src/ipfs/embedded/block-storage.ts'
-import type { Store } from '../../../src/store/store.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
+import type { AbortOptions, Logger } from '../../../src/base/component.ts'
+import { errorText } from '../../../src/base/component.ts'
+import type { Store } from '../../../src/base/store/store.ts'
+import type { BlockStorage, DamageHandler } from '../../../src/content/ipfs/embedded/block-storage.ts'
 import type { ScanProgress } from '../packs/audit.ts'
 import { IndexDamagedError } from '../packs/pack-index.ts'
 import type { StoreFolders, StoreFormat } from './layout.ts'

@@ -1,5 +1,5 @@
 /** The message that proposes a data connection. */
-import { DecodeError } from '../../../src/errors.ts'
+import { DecodeError } from '../../../src/base/errors.ts'
 
 export interface Proposal {
   /** The TLS pre-shared key. */

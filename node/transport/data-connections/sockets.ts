@@ -7,9 +7,9 @@ import { once } from 'node:events'
 import type { Server, Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { connect, createServer } from 'node:tls'
-import { raceSignal } from '../../../src/async/signals.ts'
-import type { Libp2pComponents } from '../../../src/transport/libp2p-options.ts'
-import { needMembers } from '../../../src/transport/private-members.ts'
+import { raceSignal } from '../../../src/base/async/signals.ts'
+import type { Libp2pComponents } from '../../../src/network/transport/libp2p-options.ts'
+import { needMembers } from '../../../src/network/transport/private-members.ts'
 
 type TransportFactory = Libp2pComponents['transports'][number]
 

@@ -1,7 +1,7 @@
 /** Authenticates API requests. Accepts Basic credentials, and tokens that are signed with a user's password. */
 import { decode, sign, verify } from 'hono/jwt'
 import { base64pad } from 'multiformats/bases/base64'
-import type { Clock } from '../../component.ts'
+import type { Clock } from '../../base/component.ts'
 import type { Problem } from '../http/problem.ts'
 import type { ApiRequest, ApiResponse, HeaderList } from '../http/response.ts'
 import { json } from '../http/response.ts'

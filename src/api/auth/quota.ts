@@ -4,7 +4,7 @@
  */
 import type { CID } from 'multiformats/cid'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { Pin } from '../../pin/pin.ts'
+import type { Pin } from '../../model/pin/pin.ts'
 import { ApiError } from '../errors.ts'
 import { ownerKey } from './tokens.ts'
 

@@ -1,7 +1,7 @@
 /** Restricts the changes to names to what a scoped token allows. */
 import type { Cluster } from '../../cluster/cluster.ts'
-import { HeadsChangedError, type Names } from '../../names/names.ts'
-import { parseName, sitePrefix } from '../../names/syntax.ts'
+import { HeadsChangedError, type Names } from '../../content/versions/names.ts'
+import { parseName, sitePrefix } from '../../content/versions/syntax.ts'
 import { ApiError, forbidden } from '../errors.ts'
 import { quotaOf } from './quota.ts'
 import { hasScope, type Scope } from './scopes.ts'

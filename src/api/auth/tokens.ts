@@ -2,12 +2,12 @@
  * Scoped API tokens and their file format. Only hashes are stored, so reading the file does not reveal usable tokens.
  */
 import { base64url } from 'multiformats/bases/base64'
-import type { Json, JsonObject } from '../../encoding/go/json.ts'
-import { asInteger, asList, asObject, asText, encodeJson, parseJson } from '../../encoding/go/json.ts'
-import { formatGoTime, parseGoTime } from '../../encoding/go/time.ts'
-import { withChecksum, withoutChecksum } from '../../encoding/json-checksum.ts'
-import { DecodeError } from '../../errors.ts'
-import { minVersionBytes } from '../../names/names.ts'
+import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
+import { asInteger, asList, asObject, asText, encodeJson, parseJson } from '../../base/encoding/go/json.ts'
+import { formatGoTime, parseGoTime } from '../../base/encoding/go/time.ts'
+import { withChecksum, withoutChecksum } from '../../base/encoding/json-checksum.ts'
+import { DecodeError } from '../../base/errors.ts'
+import { minVersionBytes } from '../../content/versions/names.ts'
 import type { Scope } from './scopes.ts'
 import { isScope, isUploadToken, scopes } from './scopes.ts'
 

@@ -1,7 +1,7 @@
 /** Keeps the details of failures from the holders of upload tokens, because they can name machines, paths and files. */
-import type { Logger } from '../../component.ts'
-import { asObject, parseJson } from '../../encoding/go/json.ts'
-import { type ErrorCode, parseErrorCode } from '../../error-codes.ts'
+import type { Logger } from '../../base/component.ts'
+import { asObject, parseJson } from '../../base/encoding/go/json.ts'
+import { type ErrorCode, parseErrorCode } from '../../base/error-codes.ts'
 import { ApiResponse, failureWith } from '../http/response.ts'
 
 /** The refusals with status 409 that concern only the caller's own name. */

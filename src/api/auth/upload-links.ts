@@ -1,9 +1,9 @@
 /** Limits the private links of upload tokens, because all users share the cluster's table of links. */
-import { KeyedLock } from '../../async/keyed-lock.ts'
-import { TokenBucket } from '../../async/token-bucket.ts'
-import { LruMap } from '../../collections/bounded-map.ts'
-import { type Clock, monotonicTime } from '../../component.ts'
-import { CodedError } from '../../error-codes.ts'
+import { KeyedLock } from '../../base/async/keyed-lock.ts'
+import { TokenBucket } from '../../base/async/token-bucket.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
+import { type Clock, monotonicTime } from '../../base/component.ts'
+import { CodedError } from '../../base/error-codes.ts'
 import { maxTokens } from './tokens.ts'
 
 /** The most links that an owner can have, and can create per day. Servers remember even the revoked ones. */

@@ -1,8 +1,8 @@
 /** Restricts names to what an upload token allows: its owner's own names, uploaded content, and default settings. */
-import type { AddEntry } from '../../adder/adder.ts'
-import { CodedError } from '../../error-codes.ts'
-import type { Names, PublishOptions } from '../../names/names.ts'
-import { parseName } from '../../names/syntax.ts'
+import { CodedError } from '../../base/error-codes.ts'
+import type { AddEntry } from '../../content/adder/adder.ts'
+import type { Names, PublishOptions } from '../../content/versions/names.ts'
+import { parseName } from '../../content/versions/syntax.ts'
 import { badRequest, forbidden } from '../errors.ts'
 import { requireSharing } from './sharing.ts'
 import { type Grant, ownerKey, uploadPrefix } from './tokens.ts'

@@ -1,6 +1,6 @@
 /** Derives typed client methods from route definitions. A program bundles only the groups that it uses. */
-import type { AbortOptions } from '../../component.ts'
-import type { Infer } from '../../encoding/json-codec.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import type { Infer } from '../../base/encoding/json-codec.ts'
 import type { BodyOf, Definition } from '../definitions/definition.ts'
 import { ApiError } from '../errors.ts'
 import type { JsonClient, Method } from './json-client.ts'

@@ -1,5 +1,5 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { JoinRole } from '../../join/join-link.ts'
+import type { JoinRole } from '../../network/join/join-link.ts'
 
 /** A join link created by a peer. */
 export interface Invite {

@@ -1,5 +1,5 @@
 /** The interface through which applications manage private links. */
-import type { AbortOptions } from '../../component.ts'
+import type { AbortOptions } from '../../base/component.ts'
 import { linksApi } from '../definitions/links.ts'
 import { clientOf } from './client-of.ts'
 import type { JsonClient } from './json-client.ts'

@@ -1,6 +1,6 @@
 /** Runs many calls against one API concurrently. */
-import type { Outcome } from '../../async/concurrently.ts'
-import { mapConcurrently } from '../../async/concurrently.ts'
+import type { Outcome } from '../../base/async/concurrently.ts'
+import { mapConcurrently } from '../../base/async/concurrently.ts'
 
 /** Number of concurrent calls. The server batches writes that arrive together. */
 const concurrency = 64

@@ -1,8 +1,8 @@
 /** Builds request query strings from options. */
-import type { AddOptions } from '../../adder/adder.ts'
-import { formatGoTime } from '../../encoding/go/time.ts'
-import type { JoinRole } from '../../join/join-link.ts'
-import type { Identifier, PinRequest } from '../../pin/pin.ts'
+import { formatGoTime } from '../../base/encoding/go/time.ts'
+import type { AddOptions } from '../../content/adder/adder.ts'
+import type { Identifier, PinRequest } from '../../model/pin/pin.ts'
+import type { JoinRole } from '../../network/join/join-link.ts'
 import type { ApiEvent } from '../events.ts'
 
 export type AddRequest =

@@ -1,4 +1,4 @@
-import { recoveryGuide } from '../../consensus/raft/errors.ts'
+import { recoveryGuide } from '../../pinset/consensus/raft/errors.ts'
 import { newestLog, type RaftJson } from '../json/raft.ts'
 
 /** Summarizes the Raft state for users. Recovery can lose changes, so it is suggested only without a majority. */

@@ -1,8 +1,8 @@
 /** Builds requests and decodes responses according to a route's definition. */
-import { mapped } from '../../async/mapped.ts'
-import type { Json } from '../../encoding/go/json.ts'
-import type { Codec } from '../../encoding/json-codec.ts'
-import type { Identifier } from '../../pin/pin.ts'
+import { mapped } from '../../base/async/mapped.ts'
+import type { Json } from '../../base/encoding/go/json.ts'
+import type { Codec } from '../../base/encoding/json-codec.ts'
+import type { Identifier } from '../../model/pin/pin.ts'
 import type { Definition, ParameterName, QueryOf } from '../definitions/definition.ts'
 
 /** A query parameter can also be given as the string that a user typed. The peer validates it. */

@@ -2,10 +2,10 @@
  * Filters and pages pin lists on the client. This is needed for Go peers, which cannot filter or page and which list
  * pins in arbitrary order.
  */
-import type { Json, JsonObject } from '../../encoding/go/json.ts'
-import { asObject, asText } from '../../encoding/go/json.ts'
-import { textKey } from '../../pin/keys.ts'
-import { meets } from '../../pin/selection.ts'
+import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
+import { asObject, asText } from '../../base/encoding/go/json.ts'
+import { textKey } from '../../model/pin/keys.ts'
+import { meets } from '../../model/pin/selection.ts'
 import { ownerKey } from '../auth/tokens.ts'
 import type { SelectionRequest } from './query.ts'
 

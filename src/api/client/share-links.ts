@@ -1,7 +1,7 @@
 /** Share links, and the notes about them that the command line and the dashboard show. */
-import { plural } from '../../encoding/counts.ts'
-import { percentEncode } from '../../encoding/file-names.ts'
-import { fileNameQuery, innerPath, publishedName, type Shareable, titleOf } from '../../sharing/titles.ts'
+import { plural } from '../../base/encoding/counts.ts'
+import { percentEncode } from '../../base/encoding/file-names.ts'
+import { fileNameQuery, innerPath, publishedName, type Shareable, titleOf } from '../../features/sharing/titles.ts'
 import type { GatewayState } from '../definitions/gateway.ts'
 import type { LinkInfo, NewLink } from '../definitions/links.ts'
 import type { AnnounceInfo, SharingInfo } from '../definitions/sharing.ts'

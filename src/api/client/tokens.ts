@@ -1,5 +1,5 @@
 /** The interface through which the backend of an application manages API tokens. */
-import type { AbortOptions } from '../../component.ts'
+import type { AbortOptions } from '../../base/component.ts'
 import type { Scope } from '../auth/scopes.ts'
 import { tokensApi } from '../definitions/tokens.ts'
 import { clientOf } from './client-of.ts'

@@ -1,10 +1,10 @@
 /** Polls the status of a CID until enough peers report it as pinned or unpinned. */
 import type { CID } from 'multiformats/cid'
-import type { AddOptions } from '../../adder/adder.ts'
-import type { AbortOptions, Clock } from '../../component.ts'
-import { systemClock } from '../../component.ts'
-import type { JsonObject } from '../../encoding/go/json.ts'
-import { asObject, asText } from '../../encoding/go/json.ts'
+import type { AbortOptions, Clock } from '../../base/component.ts'
+import { systemClock } from '../../base/component.ts'
+import type { JsonObject } from '../../base/encoding/go/json.ts'
+import { asObject, asText } from '../../base/encoding/go/json.ts'
+import type { AddOptions } from '../../content/adder/adder.ts'
 
 export interface WaitOptions extends AbortOptions {
   /** Number of peers that must reach the status; 0 means all allocated peers. @default 0 */

@@ -1,5 +1,5 @@
 /** The routes that `backup` and `restore` use. Only servers have them. */
-import { cid, integer, optional, struct } from '../../encoding/json-codec.ts'
+import { cid, integer, optional, struct } from '../../base/encoding/json-codec.ts'
 import { carType, rawType } from '../http/media-types.ts'
 import { define, whole } from './definition.ts'
 

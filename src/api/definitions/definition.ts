@@ -2,11 +2,11 @@
  * The definition of a REST route that the Go implementation lacks. `handle` derives the request validation and the
  * response encoding from it, `clientOf` the client method, and operations.ts the OpenAPI operation.
  */
-import { parseBool } from '../../encoding/go/bool.ts'
-import { asText } from '../../encoding/go/json.ts'
-import type { AnyCodec, Codec, Infer, Shape } from '../../encoding/json-codec.ts'
-import { codec, optional } from '../../encoding/json-codec.ts'
-import { DecodeError } from '../../errors.ts'
+import { parseBool } from '../../base/encoding/go/bool.ts'
+import { asText } from '../../base/encoding/go/json.ts'
+import type { AnyCodec, Codec, Infer, Shape } from '../../base/encoding/json-codec.ts'
+import { codec, optional } from '../../base/encoding/json-codec.ts'
+import { DecodeError } from '../../base/errors.ts'
 import type { Right, Scope } from '../auth/scopes.ts'
 import type { Operation } from '../openapi/operation.ts'
 import { goBoolean } from '../openapi/parameters.ts'

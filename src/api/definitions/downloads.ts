@@ -1,5 +1,5 @@
 /** Routes with which a browser downloads content from a server. */
-import { object, optional, text } from '../../encoding/json-codec.ts'
+import { object, optional, text } from '../../base/encoding/json-codec.ts'
 import { define, route } from './definition.ts'
 
 export const downloadsApi = define({

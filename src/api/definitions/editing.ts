@@ -1,6 +1,6 @@
 /** Routes that edit pins, and that list, restore and erase removed pins. Only servers have them. */
-import { timeOf } from '../../encoding/go/json-time.ts'
-import type { Codec } from '../../encoding/json-codec.ts'
+import { timeOf } from '../../base/encoding/go/json-time.ts'
+import type { Codec } from '../../base/encoding/json-codec.ts'
 import {
   anyObject,
   boolean,
@@ -18,8 +18,14 @@ import {
   struct,
   text,
   time
-} from '../../encoding/json-codec.ts'
-import { contentStates, editOutcomes, eraseOutcomes, remainingReasons, restoreOutcomes } from '../../pin/editing.ts'
+} from '../../base/encoding/json-codec.ts'
+import {
+  contentStates,
+  editOutcomes,
+  eraseOutcomes,
+  remainingReasons,
+  restoreOutcomes
+} from '../../model/pin/editing.ts'
 import { selectionParameters } from '../openapi/parameters.ts'
 import { pinProperties, ref } from '../openapi/values.ts'
 import { define, flag, route } from './definition.ts'

@@ -1,6 +1,6 @@
 /** The routes that turn a server's gateway on and off. */
-import type { Infer } from '../../encoding/json-codec.ts'
-import { boolean, cid, integer, listOf, object, optional, text } from '../../encoding/json-codec.ts'
+import type { Infer } from '../../base/encoding/json-codec.ts'
+import { boolean, cid, integer, listOf, object, optional, text } from '../../base/encoding/json-codec.ts'
 import { define, route } from './definition.ts'
 
 const response = object({

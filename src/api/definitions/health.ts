@@ -1,6 +1,5 @@
 /** Routes for the state of one peer. */
-import type { SyncState } from '../../cluster/types.ts'
-import type { Codec } from '../../encoding/json-codec.ts'
+import type { Codec } from '../../base/encoding/json-codec.ts'
 import {
   anyObject,
   bigint,
@@ -17,7 +16,8 @@ import {
   peerId,
   struct,
   text
-} from '../../encoding/json-codec.ts'
+} from '../../base/encoding/json-codec.ts'
+import type { SyncState } from '../../cluster/types.ts'
 import { eventTypes } from '../events.ts'
 import { inQuery, jsonResponse } from '../openapi/operation.ts'
 import { ref } from '../openapi/values.ts'

@@ -1,6 +1,6 @@
 /** Routes for the history of a peer. Browser tabs have no active alerts. */
-import { listOf, optional } from '../../encoding/json-codec.ts'
-import { activeAlertJson, historyEntryJson, storageDayJson } from '../../history/types.ts'
+import { listOf, optional } from '../../base/encoding/json-codec.ts'
+import { activeAlertJson, historyEntryJson, storageDayJson } from '../../features/alerts/types.ts'
 import { define, route, whole } from './definition.ts'
 
 export const historyApi = define({

@@ -1,5 +1,5 @@
 /** Routes for invitations, which contain a key instead of the cluster secret. Only servers have them. */
-import type { Infer } from '../../encoding/json-codec.ts'
+import type { Infer } from '../../base/encoding/json-codec.ts'
 import {
   boolean,
   checked,
@@ -11,7 +11,7 @@ import {
   struct,
   text,
   time
-} from '../../encoding/json-codec.ts'
+} from '../../base/encoding/json-codec.ts'
 import { define, route } from './definition.ts'
 
 const maxUses = 1000

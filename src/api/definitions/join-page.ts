@@ -1,5 +1,5 @@
 /** Routes for the join page. Only servers have them. */
-import { joinPageJson } from '../../join/join-page.ts'
+import { joinPageJson } from '../../network/join/join-page.ts'
 import { define, route } from './definition.ts'
 
 export const joinPageApi = define({

@@ -1,6 +1,6 @@
 /** The routes for private links. Only servers have them. */
-import type { Infer } from '../../encoding/json-codec.ts'
-import { boolean, checked, cid, integer, listOf, optional, struct, text, time } from '../../encoding/json-codec.ts'
+import type { Infer } from '../../base/encoding/json-codec.ts'
+import { boolean, checked, cid, integer, listOf, optional, struct, text, time } from '../../base/encoding/json-codec.ts'
 import { define, route } from './definition.ts'
 
 const linkFields = {

@@ -1,6 +1,6 @@
 /** The routes of the member list. Only servers have them. */
-import type { Infer } from '../../encoding/json-codec.ts'
-import { boolean, choice, integer, listOf, optional, peerId, struct, text } from '../../encoding/json-codec.ts'
+import type { Infer } from '../../base/encoding/json-codec.ts'
+import { boolean, choice, integer, listOf, optional, peerId, struct, text } from '../../base/encoding/json-codec.ts'
 import { define, flag, route } from './definition.ts'
 
 const mode = choice(['open', 'restricted', 'closed'])

@@ -1,5 +1,5 @@
 /** The routes that download the content of a name. Only servers have them. */
-import { cid, optional } from '../../encoding/json-codec.ts'
+import { cid, optional } from '../../base/encoding/json-codec.ts'
 import { download } from './content.ts'
 import { define, route, type RouteDoc } from './definition.ts'
 

@@ -1,7 +1,7 @@
 /** The routes of names. */
-import { asText } from '../../encoding/go/json.ts'
-import { boolean, choice, cid, codec, integer, listOf, optional, struct, text } from '../../encoding/json-codec.ts'
-import { versionJson } from '../../names/version-json.ts'
+import { asText } from '../../base/encoding/go/json.ts'
+import { boolean, choice, cid, codec, integer, listOf, optional, struct, text } from '../../base/encoding/json-codec.ts'
+import { versionJson } from '../../content/versions/version-json.ts'
 import { define, flag, route, whole } from './definition.ts'
 
 export { versionJson }

@@ -1,6 +1,5 @@
 /** Routes for members, drains and join links. */
-import type { BlockedPinCode, DrainStatus } from '../../cluster/durability/drain-status.ts'
-import type { Codec } from '../../encoding/json-codec.ts'
+import type { Codec } from '../../base/encoding/json-codec.ts'
 import {
   boolean,
   checked,
@@ -16,7 +15,8 @@ import {
   peerId,
   struct,
   text
-} from '../../encoding/json-codec.ts'
+} from '../../base/encoding/json-codec.ts'
+import type { BlockedPinCode, DrainStatus } from '../../features/repair/drains/status.ts'
 import { define, route } from './definition.ts'
 
 export const memberJson = struct({

@@ -1,5 +1,5 @@
 /** Routes for Raft. Only servers have them. */
-import { choice, fieldsOf, integer, listOf, nullable, object, peerId, text } from '../../encoding/json-codec.ts'
+import { choice, fieldsOf, integer, listOf, nullable, object, peerId, text } from '../../base/encoding/json-codec.ts'
 import { emptyResponse } from '../openapi/operation.ts'
 import { define, optionalFeature, route } from './definition.ts'
 

@@ -1,5 +1,5 @@
 /** Routes for the replication report and the inventory. */
-import type { Codec } from '../../encoding/json-codec.ts'
+import type { Codec } from '../../base/encoding/json-codec.ts'
 import {
   boolean,
   choice,
@@ -16,11 +16,11 @@ import {
   peerId,
   text,
   timeText
-} from '../../encoding/json-codec.ts'
-import { fileKinds, fileStates, missingReasons } from '../../replication/assessment.ts'
-import type { Inventory, InventoryFile } from '../../replication/inventory/report.ts'
-import { pinReplicationJson, replicationJson } from '../../replication/report-json.ts'
-import { replicationCaveats, replicationStates } from '../../replication/report.ts'
+} from '../../base/encoding/json-codec.ts'
+import type { Inventory, InventoryFile } from '../../features/repair/inventory/report.ts'
+import { fileKinds, fileStates, missingReasons } from '../../features/repair/reconciler/assessment.ts'
+import { pinReplicationJson, replicationJson } from '../../features/repair/reconciler/report-json.ts'
+import { replicationCaveats, replicationStates } from '../../features/repair/reconciler/report.ts'
 import { define, route, whole } from './definition.ts'
 import { pinJson } from './editing.ts'
 

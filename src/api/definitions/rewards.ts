@@ -1,5 +1,5 @@
 /** Routes for rewards. Only servers have them. */
-import { boolean, checked, choice, integer, object, optional, peerId, text } from '../../encoding/json-codec.ts'
+import { boolean, checked, choice, integer, object, optional, peerId, text } from '../../base/encoding/json-codec.ts'
 import {
   auditJson,
   epochJson,
@@ -11,7 +11,7 @@ import {
   recordsJson,
   removedJson,
   summaryJson
-} from '../../rewards/views.ts'
+} from '../../features/rewards/views.ts'
 import { emptyResponse } from '../openapi/operation.ts'
 import { define, optionalFeature, route } from './definition.ts'
 

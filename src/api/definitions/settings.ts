@@ -1,6 +1,6 @@
 /** Routes for the settings of a server. */
-import { nullable, object, optional, text } from '../../encoding/json-codec.ts'
-import { settingChangesJson, settingsJson } from '../../settings/types.ts'
+import { nullable, object, optional, text } from '../../base/encoding/json-codec.ts'
+import { settingChangesJson, settingsJson } from '../../config/settings/types.ts'
 import { define, route } from './definition.ts'
 
 export const settingsApi = define({

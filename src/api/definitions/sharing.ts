@@ -1,6 +1,6 @@
 /** The route that describes how a server serves shared pins. */
-import type { Infer } from '../../encoding/json-codec.ts'
-import { boolean, choice, integer, listOf, object, optional, text } from '../../encoding/json-codec.ts'
+import type { Infer } from '../../base/encoding/json-codec.ts'
+import { boolean, choice, integer, listOf, object, optional, text } from '../../base/encoding/json-codec.ts'
 import { define, route } from './definition.ts'
 
 const announce = object({

@@ -1,15 +1,15 @@
 /** Routes for statements and balances, which are part of the rewards feature. */
-import { boolean, checked, choice, codec, listOf, object, optional, text } from '../../encoding/json-codec.ts'
-import { DecodeError } from '../../errors.ts'
-import { monthPattern } from '../../rewards/month.ts'
+import { boolean, checked, choice, codec, listOf, object, optional, text } from '../../base/encoding/json-codec.ts'
+import { DecodeError } from '../../base/errors.ts'
+import { monthPattern } from '../../features/rewards/month.ts'
 import {
   balanceJson,
   grantJson,
   statementJson,
   statementsJson,
   withholdingJson
-} from '../../rewards/statements/views.ts'
-import { adapterNames, fileJson } from '../../rewards/views.ts'
+} from '../../features/rewards/statements/views.ts'
+import { adapterNames, fileJson } from '../../features/rewards/views.ts'
 import { define, isTrue, route, whole } from './definition.ts'
 import { failures, off } from './rewards.ts'
 

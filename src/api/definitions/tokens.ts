@@ -1,5 +1,5 @@
 /** Routes for the API tokens of a server. */
-import { choice, integer, listOf, optional, struct, text, time } from '../../encoding/json-codec.ts'
+import { choice, integer, listOf, optional, struct, text, time } from '../../base/encoding/json-codec.ts'
 import { scopes } from '../auth/scopes.ts'
 import { define, route } from './definition.ts'
 

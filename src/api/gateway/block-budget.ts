@@ -2,9 +2,9 @@
  * Limits the memory that blocks occupy in all gateway requests together. If a request needs memory, the least recently
  * used blocks are dropped. Their requests read them again when their clients continue.
  */
-import { onAbort } from '../../async/signals.ts'
-import type { Clock } from '../../component.ts'
-import { monotonicTime } from '../../component.ts'
+import { onAbort } from '../../base/async/signals.ts'
+import type { Clock } from '../../base/component.ts'
+import { monotonicTime } from '../../base/component.ts'
 
 /** The size of the budget, in bytes. */
 export const blockBudget = 16 << 20

@@ -3,12 +3,12 @@
  * root links to. The gateway has no access to the cluster's API, and fetches no content from the public IPFS network.
  */
 import { setMaxListeners } from '@libp2p/interface'
-import { abortWith } from '../../async/signals.ts'
-import type { Throttle } from '../../bandwidth/throttle.ts'
-import type { AbortOptions, Logger } from '../../component.ts'
-import { errorText, monotonicTime } from '../../component.ts'
+import { abortWith } from '../../base/async/signals.ts'
+import type { AbortOptions, Logger } from '../../base/component.ts'
+import { errorText, monotonicTime } from '../../base/component.ts'
+import { limitedLog } from '../../base/observations/rate-limited-log.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
-import { limitedLog } from '../../observations/rate-limited-log.ts'
+import type { Throttle } from '../../network/bandwidth/throttle.ts'
 import { statusOf } from '../errors.ts'
 import type { Problem } from '../http/problem.ts'
 import { followedBy, started } from '../http/representation.ts'

@@ -1,8 +1,8 @@
 /** Limits the requests of each gateway client, and of all clients together. */
-import { TokenBucket } from '../../async/token-bucket.ts'
-import { LruMap } from '../../collections/bounded-map.ts'
-import type { Clock } from '../../component.ts'
-import { monotonicTime } from '../../component.ts'
+import { TokenBucket } from '../../base/async/token-bucket.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
+import type { Clock } from '../../base/component.ts'
+import { monotonicTime } from '../../base/component.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
 import { ApiError } from '../errors.ts'
 import type { ApiRequest } from '../http/response.ts'

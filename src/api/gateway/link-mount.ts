@@ -1,6 +1,6 @@
 /** Serves a private link, at `/s/TOKEN`. */
-import type { PrivateLinks } from '../../private-links/private-links.ts'
-import { titleOf } from '../../sharing/titles.ts'
+import type { PrivateLinks } from '../../features/sharing/private-links/private-links.ts'
+import { titleOf } from '../../features/sharing/titles.ts'
 import { ApiResponse } from '../http/response.ts'
 import type { Mount, Visit } from './mount.ts'
 import { notFound } from './mount.ts'

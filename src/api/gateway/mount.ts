@@ -1,8 +1,8 @@
 /** A mount is the content that a host name or the start of a URL path stands for, with the rules for serving it. */
 import type { CID } from 'multiformats/cid'
-import { plainCid } from '../../encoding/content-name.ts'
-import type { Access } from '../../sharing/public-content.ts'
-import { segmentsOf } from '../../sharing/redirects.ts'
+import { plainCid } from '../../base/encoding/content-name.ts'
+import { segmentsOf } from '../../content/sites/redirects.ts'
+import type { Access } from '../../features/sharing/public-content.ts'
 import { ApiError, badRequest, orBadRequest } from '../errors.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'

@@ -1,8 +1,8 @@
 /** The HTML pages that the gateway generates: directory listings, previews of blocks, and the page of an invalid link. */
 import * as dagJson from '@ipld/dag-json'
-import { escapeHtml } from '../../encoding/html.ts'
-import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
-import type { Block } from '../../ipfs/ipfs.ts'
+import { escapeHtml } from '../../base/encoding/html.ts'
+import type { ContentNode } from '../../content/ipfs/dag/content-reader.ts'
+import type { Block } from '../../model/blocks/connector.ts'
 import type { Mount } from './mount.ts'
 import { decodeIpld, urlPath } from './target.ts'
 

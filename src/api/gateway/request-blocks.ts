@@ -1,8 +1,8 @@
 /** Keeps the current and the upcoming blocks of one gateway request, within the memory that all requests share. */
 import type { CID } from 'multiformats/cid'
-import { Semaphore } from '../../async/semaphore.ts'
-import { onAbort, withTimeout } from '../../async/signals.ts'
-import type { Clock } from '../../component.ts'
+import { Semaphore } from '../../base/async/semaphore.ts'
+import { onAbort, withTimeout } from '../../base/async/signals.ts'
+import type { Clock } from '../../base/component.ts'
 import { ApiError } from '../errors.ts'
 import type { HeldBlock } from './block-budget.ts'
 import { BlockBudget } from './block-budget.ts'

@@ -1,10 +1,11 @@
 /** Serves a website: its symbolic links, its `.html` pages, its `_redirects` and its `404.html`. */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
-import { LruMap } from '../../collections/bounded-map.ts'
-import { DecodeError } from '../../errors.ts'
-import { unixFsNode } from '../../ipfs/dag/unixfs-node.ts'
-import type { Redirect, RedirectRule } from '../../sharing/redirects.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
+import { DecodeError } from '../../base/errors.ts'
+import { unixFsNode } from '../../content/ipfs/dag/unixfs-node.ts'
+import { headersFile } from '../../content/sites/headers.ts'
+import type { Redirect, RedirectRule } from '../../content/sites/redirects.ts'
 import {
   applyRedirects,
   isRedirect,
@@ -12,9 +13,8 @@ import {
   parseRedirects,
   segmentsOf,
   withQuery
-} from '../../sharing/redirects.ts'
-import { headersFile } from '../../sharing/site-headers.ts'
-import { followLinks, type SiteEntry } from '../../sharing/site-links.ts'
+} from '../../content/sites/redirects.ts'
+import { followLinks, type SiteEntry } from '../../content/sites/symlinks.ts'
 import { ApiResponse } from '../http/response.ts'
 import { asksForBlocks } from './formats.ts'
 import { redirect } from './mount.ts'

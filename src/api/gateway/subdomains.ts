@@ -1,9 +1,9 @@
 /** Converts between paths and subdomains (https://specs.ipfs.tech/http-gateways/subdomain-gateway/). */
 import { base36 } from 'multiformats/bases/base36'
+import { domainOf, plainCid } from '../../base/encoding/content-name.ts'
+import { keyName } from '../../base/encoding/ipns-key.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
-import { domainOf, plainCid } from '../../encoding/content-name.ts'
-import { keyName } from '../../encoding/ipns-key.ts'
-import { withQuery } from '../../sharing/redirects.ts'
+import { withQuery } from '../../content/sites/redirects.ts'
 import { badRequest } from '../errors.ts'
 import type { ApiResponse } from '../http/response.ts'
 import { canonicalName } from './ipns.ts'

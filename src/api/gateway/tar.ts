@@ -1,9 +1,9 @@
 /** Writes a UnixFS file or directory as a TAR archive in the POSIX (pax) format. */
 import type { CID } from 'multiformats/cid'
-import { concat } from '../../encoding/bytes.ts'
-import { bytesOfName } from '../../encoding/file-names.ts'
-import type { ContentNode } from '../../ipfs/dag/content-reader.ts'
-import { readContent } from '../../ipfs/dag/content-reader.ts'
+import { concat } from '../../base/encoding/bytes.ts'
+import { bytesOfName } from '../../base/encoding/file-names.ts'
+import type { ContentNode } from '../../content/ipfs/dag/content-reader.ts'
+import { readContent } from '../../content/ipfs/dag/content-reader.ts'
 import { ApiError } from '../errors.ts'
 import type { Read } from './target.ts'
 

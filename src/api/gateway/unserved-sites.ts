@@ -1,11 +1,11 @@
 /** Finds the configured websites that the gateway cannot serve, for the alert `site`. */
-import type { AbortOptions } from '../../component.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { plural } from '../../base/encoding/counts.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
 import { mayBeSite } from '../../config/sections/gateway.ts'
-import { plural } from '../../encoding/counts.ts'
-import { parsePath } from '../../ipfs/dag/resolve.ts'
-import { sitePrefix } from '../../names/syntax.ts'
-import type { PublicContent } from '../../sharing/public-content.ts'
+import { parsePath } from '../../content/ipfs/dag/resolve.ts'
+import { sitePrefix } from '../../content/versions/syntax.ts'
+import type { PublicContent } from '../../features/sharing/public-content.ts'
 import type { IpnsNames } from './ipns.ts'
 
 interface Sources {

@@ -1,6 +1,6 @@
 /** Keeps the connection of a slow response active, because proxies close connections that are idle for a minute. */
-import type { Clock } from '../../component.ts'
-import { timeSince } from '../../component.ts'
+import type { Clock } from '../../base/component.ts'
+import { timeSince } from '../../base/component.ts'
 
 const encoder = new TextEncoder()
 const lineEnd = encoder.encode('\n')

@@ -1,5 +1,5 @@
 /** Serves content with conditional and range requests (RFC 9110 §13, §14), for the REST API, gateway and dashboard. */
-import { concat } from '../../encoding/bytes.ts'
+import { concat } from '../../base/encoding/bytes.ts'
 import type { ByteRange } from './range.ts'
 import { parseRange } from './range.ts'
 import type { ApiRequest, HeaderList, ResponseParts } from './response.ts'

@@ -1,10 +1,10 @@
 /** Request and response types for routes. Unlike the web Response, an ApiResponse can carry trailers. */
-import { errorText } from '../../component.ts'
-import type { Json, JsonObject } from '../../encoding/go/json.ts'
-import { encodeJson } from '../../encoding/go/json.ts'
-import { type ErrorCode, errorCodeOf } from '../../error-codes.ts'
-import type { Candidates } from '../../errors.ts'
-import { candidatesIn } from '../../errors.ts'
+import { errorText } from '../../base/component.ts'
+import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
+import { encodeJson } from '../../base/encoding/go/json.ts'
+import { type ErrorCode, errorCodeOf } from '../../base/error-codes.ts'
+import type { Candidates } from '../../base/errors.ts'
+import { candidatesIn } from '../../base/errors.ts'
 import { ApiError, statusOf } from '../errors.ts'
 
 export type HeaderList = ReadonlyArray<readonly [name: string, value: string]>

@@ -1,5 +1,5 @@
 /** Encodes and decodes the subset of server-sent events (HTML standard, section 9.2) that the API uses. */
-import { DecodeError } from '../../errors.ts'
+import { DecodeError } from '../../base/errors.ts'
 
 export interface SentEvent {
   readonly type: string

@@ -6,9 +6,9 @@
  * and one extra final line, `{"stream_status":"complete"}` or `{"stream_status":"failed","code":500,"message":"…"}`. A
  * response without that line was truncated.
  */
-import { errorText } from '../../component.ts'
-import type { Json } from '../../encoding/go/json.ts'
-import { encodeJson } from '../../encoding/go/json.ts'
+import { errorText } from '../../base/component.ts'
+import type { Json } from '../../base/encoding/go/json.ts'
+import { encodeJson } from '../../base/encoding/go/json.ts'
 import type { ApiRequest, HeaderList } from './response.ts'
 import { ApiResponse, errorToJson, failure, noContent } from './response.ts'
 

@@ -1,8 +1,6 @@
 /** JSON codecs for ConnectGraph, Bandwidth, GlobalRepoGC and AddedOutput. */
 import type { PeerId } from '@libp2p/interface'
-import type { Added } from '../../adder/adder.ts'
-import type { ConnectGraph } from '../../cluster/types.ts'
-import type { Json, JsonObject } from '../../encoding/go/json.ts'
+import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
 import {
   asBigInt,
   asBoolean,
@@ -12,10 +10,12 @@ import {
   asObject,
   asText,
   encodeJson
-} from '../../encoding/go/json.ts'
-import type { RepoGcKey } from '../../ipfs/ipfs.ts'
-import type { RepoGc } from '../../rpc/methods.ts'
-import type { Bandwidth } from '../../transport/transport.ts'
+} from '../../base/encoding/go/json.ts'
+import type { ConnectGraph } from '../../cluster/types.ts'
+import type { Added } from '../../content/adder/adder.ts'
+import type { RepoGcKey } from '../../model/blocks/connector.ts'
+import type { RepoGc } from '../../network/rpc/methods.ts'
+import type { Bandwidth } from '../../network/transport/transport.ts'
 import { cidOf, entriesOf, idsToJson, mapToJson, optionalCidOf, peerIdOf, peerIdsOf } from './ids.ts'
 
 const links = (map: ReadonlyMap<string, readonly PeerId[]>): JsonObject => mapToJson(map, idsToJson)

@@ -3,11 +3,11 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import { decodeCid } from '../../encoding/content-name.ts'
-import type { Json, JsonObject } from '../../encoding/go/json.ts'
-import { asList, asObject, asText } from '../../encoding/go/json.ts'
-import { peerIdOfText } from '../../encoding/parse-address.ts'
-import { DecodeError, InvalidValueError } from '../../errors.ts'
+import { decodeCid } from '../../base/encoding/content-name.ts'
+import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
+import { asList, asObject, asText } from '../../base/encoding/go/json.ts'
+import { peerIdOfText } from '../../base/encoding/parse-address.ts'
+import { DecodeError, InvalidValueError } from '../../base/errors.ts'
 
 /** Encodes an optional peer ID. An unknown ID is omitted, because the Go decoder rejects an empty string. */
 export const optionalId = (id: PeerId | undefined): string | undefined => id?.toString()

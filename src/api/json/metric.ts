@@ -1,8 +1,8 @@
 /** JSON codecs for Metric and Alert. int64 nanosecond values keep their full precision. */
-import { formatTime, timeOf } from '../../encoding/go/json-time.ts'
-import type { Json, JsonObject } from '../../encoding/go/json.ts'
-import { asBigInt, asBoolean, asObject, asText } from '../../encoding/go/json.ts'
-import type { Alert, Metric } from '../../monitor/metric.ts'
+import { formatTime, timeOf } from '../../base/encoding/go/json-time.ts'
+import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
+import { asBigInt, asBoolean, asObject, asText } from '../../base/encoding/go/json.ts'
+import type { Alert, Metric } from '../../network/monitor/metric.ts'
 import { peerIdOf } from './ids.ts'
 
 export const metricToJson = (metric: Metric): JsonObject => ({

@@ -1,8 +1,8 @@
 /** JSON codecs for PeerInfo and Version. */
-import type { Json, JsonObject } from '../../encoding/go/json.ts'
-import { asObject, asText } from '../../encoding/go/json.ts'
-import type { IpfsId } from '../../ipfs/ipfs.ts'
-import type { PeerInfo } from '../../rpc/methods.ts'
+import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
+import { asObject, asText } from '../../base/encoding/go/json.ts'
+import type { IpfsId } from '../../model/blocks/connector.ts'
+import type { PeerInfo } from '../../network/rpc/methods.ts'
 import { addressesOf, addressesToJson, idsToJson, optionalId, optionalPeerIdOf, peerIdOf, peerIdsOf } from './ids.ts'
 
 const ipfsToJson = (ipfs: IpfsId | undefined): JsonObject => ({

@@ -1,6 +1,6 @@
 /** JSON form of the `GET /raft` response. */
-import type { RaftStatus } from '../../consensus/consensus.ts'
-import type { Infer } from '../../encoding/json-codec.ts'
+import type { Infer } from '../../base/encoding/json-codec.ts'
+import type { RaftStatus } from '../../pinset/consensus/consensus.ts'
 import type { raftApi } from '../definitions/raft.ts'
 
 export type RaftVoterJson = {

@@ -1,8 +1,8 @@
 /** Streaming JSON encoder for GlobalRepoGC: `{"peer_map":{ID:{"peer","peername","keys":[…],"error"}}}`. */
-import type { JsonObject } from '../../encoding/go/json.ts'
-import { encodeJson } from '../../encoding/go/json.ts'
-import type { RepoGcKey } from '../../ipfs/ipfs.ts'
-import type { RepoGc } from '../../rpc/methods.ts'
+import type { JsonObject } from '../../base/encoding/go/json.ts'
+import { encodeJson } from '../../base/encoding/go/json.ts'
+import type { RepoGcKey } from '../../model/blocks/connector.ts'
+import type { RepoGc } from '../../network/rpc/methods.ts'
 
 /**
  * A batch of CIDs that garbage collection removed on one peer. All batches of one peer arrive before those of the next.

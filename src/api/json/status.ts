@@ -1,12 +1,12 @@
 /** JSON codec for GlobalPinInfo, the response of all status and recover calls. */
-import { formatTime, timeOf } from '../../encoding/go/json-time.ts'
-import type { Json, JsonObject } from '../../encoding/go/json.ts'
-import { asBoolean, asInteger, asObject, asText } from '../../encoding/go/json.ts'
-import { parseErrorCode } from '../../error-codes.ts'
-import type { GlobalPinInfo, PinInfoShort, PinSummary } from '../../pin/pin-info.ts'
-import { shortToJson } from '../../pin/status-text.ts'
-import type { TrackerStatus } from '../../pin/status.ts'
-import { statusFromBits, trackerStatusBits } from '../../pin/status.ts'
+import { formatTime, timeOf } from '../../base/encoding/go/json-time.ts'
+import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
+import { asBoolean, asInteger, asObject, asText } from '../../base/encoding/go/json.ts'
+import { parseErrorCode } from '../../base/error-codes.ts'
+import type { GlobalPinInfo, PinInfoShort, PinSummary } from '../../model/pin/pin-info.ts'
+import { shortToJson } from '../../model/pin/status-text.ts'
+import type { TrackerStatus } from '../../model/pin/status.ts'
+import { statusFromBits, trackerStatusBits } from '../../model/pin/status.ts'
 import {
   addressesOf,
   addressesToJson,

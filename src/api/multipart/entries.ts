@@ -1,9 +1,9 @@
 /** Converts the parts of a multipart upload to entries to add. */
-import type { AddEntry, EntryAttributes } from '../../adder/adder.ts'
-import { nsPerSecond } from '../../adder/attributes.ts'
-import { concat } from '../../encoding/bytes.ts'
-import { nameOfBytes, percentDecode } from '../../encoding/file-names.ts'
-import { DecodeError } from '../../errors.ts'
+import { concat } from '../../base/encoding/bytes.ts'
+import { nameOfBytes, percentDecode } from '../../base/encoding/file-names.ts'
+import { DecodeError } from '../../base/errors.ts'
+import type { AddEntry, EntryAttributes } from '../../content/adder/adder.ts'
+import { nsPerSecond } from '../../content/adder/attributes.ts'
 import type { Part } from './parser.ts'
 
 const maxTargetBytes = 4096

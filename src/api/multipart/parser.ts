@@ -6,10 +6,10 @@
  * `multipasta` 0.2.8 loses the end of a body whose closing `--` is split across chunks, and drops part names that are
  * plain UTF-8.
  */
-import { systemClock } from '../../component.ts'
-import { finderOf } from '../../encoding/byte-search.ts'
-import { nameOfBytes } from '../../encoding/file-names.ts'
-import { DecodeError } from '../../errors.ts'
+import { systemClock } from '../../base/component.ts'
+import { finderOf } from '../../base/encoding/byte-search.ts'
+import { nameOfBytes } from '../../base/encoding/file-names.ts'
+import { DecodeError } from '../../base/errors.ts'
 
 const maxHeaderBytes = 16_384
 const maxPreambleBytes = 65_536

@@ -1,8 +1,8 @@
 /** Writes an upload as `multipart/form-data`. Content may be a Blob, bytes, or a stream. */
-import type { EntryAttributes } from '../../adder/adder.ts'
-import { splitTime } from '../../adder/attributes.ts'
-import { concat } from '../../encoding/bytes.ts'
-import { bytesOfName, percentEncode } from '../../encoding/file-names.ts'
+import { concat } from '../../base/encoding/bytes.ts'
+import { bytesOfName, percentEncode } from '../../base/encoding/file-names.ts'
+import type { EntryAttributes } from '../../content/adder/adder.ts'
+import { splitTime } from '../../content/adder/attributes.ts'
 
 export type Content = Blob | Uint8Array | AsyncIterable<Uint8Array>
 

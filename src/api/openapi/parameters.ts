@@ -1,6 +1,6 @@
 /** OpenAPI parameters shared by several routes. `query.ts` parses them. */
-import { pinTypes } from '../../pin/pin.ts'
-import { trackerStatusBits } from '../../pin/status.ts'
+import { pinTypes } from '../../model/pin/pin.ts'
+import { trackerStatusBits } from '../../model/pin/status.ts'
 import type { Parameter } from './operation.ts'
 import { inQuery } from './operation.ts'
 import { choice, integer, text } from './schema.ts'

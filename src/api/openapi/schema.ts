@@ -1,5 +1,5 @@
 /** Helpers for writing JSON Schema 2020-12, the dialect of OpenAPI 3.1. */
-import type { JsonObject } from '../../encoding/go/json.ts'
+import type { JsonObject } from '../../base/encoding/go/json.ts'
 
 export type Schema = JsonObject
 

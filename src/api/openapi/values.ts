@@ -1,6 +1,6 @@
 /** JSON Schemas of the values that the Go implementation also has, and of directory entries. */
-import { pinTypes } from '../../pin/pin.ts'
-import { trackerStatusBits } from '../../pin/status.ts'
+import { pinTypes } from '../../model/pin/pin.ts'
+import { trackerStatusBits } from '../../model/pin/status.ts'
 import type { Schema } from './schema.ts'
 import { boolean, choice, int64, integer, listOf, mapOf, object, orNull, text } from './schema.ts'
 

@@ -3,7 +3,7 @@
  * derived from a hash of the CID. Pins created in the same second therefore have the same order on every peer and in
  * every response, which lets a client resume paging after any pin.
  */
-import { formatGoTime, parseGoTime } from '../../encoding/go/time.ts'
+import { formatGoTime, parseGoTime } from '../../base/encoding/go/time.ts'
 
 const fractionLength = 9
 const secondsLength = '0000-00-00T00:00:00'.length

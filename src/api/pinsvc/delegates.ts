@@ -1,8 +1,8 @@
 /** Delegates: the IPFS nodes that a client should connect to so that a new pin is fetched quickly. */
 import type { Cluster } from '../../cluster/cluster.ts'
 import { ipfsAddressesIn } from '../../cluster/ipfs/ipfs-sources.ts'
-import type { Pin } from '../../pin/pin.ts'
-import { isEverywhere } from '../../pin/pin.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import { isEverywhere } from '../../model/pin/pin.ts'
 
 /** Returns the IPFS addresses of the pin's allocated peers, taken from their ping metrics. */
 export function delegatesOf (cluster: Pick<Cluster, 'metrics'>, pin: Pin): readonly string[] {

@@ -1,7 +1,7 @@
 /** The peer's Pinning Service API, as used by `ipfs pin remote`. */
+import { encodeJson } from '../../base/encoding/go/json.ts'
+import { candidatesText } from '../../base/errors.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { encodeJson } from '../../encoding/go/json.ts'
-import { candidatesText } from '../../errors.ts'
 import { pinsvcAudience } from '../auth/auth.ts'
 import { clusterOf } from '../auth/token-gate.ts'
 import type { Problem } from '../http/problem.ts'

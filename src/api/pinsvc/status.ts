@@ -1,8 +1,8 @@
 /** Builds the PinStatus objects of the Pinning Service API. */
-import type { Json, JsonObject } from '../../encoding/go/json.ts'
-import { asList, asObject, asText } from '../../encoding/go/json.ts'
-import type { StatusFilter } from '../../pin/status.ts'
-import { parseStatusFilter } from '../../pin/status.ts'
+import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
+import { asList, asObject, asText } from '../../base/encoding/go/json.ts'
+import type { StatusFilter } from '../../model/pin/status.ts'
+import { parseStatusFilter } from '../../model/pin/status.ts'
 import { entriesOf } from '../json/ids.ts'
 import { metadataOf, metadataToJson } from '../json/status.ts'
 import { createdOf } from './created.ts'

@@ -2,12 +2,12 @@
  * Handles kubo's `add` command by adding the files to the cluster, and responds in kubo's format. Once an upload has
  * been fully received, adding continues even if the client disconnects.
  */
-import type { Added } from '../../adder/adder.ts'
+import type { Logger } from '../../base/component.ts'
+import { errorText } from '../../base/component.ts'
+import type { JsonObject } from '../../base/encoding/go/json.ts'
+import { encodeJson } from '../../base/encoding/go/json.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { Logger } from '../../component.ts'
-import { errorText } from '../../component.ts'
-import type { JsonObject } from '../../encoding/go/json.ts'
-import { encodeJson } from '../../encoding/go/json.ts'
+import type { Added } from '../../content/adder/adder.ts'
 import { ApiResponse } from '../http/response.ts'
 import { addUpload, uploadHeaders } from '../routes/add.ts'
 import type { ProxyHandler } from './context.ts'

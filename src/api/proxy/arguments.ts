@@ -1,7 +1,7 @@
 /** Reads the arguments of a kubo command from the query and the body. */
 import type { CID } from 'multiformats/cid'
-import { errorText } from '../../component.ts'
-import { concat } from '../../encoding/bytes.ts'
+import { errorText } from '../../base/component.ts'
+import { concat } from '../../base/encoding/bytes.ts'
 import { boundaryOf, parseMultipart } from '../multipart/parser.ts'
 import type { ProxyContext } from './context.ts'
 import { KuboApiError } from './responses.ts'

@@ -1,7 +1,7 @@
 /** The context passed to the handlers of intercepted kubo commands. */
 import type { CID } from 'multiformats/cid'
+import type { AbortOptions, Clock, Logger } from '../../base/component.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { AbortOptions, Clock, Logger } from '../../component.ts'
 import type { ApiRequest, ApiResponse } from '../http/response.ts'
 
 /**

@@ -1,6 +1,6 @@
 /** The context passed to kubo commands that the embedded IPFS store implements. */
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { IpfsConnector } from '../../ipfs/ipfs.ts'
+import type { IpfsConnector } from '../../model/blocks/connector.ts'
 import type { ApiRequest, ApiResponse } from '../http/response.ts'
 
 export interface EmbeddedContext {

@@ -1,7 +1,7 @@
 /** Implements `cat`, `ls` and `resolve` for the embedded store. */
-import { errorText } from '../../component.ts'
-import type { JsonObject } from '../../encoding/go/json.ts'
-import { encodeJson } from '../../encoding/go/json.ts'
+import { errorText } from '../../base/component.ts'
+import type { JsonObject } from '../../base/encoding/go/json.ts'
+import { encodeJson } from '../../base/encoding/go/json.ts'
 import type { HeaderList } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
 import type { EmbeddedCommand, EmbeddedContext } from './embedded-command.ts'

@@ -2,11 +2,11 @@
  * Serves kubo RPC commands from the embedded IPFS store. Only commands that give the same result as kubo are supported;
  * all other commands get a 501 response.
  */
-import { abortWith, startTimer, TimeoutError, withTimeout } from '../../async/signals.ts'
-import { longestTimer, systemClock } from '../../component.ts'
-import { parseDuration } from '../../encoding/go/duration.ts'
-import { responseTimeout } from '../../rpc/rpc.ts'
-import { version } from '../../version.ts'
+import { abortWith, startTimer, TimeoutError, withTimeout } from '../../base/async/signals.ts'
+import { longestTimer, systemClock } from '../../base/component.ts'
+import { parseDuration } from '../../base/encoding/go/duration.ts'
+import { version } from '../../base/version.ts'
+import { responseTimeout } from '../../network/rpc/rpc.ts'
 import type { ApiRequest } from '../http/response.ts'
 import { ApiResponse, jsonType } from '../http/response.ts'
 import { splitUrl } from '../service.ts'

@@ -2,9 +2,9 @@
  * Adds kubo's response headers to the responses that the proxy generates itself, so that all responses look the same to
  * clients.
  */
-import { withTimeout } from '../../async/signals.ts'
-import type { Clock, Logger } from '../../component.ts'
-import { errorText, timeSince } from '../../component.ts'
+import { withTimeout } from '../../base/async/signals.ts'
+import type { Clock, Logger } from '../../base/component.ts'
+import { errorText, timeSince } from '../../base/component.ts'
 import type { ApiRequest, ApiResponse, HeaderList } from '../http/response.ts'
 import type { Forward } from './context.ts'
 

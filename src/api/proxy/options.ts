@@ -2,8 +2,8 @@
  * Translates the options of kubo's `add` to cluster options. Unsupported options that would change the CID are
  * rejected.
  */
-import type { AddEntry } from '../../adder/adder.ts'
-import { errorText } from '../../component.ts'
+import { errorText } from '../../base/component.ts'
+import type { AddEntry } from '../../content/adder/adder.ts'
 import { addOptions } from '../routes/add.ts'
 import { KuboApiError } from './responses.ts'
 

@@ -1,8 +1,8 @@
 /** Implements `pin/ls` on the cluster's pinset. */
-import type { JsonObject } from '../../encoding/go/json.ts'
-import { encodeJson } from '../../encoding/go/json.ts'
-import type { Pin, PinMode } from '../../pin/pin.ts'
-import { allPinTypes } from '../../pin/pin.ts'
+import type { JsonObject } from '../../base/encoding/go/json.ts'
+import { encodeJson } from '../../base/encoding/go/json.ts'
+import type { Pin, PinMode } from '../../model/pin/pin.ts'
+import { allPinTypes } from '../../model/pin/pin.ts'
 import { ApiResponse } from '../http/response.ts'
 import { continued } from '../http/stream.ts'
 import { resolved, target } from './arguments.ts'

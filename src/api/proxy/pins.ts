@@ -1,6 +1,6 @@
 /** Implements `pin/add`, `pin/rm` and `pin/update` on the cluster's pinset. */
 import type { CID } from 'multiformats/cid'
-import type { Pin, PinOptions } from '../../pin/pin.ts'
+import type { Pin, PinOptions } from '../../model/pin/pin.ts'
 import type { ApiResponse } from '../http/response.ts'
 import { resolved, target, targets } from './arguments.ts'
 import type { ProxyContext, ProxyHandler } from './context.ts'

@@ -1,8 +1,8 @@
 /** The IPFS proxy: serves kubo's RPC API and intercepts some commands to run them on the cluster. */
+import type { Clock, ComponentLogger } from '../../base/component.ts'
+import { errorText, silentLogger, systemClock } from '../../base/component.ts'
+import { version } from '../../base/version.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { Clock, ComponentLogger } from '../../component.ts'
-import { errorText, silentLogger, systemClock } from '../../component.ts'
-import { version } from '../../version.ts'
 import type { HeaderList } from '../http/response.ts'
 import type { Api } from '../service.ts'
 import { splitUrl } from '../service.ts'

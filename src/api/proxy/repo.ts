@@ -1,6 +1,6 @@
 /** Implements `repo/stat` and `repo/gc` for the whole cluster. */
-import { encodeJson } from '../../encoding/go/json.ts'
-import type { RepoGcKey } from '../../ipfs/ipfs.ts'
+import { encodeJson } from '../../base/encoding/go/json.ts'
+import type { RepoGcKey } from '../../model/blocks/connector.ts'
 import { gcPartsOf } from '../gc-parts.ts'
 import type { ProxyHandler } from './context.ts'
 import { kuboJson, kuboLines } from './responses.ts'

@@ -1,7 +1,7 @@
 /** Builds responses in the format of kubo's RPC API. */
-import { errorText } from '../../component.ts'
-import type { Json } from '../../encoding/go/json.ts'
-import { encodeJson } from '../../encoding/go/json.ts'
+import { errorText } from '../../base/component.ts'
+import type { Json } from '../../base/encoding/go/json.ts'
+import { encodeJson } from '../../base/encoding/go/json.ts'
 import type { HeaderList } from '../http/response.ts'
 import { ApiResponse } from '../http/response.ts'
 import { UploadResponse } from '../http/upload-response.ts'

@@ -1,7 +1,7 @@
 /** Parses content arguments: a CID, or a path that IPFS has to resolve. */
 import type { CID } from 'multiformats/cid'
-import { errorText } from '../../component.ts'
-import { contentPathOf, decodeCid, readContentName } from '../../encoding/content-name.ts'
+import { errorText } from '../../base/component.ts'
+import { contentPathOf, decodeCid, readContentName } from '../../base/encoding/content-name.ts'
 import { KuboApiError } from './responses.ts'
 
 export type Target = { readonly cid: CID } | { readonly path: string }

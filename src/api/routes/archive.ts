@@ -1,8 +1,8 @@
 /** `GET /archive/<cid>` downloads a directory as a ZIP archive. The route is not bundled for browser tabs. */
-import { withTimeout } from '../../async/signals.ts'
+import { withTimeout } from '../../base/async/signals.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { bytesOfName } from '../../base/encoding/file-names.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { AbortOptions } from '../../component.ts'
-import { bytesOfName } from '../../encoding/file-names.ts'
 import { downloadsApi } from '../definitions/downloads.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { disposition } from '../http/disposition.ts'

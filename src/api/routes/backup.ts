@@ -1,6 +1,6 @@
 /** The routes that `backup` and `restore` use. They are not bundled for browser tabs. */
-import { within } from '../../async/signals.ts'
-import { DecodeError, InvalidValueError } from '../../errors.ts'
+import { within } from '../../base/async/signals.ts'
+import { DecodeError, InvalidValueError } from '../../base/errors.ts'
 import { backupApi } from '../definitions/backup.ts'
 import { ApiError, badRequest } from '../errors.ts'
 import { rawType } from '../http/media-types.ts'

@@ -1,12 +1,12 @@
 /** Serves `GET /ipfs/…` as a raw block or a CAR file, following the trustless gateway specification. */
 import type { CID } from 'multiformats/cid'
-import type { AbortOptions } from '../../component.ts'
-import { linksOf } from '../../ipfs/block.ts'
-import { carStream } from '../../ipfs/dag/car-writer.ts'
-import { depthFirst, type Traversal } from '../../ipfs/dag/depth-first.ts'
-import type { BlockGet } from '../../ipfs/dag/resolve.ts'
-import { resolvePath } from '../../ipfs/dag/resolve.ts'
-import type { Block } from '../../ipfs/ipfs.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { carStream } from '../../content/ipfs/dag/car-writer.ts'
+import { depthFirst, type Traversal } from '../../content/ipfs/dag/depth-first.ts'
+import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
+import { resolvePath } from '../../content/ipfs/dag/resolve.ts'
+import { linksOf } from '../../model/blocks/block.ts'
+import type { Block } from '../../model/blocks/connector.ts'
 import { ApiError, badRequest } from '../errors.ts'
 
 interface CarFormat {

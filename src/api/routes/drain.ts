@@ -1,5 +1,5 @@
 /** Routes that drain a peer. They are not bundled for browser tabs. */
-import type { Drains } from '../../cluster/durability/drains.ts'
+import type { Drains } from '../../features/repair/drains/drains.ts'
 import { peersApi } from '../definitions/peers.ts'
 import { handle } from './handle.ts'
 import type { RestRoute } from './route.ts'

@@ -1,8 +1,8 @@
 /** Connects a route's definition to its handler. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { asObject, parseJson } from '../../encoding/go/json.ts'
-import type { AnyCodec, Infer } from '../../encoding/json-codec.ts'
+import { asObject, parseJson } from '../../base/encoding/go/json.ts'
+import type { AnyCodec, Infer } from '../../base/encoding/json-codec.ts'
 import type { BodyOf, Definition, ParameterName, QueryOf } from '../definitions/definition.ts'
 import type { OperationName } from '../definitions/operations.ts'
 import { badRequest, orBadRequest } from '../errors.ts'

@@ -1,5 +1,5 @@
 /** Routes for health, metrics and garbage collection. */
-import { mapped } from '../../async/mapped.ts'
+import { mapped } from '../../base/async/mapped.ts'
 import { healthApi } from '../definitions/health.ts'
 import { ApiError } from '../errors.ts'
 import { gcPartsOf } from '../gc-parts.ts'

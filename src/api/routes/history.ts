@@ -1,6 +1,6 @@
 /** Routes for the history of a peer. */
-import type { Recorder } from '../../history/recorder.ts'
-import type { ActiveAlert } from '../../history/types.ts'
+import type { Recorder } from '../../features/alerts/recorder.ts'
+import type { ActiveAlert } from '../../features/alerts/types.ts'
 import { historyApi } from '../definitions/history.ts'
 import { handle } from './handle.ts'
 import type { RestRoute } from './route.ts'

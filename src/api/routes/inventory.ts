@@ -1,6 +1,6 @@
 /** Routes for the inventory. Servers and browser tabs both have them. */
-import type { AbortOptions } from '../../component.ts'
-import type { Inventory, InventoryFile } from '../../replication/inventory/report.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import type { Inventory, InventoryFile } from '../../features/repair/inventory/report.ts'
 import { replicationApi } from '../definitions/replication.ts'
 import { handle } from './handle.ts'
 import type { RestRoute } from './route.ts'

@@ -1,5 +1,5 @@
 /** `GET /invite`: creates a join link and decides whether it may include the cluster secret. */
-import { defaultRole, encodeJoinFragment, noTabsInRaft } from '../../join/join-link.ts'
+import { defaultRole, encodeJoinFragment, noTabsInRaft } from '../../network/join/join-link.ts'
 import { peersApi } from '../definitions/peers.ts'
 import { ApiError } from '../errors.ts'
 import { handle } from './handle.ts'

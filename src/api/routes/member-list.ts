@@ -1,5 +1,5 @@
 /** The routes of the member list. They are not bundled for browser tabs. */
-import type { ListManager } from '../../membership/list-manager.ts'
+import type { ListManager } from '../../features/access/list-manager.ts'
 import { memberListApi, type RoleDecisions } from '../definitions/member-list.ts'
 import { peerParameter } from '../query.ts'
 import { handle } from './handle.ts'

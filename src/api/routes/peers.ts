@@ -1,5 +1,5 @@
 /** Routes for peer identity and the peerset. */
-import { asObject, parseJson } from '../../encoding/go/json.ts'
+import { asObject, parseJson } from '../../base/encoding/go/json.ts'
 import { peersApi } from '../definitions/peers.ts'
 import { ApiError, orBadRequest } from '../errors.ts'
 import { bodyText } from '../http/body.ts'

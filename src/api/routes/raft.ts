@@ -1,5 +1,5 @@
 /** Routes that require Raft consensus. They are not bundled for browser tabs. */
-import type { Consensus } from '../../consensus/consensus.ts'
+import type { Consensus } from '../../pinset/consensus/consensus.ts'
 import { raftApi } from '../definitions/raft.ts'
 import { ApiError } from '../errors.ts'
 import { noContent } from '../http/response.ts'

@@ -1,6 +1,6 @@
 /** Routes for the replication report. They are not bundled for browser tabs. */
-import type { Replication } from '../../cluster/durability/replication.ts'
-import { pinToJson } from '../../pin/pin-json.ts'
+import type { Replication } from '../../features/repair/replication.ts'
+import { pinToJson } from '../../model/pin/pin-json.ts'
 import { replicationApi } from '../definitions/replication.ts'
 import { ApiError } from '../errors.ts'
 import { handle } from './handle.ts'

@@ -1,8 +1,8 @@
 /** Routes for the rewards feature. They are not bundled for browser tabs. */
-import type { AbortOptions } from '../../component.ts'
-import { summaryOf } from '../../rewards/owners/summary.ts'
-import type { Rewards } from '../../rewards/rewards.ts'
-import type { Period } from '../../rewards/statements/views.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { summaryOf } from '../../features/rewards/owners/summary.ts'
+import type { Rewards } from '../../features/rewards/rewards.ts'
+import type { Period } from '../../features/rewards/statements/views.ts'
 import { rewardsApi } from '../definitions/rewards.ts'
 import { statementsApi } from '../definitions/statements.ts'
 import { ApiError, badRequest } from '../errors.ts'

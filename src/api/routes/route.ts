@@ -1,9 +1,9 @@
 /** Types for routes and their handlers. */
+import type { Clock } from '../../base/component.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { Clock } from '../../component.ts'
 
-import type { JsonObject } from '../../encoding/go/json.ts'
-import type { JoinLink } from '../../join/join-link.ts'
+import type { JsonObject } from '../../base/encoding/go/json.ts'
+import type { JoinLink } from '../../network/join/join-link.ts'
 import type { Rights } from '../auth/rights.ts'
 import type { Right, Scope } from '../auth/scopes.ts'
 import type { TokenGate } from '../auth/token-gate.ts'

@@ -1,12 +1,12 @@
-import { systemClock } from '../../component.ts'
-import type { Consensus } from '../../consensus/consensus.ts'
+import { systemClock } from '../../base/component.ts'
+import type { ServedBlocks } from '../../network/exchange/served-blocks.ts'
+import type { Libp2pTransport } from '../../network/transport/libp2p/libp2p.ts'
+import type { Consensus } from '../../pinset/consensus/consensus.ts'
 import {
   type CrdtConsensusComponents,
   type CrdtConsensusOptions,
   createCrdtConsensus
-} from '../../consensus/crdt/crdt-consensus.ts'
-import type { ServedBlocks } from '../../exchange/served-blocks.ts'
-import type { Libp2pTransport } from '../../transport/libp2p/libp2p.ts'
+} from '../../pinset/consensus/crdt/crdt-consensus.ts'
 
 export interface Libp2pCrdtComponents extends
   Pick<

@@ -1,5 +1,5 @@
 /** Converts notifications from a peer's components into public cluster events. */
-import type { Startable } from '../../component.ts'
+import type { Startable } from '../../base/component.ts'
 import type { PeerContext } from '../components.ts'
 import type { ClusterEmitter } from '../events.ts'
 import { PinTotals } from '../status/pin-totals.ts'

@@ -2,9 +2,9 @@
  * Filters the monitor's metrics and alerts to those of cluster members. This applies only to a consensus that keeps a
  * member list, such as Raft.
  */
-import { replacing } from '../../collections/override-methods.ts'
-import type { Peerset } from '../../consensus/consensus.ts'
-import type { Monitor } from '../../monitor/monitor.ts'
+import { replacing } from '../../base/collections/override-methods.ts'
+import type { Monitor } from '../../network/monitor/monitor.ts'
+import type { Peerset } from '../../pinset/consensus/consensus.ts'
 
 export const peersetMonitor = (monitor: Monitor, { has }: Pick<Peerset, 'has'>): Monitor =>
   has === undefined ? monitor : replacing(monitor, {

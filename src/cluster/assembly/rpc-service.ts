@@ -1,8 +1,8 @@
 /** Serves RPC while the peer runs. */
-import { type ComponentLogger, errorText, type Startable } from '../../component.ts'
-import type { Tracer } from '../../observations/tracer.ts'
-import type { RpcHandlers } from '../../rpc/rpc.ts'
-import { serveRpc } from '../../rpc/server.ts'
+import { type ComponentLogger, errorText, type Startable } from '../../base/component.ts'
+import type { Tracer } from '../../base/observations/tracer.ts'
+import type { RpcHandlers } from '../../network/rpc/rpc.ts'
+import { serveRpc } from '../../network/rpc/server.ts'
 import type { PeerContext } from '../components.ts'
 
 export interface RpcServiceComponents {

@@ -1,5 +1,5 @@
-import type { AbortOptions, Startable } from '../../component.ts'
-import { stopAll } from '../../component.ts'
+import type { AbortOptions, Startable } from '../../base/component.ts'
+import { stopAll } from '../../base/component.ts'
 
 /** Wraps a cleanup function as a Startable whose `start` does nothing. */
 export const onStop = (stop: () => Promise<void> | void): Startable => ({

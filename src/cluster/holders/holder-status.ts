@@ -1,7 +1,7 @@
 /** The requests for the statuses of many pins, and their results. Peer IDs and CIDs are strings. */
-import type { AbortOptions } from '../../component.ts'
-import type { PinJson } from '../../pin/pin-json.ts'
-import type { TrackerStatus } from '../../pin/status.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import type { PinJson } from '../../model/pin/pin-json.ts'
+import type { TrackerStatus } from '../../model/pin/status.ts'
 
 /** A holder's status for one pin. The allocations and timestamp are those in the holder's own pinset. */
 export interface HolderStatus extends Pick<PinJson, 'cid' | 'allocations' | 'timestamp'> {

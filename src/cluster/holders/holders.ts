@@ -1,18 +1,18 @@
 /** Asks other peers whether they hold a pin, and collects the evidence that is needed before a copy is given up. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { within } from '../../async/signals.ts'
-import { LruMap } from '../../collections/bounded-map.ts'
-import { shuffled } from '../../collections/shuffle.ts'
-import type { AbortOptions, Clock } from '../../component.ts'
-import { errorText, monotonicTime } from '../../component.ts'
-import type { Pin } from '../../pin/pin.ts'
-import { isEverywhere } from '../../pin/pin.ts'
-import { confirmationLifetime } from '../../replication/timing.ts'
-import type { CopyReply, CopyRequest } from '../../rpc/methods.ts'
-import { responseTimeout } from '../../rpc/rpc.ts'
+import { within } from '../../base/async/signals.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
+import { shuffled } from '../../base/collections/shuffle.ts'
+import type { AbortOptions, Clock } from '../../base/component.ts'
+import { errorText, monotonicTime } from '../../base/component.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import { isEverywhere } from '../../model/pin/pin.ts'
+import type { CopyReply, CopyRequest } from '../../network/rpc/methods.ts'
+import { responseTimeout } from '../../network/rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
+import { confirmationLifetime } from './timing.ts'
 
 type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'random' | 'log'>
 

@@ -1,8 +1,8 @@
 /** Replaces corrupt blocks in batches, because each replacement makes kubo scan its whole repository. */
 import type { CID } from 'multiformats/cid'
-import { errorText } from '../../component.ts'
-import type { Block } from '../../ipfs/ipfs.ts'
-import type { PeerConnector } from '../../ipfs/peer-connector.ts'
+import { errorText } from '../../base/component.ts'
+import type { PeerConnector } from '../../content/ipfs/peer-connector.ts'
+import type { Block } from '../../model/blocks/connector.ts'
 
 /** Maximum size, in bytes, of the replacement blocks held in memory before they are written. */
 const maxBatch = 256 * 1024 * 1024

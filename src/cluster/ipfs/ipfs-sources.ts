@@ -1,10 +1,10 @@
 /** Reads the addresses of other peers' IPFS nodes from their pings, so that content can be fetched from those nodes. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { Metric } from '../../monitor/metric.ts'
-import type { Monitor } from '../../monitor/monitor.ts'
-import { decodePingValue } from '../../monitor/ping-value.ts'
-import { peerOf, withPeer } from '../../transport/addresses.ts'
+import type { Metric } from '../../network/monitor/metric.ts'
+import type { Monitor } from '../../network/monitor/monitor.ts'
+import { decodePingValue } from '../../network/monitor/ping-value.ts'
+import { peerOf, withPeer } from '../../network/transport/addresses.ts'
 
 /** Caches decoded addresses. Fetches and Pinning Service API responses need them often, and parsing is slow. */
 const known = new WeakMap<Metric, readonly Multiaddr[]>()

@@ -4,16 +4,16 @@
  * Go peer, and is then kept open. Pinswarm peers need no such help, because they request content themselves.
  */
 import type { PeerId } from '@libp2p/interface'
-import { within } from '../../async/signals.ts'
-import type { AbortOptions } from '../../component.ts'
-import { errorText, every, timeSince } from '../../component.ts'
-import type { IpfsId } from '../../ipfs/ipfs.ts'
-import type { Metric } from '../../monitor/metric.ts'
-import { decodePingValue } from '../../monitor/ping-value.ts'
-import type { Pin } from '../../pin/pin.ts'
-import { isAllocatedTo, isEverywhere, keptPinTypes } from '../../pin/pin.ts'
-import { withPeer } from '../../transport/addresses.ts'
-import { isOwnVersion } from '../../version.ts'
+import { within } from '../../base/async/signals.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { errorText, every, timeSince } from '../../base/component.ts'
+import { isOwnVersion } from '../../base/version.ts'
+import type { IpfsId } from '../../model/blocks/connector.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import { isAllocatedTo, isEverywhere, keptPinTypes } from '../../model/pin/pin.ts'
+import type { Metric } from '../../network/monitor/metric.ts'
+import { decodePingValue } from '../../network/monitor/ping-value.ts'
+import { withPeer } from '../../network/transport/addresses.ts'
 import type { PeerContext } from '../components.ts'
 
 /** Interval in ms between checks for new peers and for kubo nodes to reconnect to. */

@@ -2,12 +2,12 @@
  * Runs IPFS garbage collection on each peer in turn. Reports are streamed in parts, because they can list millions of
  * blocks.
  */
-import { Channel } from '../../async/bounded-queue.ts'
-import { anySignal } from '../../async/signals.ts'
-import { errorText } from '../../component.ts'
-import type { RepoGcKey } from '../../ipfs/ipfs.ts'
-import { packKeys, unpackKeys, wholeReports } from '../../rpc/gc-report.ts'
-import type { RepoGc } from '../../rpc/methods.ts'
+import { Channel } from '../../base/async/bounded-queue.ts'
+import { anySignal } from '../../base/async/signals.ts'
+import { errorText } from '../../base/component.ts'
+import type { RepoGcKey } from '../../model/blocks/connector.ts'
+import { packKeys, unpackKeys, wholeReports } from '../../network/rpc/gc-report.ts'
+import type { RepoGc } from '../../network/rpc/methods.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 import type { RepoGcOptions } from '../types.ts'

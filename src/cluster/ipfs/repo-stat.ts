@@ -1,10 +1,10 @@
 /** The IPFS storage of the cluster's peers. */
 import type { PeerId } from '@libp2p/interface'
-import { within } from '../../async/signals.ts'
-import type { AbortOptions } from '../../component.ts'
-import { errorText } from '../../component.ts'
-import type { RepoStat } from '../../ipfs/ipfs.ts'
-import { responseTimeout } from '../../rpc/rpc.ts'
+import { within } from '../../base/async/signals.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { errorText } from '../../base/component.ts'
+import type { RepoStat } from '../../model/blocks/connector.ts'
+import { responseTimeout } from '../../network/rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 

@@ -1,6 +1,6 @@
 import type { CID } from 'multiformats/cid'
-import type { AbortOptions } from '../../component.ts'
-import type { Pin } from '../../pin/pin.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import type { Pin } from '../../model/pin/pin.ts'
 import type { PeerContext } from '../components.ts'
 
 type Components = Pick<PeerContext, 'connector' | 'consensus' | 'tracker'>

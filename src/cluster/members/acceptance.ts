@@ -3,10 +3,10 @@
  * until someone trusts it: then even its old removals apply.
  */
 import { CID } from 'multiformats/cid'
-import { within } from '../../async/signals.ts'
-import { type AbortOptions, monotonicTime } from '../../component.ts'
-import { PinRefusedError } from '../../errors.ts'
-import type { Store } from '../../store/store.ts'
+import { within } from '../../base/async/signals.ts'
+import { type AbortOptions, monotonicTime } from '../../base/component.ts'
+import { PinRefusedError } from '../../base/errors.ts'
+import type { Store } from '../../base/store/store.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 

@@ -2,7 +2,7 @@
  * Detects clock skew. A peer whose clock is ahead would remove unexpired pins, and consider all other peers offline.
  */
 import type { PeerId } from '@libp2p/interface'
-import type { PeerClock } from '../../monitor/peer-clocks.ts'
+import type { PeerClock } from '../../network/monitor/peer-clocks.ts'
 import type { PeerContext } from '../components.ts'
 
 type Components = Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'log'>

@@ -3,10 +3,10 @@
  * they cannot connect and pubsub messages reach only one of them. Each machine therefore asks other peers whether they
  * see its identity twice.
  */
-import { shuffled } from '../../collections/shuffle.ts'
-import type { AbortOptions } from '../../component.ts'
-import { errorText } from '../../component.ts'
-import { timedCall } from '../../rpc/timed-call.ts'
+import { shuffled } from '../../base/collections/shuffle.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { errorText } from '../../base/component.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
 import { MemberVersions } from './versions.ts'
 

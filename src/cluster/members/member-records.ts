@@ -1,5 +1,5 @@
 /** Encodes the record that is stored for each known server, so that the list of members survives a restart. */
-import { maxTime } from '../../encoding/go/time.ts'
+import { maxTime } from '../../base/encoding/go/time.ts'
 
 export interface MemberRecord {
   readonly name: string

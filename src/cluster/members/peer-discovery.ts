@@ -6,13 +6,13 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { backoffTime } from '../../async/backoff.ts'
-import { withTimeout } from '../../async/signals.ts'
-import { shuffled } from '../../collections/shuffle.ts'
-import type { AbortOptions } from '../../component.ts'
-import { errorText, timeSince } from '../../component.ts'
-import { timedCall } from '../../rpc/timed-call.ts'
-import type { AddressBook } from '../../transport/transport.ts'
+import { backoffTime } from '../../base/async/backoff.ts'
+import { withTimeout } from '../../base/async/signals.ts'
+import { shuffled } from '../../base/collections/shuffle.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { errorText, timeSince } from '../../base/component.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
+import type { AddressBook } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
 
 /** Interval in ms between checks for peers that are not connected. */

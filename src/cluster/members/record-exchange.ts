@@ -3,10 +3,10 @@
  * a record: after the records have changed, or after it has restarted. An idle cluster therefore sends nothing.
  */
 import type { PeerId } from '@libp2p/interface'
-import { backoffTime } from '../../async/backoff.ts'
-import { forEachConcurrently } from '../../async/concurrently.ts'
-import { LruMap } from '../../collections/bounded-map.ts'
-import { type AbortOptions, errorText, timeSince } from '../../component.ts'
+import { backoffTime } from '../../base/async/backoff.ts'
+import { forEachConcurrently } from '../../base/async/concurrently.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
+import { type AbortOptions, errorText, timeSince } from '../../base/component.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 

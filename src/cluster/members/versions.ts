@@ -3,10 +3,10 @@
  * sorted status lists and accept several pins in one call.
  */
 import type { PeerId } from '@libp2p/interface'
-import { LruMap } from '../../collections/bounded-map.ts'
-import type { AbortOptions } from '../../component.ts'
-import { timedCall } from '../../rpc/timed-call.ts'
-import { isOwnVersion } from '../../version.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { isOwnVersion } from '../../base/version.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
 
 /** Maximum number of cached peer versions. */

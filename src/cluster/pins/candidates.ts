@@ -1,8 +1,8 @@
 /** Explains why each peer can or cannot hold a pin. The explanation is attached to InsufficientAllocationsError. */
 import type { PeerId } from '@libp2p/interface'
-import type { AllocationRequest, Allocator } from '../../allocator/allocator.ts'
-import type { Candidates } from '../../errors.ts'
-import type { Monitor } from '../../monitor/monitor.ts'
+import type { Candidates } from '../../base/errors.ts'
+import type { Monitor } from '../../network/monitor/monitor.ts'
+import type { AllocationRequest, Allocator } from '../allocator/allocator.ts'
 import type { PeerContext } from '../components.ts'
 
 interface Components {

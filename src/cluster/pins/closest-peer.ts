@@ -3,7 +3,7 @@
  * leader, or the trusted peer that is closest to the CID.
  */
 import type { CID } from 'multiformats/cid'
-import { closestAmong } from '../../pin/distance.ts'
+import { closestAmong } from '../../model/pin/distance.ts'
 import type { PeerContext } from '../components.ts'
 import { wrongClocks } from '../members/clock-skew.ts'
 

@@ -1,9 +1,9 @@
 /** Checks that added content reached as many peers as its pin requires. */
 import type { PeerId } from '@libp2p/interface'
-import type { Delivery } from '../../adder/adder.ts'
-import { FewerCopiesError } from '../../errors.ts'
-import type { Pin } from '../../pin/pin.ts'
-import { isEverywhere } from '../../pin/pin.ts'
+import { FewerCopiesError } from '../../base/errors.ts'
+import type { Delivery } from '../../content/adder/adder.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import { isEverywhere } from '../../model/pin/pin.ts'
 
 /** No peer is available to receive the blocks. */
 export class NoDestinationsError extends Error {

@@ -1,20 +1,26 @@
 /** Validates, allocates and commits pins and unpins. */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
-import type { AddedPinOptions } from '../../adder/adder.ts'
-import type { AbortOptions, Logger } from '../../component.ts'
-import { errorText } from '../../component.ts'
-import type { ChangeOptions } from '../../consensus/consensus.ts'
-import { candidatesIn, candidatesText, FollowerModeError, InvalidValueError, PinNotFoundError } from '../../errors.ts'
-import type { ResolveOptions } from '../../ipfs/ipfs.ts'
-import { recordKey } from '../../names/syntax.ts'
-import { guardVersion, versionRefusal } from '../../names/version-guard.ts'
-import { limitedLog } from '../../observations/rate-limited-log.ts'
-import { withoutExternalEntry } from '../../pin/external.ts'
-import { fit, type FitOf } from '../../pin/fit.ts'
-import type { Pin, PinOptions } from '../../pin/pin.ts'
-import { isEverywhere, pinWith } from '../../pin/pin.ts'
-import { unshared } from '../../pin/sharing.ts'
+import type { AbortOptions, Logger } from '../../base/component.ts'
+import { errorText } from '../../base/component.ts'
+import {
+  candidatesIn,
+  candidatesText,
+  FollowerModeError,
+  InvalidValueError,
+  PinNotFoundError
+} from '../../base/errors.ts'
+import { limitedLog } from '../../base/observations/rate-limited-log.ts'
+import type { AddedPinOptions } from '../../content/adder/adder.ts'
+import { recordKey } from '../../content/versions/syntax.ts'
+import { guardVersion, versionRefusal } from '../../content/versions/version-guard.ts'
+import type { ResolveOptions } from '../../model/blocks/connector.ts'
+import { withoutExternalEntry } from '../../model/pin/external.ts'
+import { fit, type FitOf } from '../../model/pin/fit.ts'
+import type { Pin, PinOptions } from '../../model/pin/pin.ts'
+import { isEverywhere, pinWith } from '../../model/pin/pin.ts'
+import { unshared } from '../../model/pin/sharing.ts'
+import type { ChangeOptions } from '../../pinset/consensus/consensus.ts'
 import type { PeerContext } from '../components.ts'
 import { type AllocationComponents, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'

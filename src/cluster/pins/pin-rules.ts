@@ -1,7 +1,7 @@
 /** Validation rules for pins. The error messages match the Go implementation. */
-import { PinRefusedError } from '../../errors.ts'
-import type { Pin } from '../../pin/pin.ts'
-import { isEverywhere } from '../../pin/pin.ts'
+import { PinRefusedError } from '../../base/errors.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import { isEverywhere } from '../../model/pin/pin.ts'
 
 /** The cluster's default replication factors, for pins that set none. */
 export interface ReplicationDefaults {

@@ -1,12 +1,12 @@
 /** Reads the parts of sharded content. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
-import { within } from '../../async/signals.ts'
-import { type AbortOptions, errorText } from '../../component.ts'
-import { PinRefusedError } from '../../errors.ts'
-import type { IpfsConnector } from '../../ipfs/ipfs.ts'
-import type { Pin } from '../../pin/pin.ts'
-import { responseTimeout } from '../../rpc/rpc.ts'
+import { within } from '../../base/async/signals.ts'
+import { type AbortOptions, errorText } from '../../base/component.ts'
+import { PinRefusedError } from '../../base/errors.ts'
+import type { IpfsConnector } from '../../model/blocks/connector.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import { responseTimeout } from '../../network/rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 
 /** Returns the shards that a cluster DAG links to. Fetches its block if necessary. */

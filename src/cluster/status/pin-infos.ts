@@ -1,12 +1,12 @@
 /** Combines the per-peer statuses of a pin. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { errorText } from '../../component.ts'
-import { errorCodeOf } from '../../error-codes.ts'
-import type { PingValue } from '../../monitor/metric.ts'
-import type { GlobalPinInfo, PinInfo, PinInfoShort, PinSummary } from '../../pin/pin-info.ts'
-import type { Pin } from '../../pin/pin.ts'
-import type { TrackerStatus } from '../../pin/status.ts'
+import { errorText } from '../../base/component.ts'
+import { errorCodeOf } from '../../base/error-codes.ts'
+import type { GlobalPinInfo, PinInfo, PinInfoShort, PinSummary } from '../../model/pin/pin-info.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import type { TrackerStatus } from '../../model/pin/status.ts'
+import type { PingValue } from '../../network/monitor/metric.ts'
 
 /**
  * Collects the statuses that the peers report for one CID. The pin's details are taken from the last status that is not

@@ -1,10 +1,10 @@
 /** Adds the DAG's total size to pin progress events, if the root block declares that size. */
 import type { CID } from 'multiformats/cid'
-import { LruMap } from '../../collections/bounded-map.ts'
-import type { AbortOptions } from '../../component.ts'
-import { dagSize } from '../../ipfs/dag/dag-size.ts'
-import type { IpfsConnector } from '../../ipfs/ipfs.ts'
-import type { PinProgress } from '../../tracker/tracker.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { dagSize } from '../../content/ipfs/dag/dag-size.ts'
+import type { IpfsConnector } from '../../model/blocks/connector.ts'
+import type { PinProgress } from '../tracker/tracker.ts'
 
 /** Maximum number of cached totals. */
 const maxKnown = 1000

@@ -1,6 +1,6 @@
 /** Throttles sync progress events to a few per second. */
-import { TaskGroup } from '../../async/task-group.ts'
-import type { Clock } from '../../component.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
+import type { Clock } from '../../base/component.ts'
 
 /** Minimum time between two events, in ms. */
 const interval = 250

@@ -3,13 +3,13 @@
  * every peer send the status of all its pins.
  */
 import { CID } from 'multiformats/cid'
-import type { AbortOptions } from '../../component.ts'
-import type { GlobalPinInfo } from '../../pin/pin-info.ts'
-import type { PinRange, PinSelection } from '../../pin/selection.ts'
-import { globalText, shortText, summaryText } from '../../pin/status-text.ts'
-import type { StatusFilter } from '../../pin/status.ts'
-import { isOfOperations, matchesFilter } from '../../pin/status.ts'
-import type { PinsetReader } from '../../pinset/pinset.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import type { GlobalPinInfo } from '../../model/pin/pin-info.ts'
+import type { PinRange, PinSelection } from '../../model/pin/selection.ts'
+import { globalText, shortText, summaryText } from '../../model/pin/status-text.ts'
+import type { StatusFilter } from '../../model/pin/status.ts'
+import { isOfOperations, matchesFilter } from '../../model/pin/status.ts'
+import type { PinsetReader } from '../../pinset/reader/pinset.ts'
 
 export interface SelectedComponents {
   readonly pinset: Pick<PinsetReader, 'count' | 'listed'>

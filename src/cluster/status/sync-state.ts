@@ -1,5 +1,5 @@
 /** Returns how far this peer has got with syncing the pinset and with pinning the content allocated to it. */
-import { progressOfPeer } from '../../records/progress.ts'
+import { progressOfPeer } from '../../model/log-progress.ts'
 import type { PeerContext } from '../components.ts'
 import type { SyncState } from '../types.ts'
 

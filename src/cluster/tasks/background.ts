@@ -1,8 +1,8 @@
 /** Starts, cancels and awaits all background tasks of a peer. */
-import { TaskGroup } from '../../async/task-group.ts'
-import type { AbortOptions, Startable } from '../../component.ts'
-import type { Informer } from '../../informer/informer.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
+import type { AbortOptions, Startable } from '../../base/component.ts'
 import type { Bootstrapping, PeerContext } from '../components.ts'
+import type { Informer } from '../informer/informer.ts'
 import type { KuboFeeder } from '../ipfs/kubo-feeder.ts'
 import type { Acceptance } from '../members/acceptance.ts'
 import { duplicateCheckInterval, DuplicateIdentityDetector } from '../members/duplicate-identity.ts'

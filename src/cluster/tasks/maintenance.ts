@@ -1,8 +1,8 @@
 /** Periodic maintenance: recovers failed pins and removes expired pins. These two tasks never run concurrently. */
-import { within } from '../../async/signals.ts'
-import type { AbortOptions } from '../../component.ts'
-import { errorText } from '../../component.ts'
-import { conflictOf } from '../../replication/conflicts.ts'
+import { within } from '../../base/async/signals.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { errorText } from '../../base/component.ts'
+import { conflictOf } from '../../pinset/consensus/conflicts.ts'
 import type { PeerContext } from '../components.ts'
 import type { Acceptance } from '../members/acceptance.ts'
 import { ClockSkewReporter } from '../members/clock-skew.ts'

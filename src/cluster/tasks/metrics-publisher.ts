@@ -1,14 +1,14 @@
 /** Publishes this peer's ping and informer metrics. */
 import type { PeerId } from '@libp2p/interface'
-import { pauseFor, within, withTimeout } from '../../async/signals.ts'
-import type { AbortOptions } from '../../component.ts'
-import { errorText } from '../../component.ts'
-import type { Informer } from '../../informer/informer.ts'
-import type { LogPosition, Metric, PingValue } from '../../monitor/metric.ts'
-import { encodePingValue } from '../../monitor/ping-value.ts'
-import type { Lag } from '../../records/progress.ts'
-import { isReachable } from '../../transport/addresses.ts'
+import { pauseFor, within, withTimeout } from '../../base/async/signals.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { errorText } from '../../base/component.ts'
+import type { Lag } from '../../model/log-progress.ts'
+import type { LogPosition, Metric, PingValue } from '../../network/monitor/metric.ts'
+import { encodePingValue } from '../../network/monitor/ping-value.ts'
+import { isReachable } from '../../network/transport/addresses.ts'
 import type { PeerContext } from '../components.ts'
+import type { Informer } from '../informer/informer.ts'
 
 /**
  * Fallback TTL in ms for an informer that has no metric TTL. It determines how often the informer's metrics are

@@ -1,5 +1,5 @@
 /** Waits for the local IPFS node to respond, which a peer needs before it is ready. */
-import { errorText } from '../../component.ts'
+import { errorText } from '../../base/component.ts'
 import type { PeerContext } from '../components.ts'
 import type { MetricsPublisher } from './metrics-publisher.ts'
 

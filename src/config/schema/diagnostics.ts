@@ -2,8 +2,8 @@
  * Collects configuration errors and warnings. Reading continues after an invalid value, so that startup and `config
  * check` report all problems at once.
  */
-import { errorText } from '../../component.ts'
-import { InvalidConfigError } from '../../errors.ts'
+import { errorText } from '../../base/component.ts'
+import { InvalidConfigError } from '../../base/errors.ts'
 import type { Json } from '../json.ts'
 
 export interface Finding {

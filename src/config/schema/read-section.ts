@@ -1,6 +1,6 @@
 /** Decodes the JSON of a configuration section. */
-import { errorText } from '../../component.ts'
-import { isObject } from '../../encoding/object-fields.ts'
+import { errorText } from '../../base/component.ts'
+import { isObject } from '../../base/encoding/object-fields.ts'
 import type { Json } from '../json.ts'
 import { Findings } from './diagnostics.ts'
 import type { Field, Fields, Schema, Values } from './schema.ts'

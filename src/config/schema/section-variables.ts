@@ -1,6 +1,6 @@
 /** Overrides the keys of a section with environment variables. */
-import { errorText } from '../../component.ts'
-import { isObject, spellingOf } from '../../encoding/object-fields.ts'
+import { errorText } from '../../base/component.ts'
+import { isObject, spellingOf } from '../../base/encoding/object-fields.ts'
 import type { Json } from '../json.ts'
 import type { Findings } from './diagnostics.ts'
 import type { Field, Fields, Schema } from './schema.ts'

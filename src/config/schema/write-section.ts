@@ -1,5 +1,5 @@
 /** Encodes a configuration section as JSON. */
-import { isObject } from '../../encoding/object-fields.ts'
+import { isObject } from '../../base/encoding/object-fields.ts'
 import type { Json, JsonObject } from '../json.ts'
 import type { Fields, Schema, Values } from './schema.ts'
 import { isExtension, isSchema, keyOf, match } from './schema.ts'

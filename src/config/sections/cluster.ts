@@ -1,7 +1,7 @@
 /** The `cluster` section: general settings of the peer. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
-import { isListKey } from '../../encoding/peer-ids.ts'
+import { isListKey } from '../../base/encoding/peer-ids.ts'
 import {
   amount,
   count,

@@ -2,7 +2,7 @@
  * The `datastore` section. pinswarm always uses LevelDB, but accepts and preserves the sections of the Go
  * implementation's engines.
  */
-import { isObject } from '../../encoding/object-fields.ts'
+import { isObject } from '../../base/encoding/object-fields.ts'
 import type { Json } from '../json.ts'
 import { field, flag, text } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'

@@ -1,6 +1,6 @@
 /** The `gateway` section. */
-import { plainCid } from '../../encoding/content-name.ts'
-import { canonicalKey } from '../../encoding/ipns-key.ts'
+import { plainCid } from '../../base/encoding/content-name.ts'
+import { canonicalKey } from '../../base/encoding/ipns-key.ts'
 import { amount, field, text } from '../schema/fields.ts'
 import { schema, type SchemaValues } from '../schema/schema.ts'
 import { oneOf, stringsOfMultiaddrs, textList, textMap } from '../schema/value-types.ts'

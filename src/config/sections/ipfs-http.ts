@@ -1,6 +1,6 @@
 /** The `ipfs_connector.ipfshttp` section: the connection to kubo's HTTP API. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { authSecretError } from '../../ipfs/kubo/auth.ts'
+import { authSecretError } from '../../content/ipfs/kubo/auth.ts'
 import { amount, duration, field, flag, hour, minute, optionalDuration, second, text } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'

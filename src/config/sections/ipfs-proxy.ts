@@ -1,6 +1,6 @@
 /** The `api.ipfsproxy` section. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { authSecretError } from '../../ipfs/kubo/auth.ts'
+import { authSecretError } from '../../content/ipfs/kubo/auth.ts'
 import { field, flag, headerSizeLimit, minute, optionalDuration, second, text } from '../schema/fields.ts'
 import type { SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'

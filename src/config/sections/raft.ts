@@ -1,6 +1,6 @@
 /** The `consensus.raft` section. */
 import type { PeerId } from '@libp2p/interface'
-import { defaultRaftSettings as defaults } from '../../consensus/raft/core/settings.ts'
+import { defaultRaftSettings as defaults } from '../../pinset/consensus/raft/core/settings.ts'
 import { amount, count, duration, field, minute, second, text } from '../schema/fields.ts'
 import type { Field, SchemaValues } from '../schema/schema.ts'
 import { schema } from '../schema/schema.ts'

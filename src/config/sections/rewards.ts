@@ -1,6 +1,6 @@
 /** The `rewards` section. */
-import { readPeerId } from '../../input/peer-id.ts'
-import { readAddress } from '../../rewards/address.ts'
+import { readPeerId } from '../../base/input/peer-id.ts'
+import { readAddress } from '../../features/rewards/address.ts'
 import { field } from '../schema/fields.ts'
 import { type Kind, schema, type SchemaValues } from '../schema/schema.ts'
 import { textKind } from '../schema/value-types.ts'

@@ -9,7 +9,7 @@ import { appendFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ClusterClient } from '../../../src/api/client.ts'
-import { toArray } from '../../../src/async/to-array.ts'
+import { toArray } from '../../../src/base/async/to-array.ts'
 import { createPeerProcess, type PeerProcess, programPath } from '../../processes.ts'
 import { cpuTime, peakMemory, residentMemory, untilIdle } from '../process/proc.ts'
 

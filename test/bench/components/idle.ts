@@ -1,7 +1,7 @@
 /** Compares the CPU time of idle peers with that of another release. Both clusters run at the same time. */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { forEachConcurrently } from '../../../src/async/concurrently.ts'
+import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
 import { newSecret } from '../../interop/programs.ts'
 import { createPeerProcess, type PeerProcess } from '../../processes.ts'
 import { cpuTime, residentMemory } from '../process/proc.ts'

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Side } from '../../interop/members.ts'
 import { has } from '../../prerequisites.ts'
-import { eventually, type RaftProcess, RaftProcesses, startReady } from '../../raft/processes.ts'
+import { eventually, type RaftProcess, RaftProcesses, startReady } from '../../runs/raft/processes.ts'
 import { call, freshCid, median, pinRun } from '../load/load.ts'
 import { onInterrupt } from '../servers/kinds.ts'
 

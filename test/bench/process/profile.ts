@@ -50,17 +50,17 @@ const byFile: ReadonlyArray<readonly [RegExp, string]> = [
   [/-json\.ts|status-text|\/json\//, 'JSON'],
   [/@noble\/(curves|hashes)|@libp2p\/crypto|internal\/crypto/, 'signatures and hashes'],
   [/@noble\/ciphers|libp2p-noise|transport\/psk|protector/, 'connection encryption'],
-  [/src\/ipfs\/|node\/ipfs\/|undici|node:_http_(client|agent)/, 'kubo client'],
+  [/src\/content\/ipfs\/|node\/ipfs\/|undici|node:_http_(client|agent)/, 'kubo client'],
   [
     /node:(_http|net|internal\/(http|stream|net))|llhttp|node:stream|node:events|node:internal\/streams/,
     'Node.js HTTP and sockets'
   ],
   [/multiformats|uint8arrays/, 'CIDs and base encodings'],
-  [/gossipsub|libp2p|yamux|src\/transport|src\/exchange|src\/rpc/, 'libp2p and exchange'],
+  [/gossipsub|libp2p|yamux|src\/network\/(transport|exchange|rpc)/, 'libp2p and exchange'],
   [/hono|src\/api|node\/http/, 'REST API'],
-  [/src\/consensus|src\/crdt/, 'consensus'],
-  [/src\/tracker/, 'tracker'],
-  [/src\/cluster|src\/allocator|src\/monitor|src\/informer|src\/pin\//, 'pin pipeline'],
+  [/src\/pinset\/(consensus|crdt)/, 'consensus'],
+  [/src\/cluster\/tracker/, 'tracker'],
+  [/src\/cluster|src\/network\/monitor|src\/model\/pin\//, 'pin pipeline'],
   [/^node:|^$/, 'other Node.js internals']
 ]
 

@@ -2,7 +2,7 @@
  * Runs the benchmarks against the servers in rounds. Servers run one at a time, start fresh in each round, and run in
  * reverse order in every other round.
  */
-import { errorText } from '../../../src/component.ts'
+import { errorText } from '../../../src/base/component.ts'
 import { newSecret } from '../../interop/programs.ts'
 import { contentRows } from '../content/rows.ts'
 import { MemoryLog } from '../process/memory.ts'

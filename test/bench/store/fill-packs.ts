@@ -9,9 +9,9 @@ import { entryPrefix, putEntry, putPack } from '../../../node/ipfs/packs/index-v
 import { packHeader } from '../../../node/ipfs/packs/records.ts'
 import { indexFolder, packsFolder, recordsFolder } from '../../../node/ipfs/store/layout.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
-import { blockKey } from '../../../src/ipfs/block.ts'
-import { carBlockHeader } from '../../../src/ipfs/dag/car-writer.ts'
-import type { StoreOperation } from '../../../src/store/store.ts'
+import type { StoreOperation } from '../../../src/base/store/store.ts'
+import { carBlockHeader } from '../../../src/content/ipfs/dag/car-writer.ts'
+import { blockKey } from '../../../src/model/blocks/block.ts'
 import { cidOf, maxLinks, writePins } from './fill.ts'
 
 const leafSize = 256

@@ -12,9 +12,9 @@ import { join } from 'node:path'
 import { smallBlock } from '../../../node/ipfs/files/small-blocks.ts'
 import { pinsFolder } from '../../../node/ipfs/store/layout.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
-import { blockKey } from '../../../src/ipfs/block.ts'
-import { pinWith } from '../../../src/pin/pin.ts'
-import type { StoreOperation } from '../../../src/store/store.ts'
+import type { StoreOperation } from '../../../src/base/store/store.ts'
+import { blockKey } from '../../../src/model/blocks/block.ts'
+import { pinWith } from '../../../src/model/pin/pin.ts'
 import { fillStoreWith } from '../components/sync.ts'
 
 const leafSize = 11_000

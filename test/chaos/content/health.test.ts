@@ -1,7 +1,7 @@
 /** The report, the inventory and the alerts show what the disks hold, and repair acts on it. */
 import type { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
-import { recordPinsetLoss } from '../../../src/cluster/durability/pinset-loss.ts'
+import { recordPinsetLoss } from '../../../src/features/repair/lag/pinset-loss.ts'
 import { collect, testCid } from '../../contract/values.ts'
 import { gracePeriod } from './embedded-ipfs.ts'
 import { factor, hasCopy, minute, type Script, scripted } from './scripted.ts'

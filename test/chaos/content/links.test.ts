@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { shortId } from '../../../src/private-links/token.ts'
+import { shortId } from '../../../src/features/sharing/private-links/token.ts'
 import { collect } from '../../contract/values.ts'
 import { minute, type Script, scripted } from './scripted.ts'
 import { simulateContent } from './simulation.ts'

@@ -1,8 +1,8 @@
 /** Tests that the versions of a name stay on the same peers, and need the space of their shared blocks only once. */
 import { CID } from 'multiformats/cid'
 import { expect, it } from 'vitest'
-import type { AddEntry } from '../../../src/adder/adder.ts'
-import { isAllocatedTo } from '../../../src/pin/pin.ts'
+import type { AddEntry } from '../../../src/content/adder/adder.ts'
+import { isAllocatedTo } from '../../../src/model/pin/pin.ts'
 import { each } from '../../contract/ipfs-connector.ts'
 import { collect } from '../../contract/values.ts'
 import { minute, type Script, scripted } from './scripted.ts'

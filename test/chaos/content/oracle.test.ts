@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { localAdder } from '../../adder/local-adder.ts'
 import { collect, testPeer } from '../../contract/values.ts'
+import { localAdder } from '../../src/content/adder/local-adder.ts'
 import { ProcessState } from '../simulation/process-state.ts'
 import { BlockDisk } from './disks/block-disk.ts'
 import { Oracle } from './oracles/oracle.ts'

@@ -1,6 +1,6 @@
 /** Adds content that is already pinned. The blocks of a `local` add reach only the peer that runs it. */
 import { expect, it } from 'vitest'
-import { blockKey } from '../../../src/ipfs/block.ts'
+import { blockKey } from '../../../src/model/blocks/block.ts'
 import { collect } from '../../contract/values.ts'
 import { factor, hasCopy, minute, scripted } from './scripted.ts'
 import type { Member } from './workloads/actions.ts'

@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest'
-import { ChangeHold } from '../../../src/membership/change-hold.ts'
-import { pinWith } from '../../../src/pin/pin.ts'
+import { ChangeHold } from '../../../src/features/access/change-hold.ts'
+import { pinWith } from '../../../src/model/pin/pin.ts'
 import { factor, hasCopy, minute, scripted } from './scripted.ts'
 import { simulateContent } from './simulation.ts'
 import { createFile, uniqueFile } from './workloads/files.ts'

@@ -1,8 +1,8 @@
 /** Runs a fixed sequence of events on the peers of the content simulation, for tests of single faults. */
-import type { Added } from '../../../src/adder/adder.ts'
-import type { CrdtConsensusOptions } from '../../../src/consensus/crdt/crdt-consensus.ts'
-import { ProblemFinder } from '../../../src/history/problems.ts'
-import type { PinOptions } from '../../../src/pin/pin.ts'
+import type { Added } from '../../../src/content/adder/adder.ts'
+import { ProblemFinder } from '../../../src/features/alerts/problems.ts'
+import type { PinOptions } from '../../../src/model/pin/pin.ts'
+import type { CrdtConsensusOptions } from '../../../src/pinset/consensus/crdt/crdt-consensus.ts'
 import { collect } from '../../contract/values.ts'
 import { seededRandom } from '../../doubles/random.ts'
 import { RandomSource } from '../simulation/scenario.ts'

@@ -1,15 +1,15 @@
 /** The member list of a simulated peer, on that peer's disk. */
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
+import { silentLogger, type Startable } from '../../../src/base/component.ts'
 import type { PeerComponents } from '../../../src/cluster/components.ts'
-import type { Replication } from '../../../src/cluster/durability/replication.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
-import { silentLogger, type Startable } from '../../../src/component.ts'
-import { DivergenceWatch } from '../../../src/membership/divergence.ts'
-import { ListEnforcer, withoutRefused } from '../../../src/membership/enforcer.ts'
-import { ListManager } from '../../../src/membership/list-manager.ts'
-import { ListSigner, publicKeyOf } from '../../../src/membership/list-signer.ts'
-import { listsInStore, MemberList } from '../../../src/membership/member-list.ts'
-import { pubsubMonitor } from '../../../src/monitor/pubsub-monitor.ts'
+import { DivergenceWatch } from '../../../src/features/access/divergence.ts'
+import { ListEnforcer, withoutRefused } from '../../../src/features/access/enforcer.ts'
+import { ListManager } from '../../../src/features/access/list-manager.ts'
+import { ListSigner, publicKeyOf } from '../../../src/features/access/list-signer.ts'
+import { listsInStore, MemberList } from '../../../src/features/access/member-list.ts'
+import type { Replication } from '../../../src/features/repair/replication.ts'
+import { pubsubMonitor } from '../../../src/network/monitor/pubsub-monitor.ts'
 import type { SimProcess } from '../simulation/sim-member.ts'
 
 const key = await generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(47))

@@ -2,7 +2,7 @@
  * Simulates one seed of the content workload: peers with the real embedded store add, move and remove files under
  * faults, while an oracle checks the stored bytes. See docs/contributors/development.md.
  */
-import { every } from '../../../src/component.ts'
+import { every } from '../../../src/base/component.ts'
 import { seededRandom } from '../../doubles/random.ts'
 import type { Outcome } from '../outcome.ts'
 import { RandomSource } from '../simulation/scenario.ts'

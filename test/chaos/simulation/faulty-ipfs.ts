@@ -3,11 +3,11 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { createPeer } from '../../../src/cluster/create-peer.ts'
-import type { Clock } from '../../../src/component.ts'
-import type { AbortOptions } from '../../../src/component.ts'
-import type { PinProgressOptions } from '../../../src/ipfs/ipfs.ts'
-import type { Pin } from '../../../src/pin/pin.ts'
+import type { Clock } from '../../../src/base/component.ts'
+import type { AbortOptions } from '../../../src/base/component.ts'
+import { createPeer } from '../../../src/create-peer.ts'
+import type { PinProgressOptions } from '../../../src/model/blocks/connector.ts'
+import type { Pin } from '../../../src/model/pin/pin.ts'
 import { MemoryConnector, type MemoryOperation } from '../../doubles/memory-connector.ts'
 import type { SimIpfs, SimProcess } from './sim-member.ts'
 

@@ -1,10 +1,10 @@
 /**
  * A store on a simulated disk, which survives crashes, loses unsynced writes on power loss, and can be full or slow.
  */
-import type { Clock } from '../../../src/component.ts'
-import { StoreError } from '../../../src/store/errors.ts'
-import { MemoryStore } from '../../../src/store/memory.ts'
-import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../../src/store/store.ts'
+import type { Clock } from '../../../src/base/component.ts'
+import { StoreError } from '../../../src/base/store/errors.ts'
+import { MemoryStore } from '../../../src/base/store/memory.ts'
+import type { BatchOptions, Store, StoreOperation, StoreRange } from '../../../src/base/store/store.ts'
 import type { ProcessState } from './process-state.ts'
 
 interface Write {

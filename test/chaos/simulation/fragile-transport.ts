@@ -4,8 +4,8 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { AbortOptions } from '../../../src/component.ts'
-import { peerOf } from '../../../src/transport/addresses.ts'
+import type { AbortOptions } from '../../../src/base/component.ts'
+import { peerOf } from '../../../src/network/transport/addresses.ts'
 import type {
   AddressBook,
   ByteStream,
@@ -13,7 +13,7 @@ import type {
   PubSub,
   StreamHandlerOptions,
   Transport
-} from '../../../src/transport/transport.ts'
+} from '../../../src/network/transport/transport.ts'
 import type { ProcessState } from './process-state.ts'
 
 export class FragileTransport implements Transport, AddressBook {

@@ -1,5 +1,5 @@
 /** The clock of one peer. It has an adjustable skew, and its timers stall while the peer is paused. */
-import type { AbortOptions, Clock } from '../../../src/component.ts'
+import type { AbortOptions, Clock } from '../../../src/base/component.ts'
 import type { ProcessState } from './process-state.ts'
 
 export class PeerClock implements Clock {

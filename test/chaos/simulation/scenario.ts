@@ -1,5 +1,5 @@
 /** Derives a cluster's size, settings and initial network conditions from a seed. */
-import type { CrdtConsensusOptions } from '../../../src/consensus/crdt/crdt-consensus.ts'
+import type { CrdtConsensusOptions } from '../../../src/pinset/consensus/crdt/crdt-consensus.ts'
 import { seededRandom } from '../../doubles/random.ts'
 
 /** A seeded source of random choices. */

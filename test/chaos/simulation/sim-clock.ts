@@ -2,7 +2,7 @@
  * The clock of a simulation. It wakes timers in the same order as ManualClock, but is cheaper: between two timers it
  * waits only until no promise callback is left. Simulated work must therefore not wait for real I/O.
  */
-import type { AbortOptions, Clock } from '../../../src/component.ts'
+import type { AbortOptions, Clock } from '../../../src/base/component.ts'
 import { settle } from '../../contract/values.ts'
 import { type Timer, TimerQueue } from './timer-queue.ts'
 

@@ -1,5 +1,5 @@
 /** A cluster in one process, on one simulated clock and network, with the faults that every workload shares. */
-import { errorText } from '../../../src/component.ts'
+import { errorText } from '../../../src/base/component.ts'
 import { createMemoryNetwork, type MemoryNetwork } from '../../doubles/memory-network.ts'
 import { drawConditions, idealConditions, type NetworkConditions, RandomSource, type Scenario } from './scenario.ts'
 import { SimClock } from './sim-clock.ts'

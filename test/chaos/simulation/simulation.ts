@@ -1,7 +1,7 @@
 /** Simulates one seed of the pinset workload: a schedule of writes and faults, and a check that the pinsets converge. */
+import { errorText } from '../../../src/base/component.ts'
 import type { Peer } from '../../../src/cluster/peer.ts'
-import { errorText } from '../../../src/component.ts'
-import type { PinOptions } from '../../../src/pin/pin.ts'
+import type { PinOptions } from '../../../src/model/pin/pin.ts'
 import { testCid, testPeer } from '../../contract/values.ts'
 import { Ledger } from '../ledger.ts'
 import type { Outcome } from '../outcome.ts'

@@ -3,7 +3,7 @@ import type { Page } from '@playwright/test'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClusterClient, type UploadEntry } from '../../../src/api/client.ts'
-import { shareKey } from '../../../src/pin/sharing.ts'
+import { shareKey } from '../../../src/model/pin/sharing.ts'
 import { expectAccessible, expectInside, goTo, isLive, machineOf, rowOf } from '../support/dashboard.ts'
 import { expect, idOf, test } from '../support/fixtures.ts'
 

@@ -2,10 +2,10 @@
 import type { Locator, Page } from '@playwright/test'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { ClusterClient } from '../../../src/api/client.ts'
-import { toArray } from '../../../src/async/to-array.ts'
-import type { NameVersion, PublishOptions } from '../../../src/names/names.ts'
-import { versionPin } from '../../names/versions.ts'
+import { toArray } from '../../../src/base/async/to-array.ts'
+import type { NameVersion, PublishOptions } from '../../../src/content/versions/names.ts'
 import type { PeerProcess } from '../../processes.ts'
+import { versionPin } from '../../src/content/versions/versions.ts'
 import { drop, errorsOf, expectAccessible, expectInside, goTo, isLive, rowOf, textFile } from '../support/dashboard.ts'
 import { expect, test } from '../support/fixtures.ts'
 

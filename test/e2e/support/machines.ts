@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { ClusterClient } from '../../../src/api/client.ts'
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { memberListApi } from '../../../src/api/definitions/member-list.ts'
-import { toArray } from '../../../src/async/to-array.ts'
+import { toArray } from '../../../src/base/async/to-array.ts'
 import { freePort } from '../../ports.ts'
 import { end, programPath, run } from '../../processes.ts'
 

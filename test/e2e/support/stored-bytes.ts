@@ -4,7 +4,7 @@ import { open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { blockFile } from '../../../node/ipfs/files/block-names.ts'
 import { bytesIfExists, withHandle } from '../../../node/system/files.ts'
-import { blockKey } from '../../../src/ipfs/block.ts'
+import { blockKey } from '../../../src/model/blocks/block.ts'
 
 /** A file of one raw block. It must be larger than the small blocks that a store with block files keeps in its database. */
 export interface Content {

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { decodeJoinLink, encodeJoinFragment } from '../../../src/join/join-link.ts'
+import { decodeJoinLink, encodeJoinFragment } from '../../../src/network/join/join-link.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { expect, idOf, joinTab, root, test } from '../support/fixtures.ts'
 

@@ -1,6 +1,6 @@
 /** Tabs in a Chromium that rejects the SDP changes on which /webrtc-direct version 1 depends. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { decodeJoinLink, encodeJoinFragment } from '../../../src/join/join-link.ts'
+import { decodeJoinLink, encodeJoinFragment } from '../../../src/network/join/join-link.ts'
 import { chromiumOptions } from '../../launch-options.ts'
 import { expectAccessible, expectInside, isLive } from '../support/dashboard.ts'
 import { expect, joinTab, test } from '../support/fixtures.ts'

@@ -1,5 +1,5 @@
 /**
- * Checks the table in test/config/empty-variables.ts against the Go implementation's handling of empty environment
+ * Checks the table in test/src/config/empty-variables.ts against the Go implementation's handling of empty environment
  * variables.
  */
 import { spawn } from 'node:child_process'
@@ -8,10 +8,10 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { createIdentity, saveIdentity } from '../../../node/folder/identity.ts'
 import type { Json, JsonObject } from '../../../src/config/json.ts'
-import { emptied, kept, refused, unusual } from '../../config/empty-variables.ts'
 import { temporaryFolder } from '../../node/temporary-folder.ts'
 import { goProgram, needs } from '../../prerequisites.ts'
 import { end } from '../../processes.ts'
+import { emptied, kept, refused, unusual } from '../../src/config/empty-variables.ts'
 
 const program = goProgram('ipfs-cluster-service')
 

@@ -1,7 +1,7 @@
 /** Removes and erases pins on real daemons, with the embedded store and with kubo. */
 import { randomBytes } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { forEachConcurrently } from '../../../src/async/concurrently.ts'
+import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
 import { collect } from '../../contract/values.ts'
 import { runCtlAt } from '../../node/commands/ctl/peer.ts'
 import { has, needs } from '../../prerequisites.ts'

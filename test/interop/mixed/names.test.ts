@@ -10,7 +10,7 @@ import { nameCalls } from '../../../src/api/client/names.ts'
 import { freePort } from '../../ports.ts'
 import { has, needs } from '../../prerequisites.ts'
 import { run } from '../../processes.ts'
-import { startReady } from '../../raft/processes.ts'
+import { startReady } from '../../runs/raft/processes.ts'
 import { type Member, pinnedAt, startMixed, statusOf, wait } from '../members.ts'
 
 const host = 'blog.example.com'

@@ -4,8 +4,14 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { has, needs } from '../../prerequisites.ts'
 import { run } from '../../processes.ts'
-import { eventually, raftOf, type RaftProcess, type RaftProcesses, startReady } from '../../raft/processes.ts'
-import { expectEverywhere, openProcesses, pinAt, pinUnderFaults, shortLog } from '../../raft/under-test.ts'
+import { eventually, raftOf, type RaftProcess, type RaftProcesses, startReady } from '../../runs/raft/processes.ts'
+import {
+  expectEverywhere,
+  openProcesses,
+  pinAt,
+  pinUnderFaults,
+  shortLog
+} from '../../src/pinset/consensus/raft/under-test.ts'
 import { pinnedAt, type Side, statusOf } from '../members.ts'
 import { goCtl } from '../programs.ts'
 

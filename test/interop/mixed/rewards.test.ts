@@ -1,7 +1,13 @@
 /** Unmodified Go peers are audited and paid alongside pinswarm peers. */
 import { expect, it, onTestFinished } from 'vitest'
 import { has, needs } from '../../prerequisites.ts'
-import { deleteBlocks, nextEpoch, rewardsAt, startCommunity, withBlockFiles } from '../../rewards/processes.ts'
+import {
+  deleteBlocks,
+  nextEpoch,
+  rewardsAt,
+  startCommunity,
+  withBlockFiles
+} from '../../src/features/rewards/processes.ts'
 import { type MemberSettings, pinnedAt, wait } from '../members.ts'
 
 const owners: readonly MemberSettings[] = [

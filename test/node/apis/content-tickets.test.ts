@@ -4,10 +4,10 @@ import { contentTickets } from '../../../node/apis/content-tickets.ts'
 import { redactUrl } from '../../../node/http/access-log.ts'
 import { createApi } from '../../../src/api/api.ts'
 import { loginWith } from '../../../src/api/auth/auth.ts'
-import { systemClock } from '../../../src/component.ts'
-import { basicAuthHeader } from '../../../src/encoding/basic-auth.ts'
-import { MemoryCluster } from '../../api/memory-cluster.ts'
+import { systemClock } from '../../../src/base/component.ts'
+import { basicAuthHeader } from '../../../src/base/encoding/basic-auth.ts'
 import { cid, unknown } from '../../contract/rest-api-cases.ts'
+import { MemoryCluster } from '../../src/api/memory-cluster.ts'
 
 async function setUp () {
   const state = { now: 0, credentials: { ana: 'secret' } }

@@ -5,7 +5,7 @@ import { Cluster, TrackerStatusPinned } from '@nftstorage/ipfs-cluster'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { beforeAll, expect, test, vi } from 'vitest'
-import { version } from '../../../src/version.ts'
+import { version } from '../../../src/base/version.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { createPeerProcess } from '../../processes.ts'
 

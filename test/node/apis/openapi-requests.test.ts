@@ -1,20 +1,20 @@
 /**
- * Generates requests from the OpenAPI document, as the tests in test/api do, and sends them to a real daemon with an
+ * Generates requests from the OpenAPI document, as the tests in test/src/api do, and sends them to a real daemon with an
  * embedded store.
  */
 import fc from 'fast-check'
 import { unescape } from 'node:querystring'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { dnsName } from '../../../node/ipfs/names/dnslink.ts'
+import { dnsName } from '../../../node/ipfs/ipns/dnslink.ts'
 import { openApiOf } from '../../../src/api/openapi-document.ts'
-import { encodeJson } from '../../../src/encoding/go/json.ts'
-import { serverEndpoints } from '../../api/server-endpoints.ts'
+import { encodeJson } from '../../../src/base/encoding/go/json.ts'
 import { operationsOf, requestsTo } from '../../contract/openapi-requests.ts'
 import type { OpenApi } from '../../contract/response-validator.ts'
 import { ResponseValidator } from '../../contract/response-validator.ts'
 import { multipart, upload } from '../../contract/rest-api-cases.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { createPeerProcess } from '../../processes.ts'
+import { serverEndpoints } from '../../src/api/server-endpoints.ts'
 import { sendRequest } from '../http/send-request.ts'
 
 const secret = 'c0ffee'.repeat(10) + 'c0fe'

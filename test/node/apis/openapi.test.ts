@@ -5,7 +5,7 @@ import { createApi } from '../../../src/api/api.ts'
 import { loginWith } from '../../../src/api/auth/auth.ts'
 import { ClusterClient, localTransport } from '../../../src/api/client.ts'
 import { openApiOf } from '../../../src/api/openapi-document.ts'
-import { MemoryCluster } from '../../api/memory-cluster.ts'
+import { MemoryCluster } from '../../src/api/memory-cluster.ts'
 
 test.each([[undefined], [{ ana: 'secret' }]])('is valid OpenAPI 3.1 with credentials %j', async (credentials) => {
   const client = new ClusterClient({

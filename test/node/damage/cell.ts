@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { errorText } from '../../../src/component.ts'
+import { errorText } from '../../../src/base/component.ts'
 import type { Access } from './access.ts'
 import type { Cluster } from './cluster.ts'
 import {

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises'
 import { join, matchesGlob, relative } from 'node:path'
 import { expect } from 'vitest'
-import { isOutdated } from '../../../src/replication/report.ts'
+import { isOutdated } from '../../../src/features/repair/reconciler/report.ts'
 import { collect } from '../../contract/values.ts'
 import type { Access } from './access.ts'
 import { type Cluster, secondDisk } from './cluster.ts'

@@ -6,7 +6,7 @@ import type { Folder } from '../../../node/folder/folder.ts'
 import { createFolder, defaultFolder, folderAt, loadFolder, saveConfig } from '../../../node/folder/folder.ts'
 import { createIdentity, identityText } from '../../../node/folder/identity.ts'
 import { setUpFolder } from '../../../node/folder/setup.ts'
-import { silentLogger } from '../../../src/component.ts'
+import { silentLogger } from '../../../src/base/component.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
 import { configText, encodeConfig } from '../../../src/config/encode.ts'
 

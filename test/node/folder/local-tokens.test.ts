@@ -4,7 +4,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { shownToken } from '../../../node/commands/service/start.ts'
 import { folderAt } from '../../../node/folder/folder.ts'
 import { acceptingLocalTokens, localToken } from '../../../node/folder/local-tokens.ts'
-import { silentLogger } from '../../../src/component.ts'
+import { silentLogger } from '../../../src/base/component.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers'
 import { describe } from 'vitest'
 import { createHttpServer } from '../../../node/http/server.ts'
 import { createApi } from '../../../src/api/api.ts'
-import { silentLogger } from '../../../src/component.ts'
+import { silentLogger } from '../../../src/base/component.ts'
 import { addContract } from '../../contract/add-parameters.ts'
 
 describe('POST /add over HTTP', () => {

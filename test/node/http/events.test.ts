@@ -7,7 +7,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { createApi } from '../../../src/api/api.ts'
 import type { ApiEvent } from '../../../src/api/client.ts'
 import { ClusterClient } from '../../../src/api/client.ts'
-import { alpha, MemoryCluster } from '../../api/memory-cluster.ts'
+import { alpha, MemoryCluster } from '../../src/api/memory-cluster.ts'
 import { serveApi } from './serve-api.ts'
 
 const cid = CID.parse('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')

@@ -9,10 +9,10 @@ import { createApi } from '../../../src/api/api.ts'
 import { loginWith } from '../../../src/api/auth/auth.ts'
 import { ClusterClient } from '../../../src/api/client.ts'
 import type { Invitation } from '../../../src/api/routes/route.ts'
-import { silentLogger } from '../../../src/component.ts'
-import { MemoryCluster } from '../../api/memory-cluster.ts'
+import { silentLogger } from '../../../src/base/component.ts'
 import { collect } from '../../contract/values.ts'
 import { run } from '../../processes.ts'
+import { MemoryCluster } from '../../src/api/memory-cluster.ts'
 
 const secret = '5b'.repeat(32)
 

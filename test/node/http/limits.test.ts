@@ -8,8 +8,8 @@ import { createApi } from '../../../src/api/api.ts'
 import { newToken } from '../../../src/api/auth/tokens.ts'
 import { ClusterClient } from '../../../src/api/client.ts'
 import { localTransport } from '../../../src/api/client/transport.ts'
-import { runningCluster } from '../../cluster/test-cluster.ts'
 import { collect } from '../../contract/values.ts'
+import { runningCluster } from '../../src/cluster/test-cluster.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 test('reports the limit for an oversized link target, file name, block or pin', async () => {

@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest'
 import { createHttpServer, type HttpServerOptions } from '../../../node/http/server.ts'
-import { silentLogger } from '../../../src/component.ts'
+import { silentLogger } from '../../../src/base/component.ts'
 
 /** Serves the API on a free loopback port until the test ends. */
 export async function serveApi (

@@ -5,12 +5,12 @@ import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
 import { onTestFinished } from 'vitest'
-import { silentLogger } from '../../../src/component.ts'
-import type { BitswapExchange } from '../../../src/exchange/bitswap.ts'
-import { bitswapExchange } from '../../../src/exchange/bitswap.ts'
-import type { IpfsId } from '../../../src/ipfs/ipfs.ts'
-import type { Block } from '../../../src/ipfs/ipfs.ts'
-import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import { silentLogger } from '../../../src/base/component.ts'
+import type { IpfsId } from '../../../src/model/blocks/connector.ts'
+import type { Block } from '../../../src/model/blocks/connector.ts'
+import type { BitswapExchange } from '../../../src/network/exchange/bitswap.ts'
+import { bitswapExchange } from '../../../src/network/exchange/bitswap.ts'
+import { createLibp2pTransport } from '../../../src/network/transport/libp2p/libp2p.ts'
 
 export interface Node {
   readonly exchange: BitswapExchange

@@ -9,7 +9,7 @@ import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import { dhtProtocol } from '../../../node/ipfs/dht/messages.ts'
 import { noiseCrypto } from '../../../node/transport/noise-crypto.ts'
-import { noRandomWalk } from '../../../src/transport/libp2p/full-services.ts'
+import { noRandomWalk } from '../../../src/network/transport/libp2p/full-services.ts'
 
 export const startDhtNode = async (mode: 'client' | 'server'): Promise<Libp2p> =>
   await createLibp2p({

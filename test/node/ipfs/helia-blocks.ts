@@ -2,7 +2,7 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
-import type { Block, IpfsConnector } from '../../../src/ipfs/ipfs.ts'
+import type { Block, IpfsConnector } from '../../../src/model/blocks/connector.ts'
 
 export async function writerBlock (index: number): Promise<Block> {
   const bytes = new TextEncoder().encode(`written ${index} `.repeat(1000))

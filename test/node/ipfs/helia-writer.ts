@@ -2,8 +2,8 @@
  * Pins blocks in the given folder until the test kills it, and prints each CID to stdout once its pin is acknowledged.
  */
 import { openHelia } from '../../../node/ipfs/helia-node.ts'
-import { silentLogger } from '../../../src/component.ts'
-import { pinWith } from '../../../src/pin/pin.ts'
+import { silentLogger } from '../../../src/base/component.ts'
+import { pinWith } from '../../../src/model/pin/pin.ts'
 import { putAll, writerBlock } from './helia-blocks.ts'
 
 const [folder = ''] = process.argv.slice(2)

@@ -2,7 +2,7 @@
  * Writes and reads thousands of blocks concurrently in the given folder. The test runs it with a low open-file limit.
  */
 import { FileBlocks } from '../../../node/ipfs/files/file-blocks.ts'
-import { silentLogger } from '../../../src/component.ts'
+import { silentLogger } from '../../../src/base/component.ts'
 import { numberedBlock } from '../../contract/numbered-block.ts'
 
 const [folder = ''] = process.argv.slice(2)

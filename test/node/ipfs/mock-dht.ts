@@ -13,11 +13,11 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { dhtProtocol, encodePeer } from '../../../node/ipfs/dht/messages.ts'
 import { noiseCrypto } from '../../../node/transport/noise-crypto.ts'
-import { shuffled } from '../../../src/collections/shuffle.ts'
-import { MessageWriter, readCheckedMessage } from '../../../src/encoding/protobuf.ts'
-import { distance, positionOf, replication } from '../../../src/sharing/keyspace.ts'
-import { withoutPeer } from '../../../src/transport/addresses.ts'
-import { ownAddresses } from '../../../src/transport/own-addresses.ts'
+import { shuffled } from '../../../src/base/collections/shuffle.ts'
+import { MessageWriter, readCheckedMessage } from '../../../src/base/encoding/protobuf.ts'
+import { distance, positionOf, replication } from '../../../src/features/sharing/keyspace.ts'
+import { withoutPeer } from '../../../src/network/transport/addresses.ts'
+import { ownAddresses } from '../../../src/network/transport/own-addresses.ts'
 
 export interface MockDhtOptions {
   /** Whether the servers are also listed with DNS names, as many real ones are. */

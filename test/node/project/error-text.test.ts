@@ -27,7 +27,7 @@ const linesWhere = (isWrong: (line: string) => boolean, ...allowed: readonly str
         .filter((line) => !/^\s*(?:\/\/|\/?\*)/.test(line) && isWrong(line)).map((line) => `${file}: ${line.trim()}`)
     )
 
-it('only src/foreign-errors.ts matches the text of an error', () => {
+it('only src/base/foreign-errors.ts matches the text of an error', () => {
   const mistakes = [
     'errorText(error).includes(phrase)',
     'spaceError.test(info.error)',
@@ -38,9 +38,9 @@ it('only src/foreign-errors.ts matches the text of an error', () => {
   ]
   expect(mistakes.filter(isMatching)).toEqual(mistakes)
   // The vocabulary only replaces words for display.
-  expect(linesWhere(isMatching, 'src/foreign-errors.ts', 'node/commands/cli/vocabulary.ts')).toEqual([])
+  expect(linesWhere(isMatching, 'src/base/foreign-errors.ts', 'node/commands/cli/vocabulary.ts')).toEqual([])
 })
 
 it('only errorText converts a thrown value to text', () => {
-  expect(linesWhere((line) => conversion.test(line), 'src/component.ts')).toEqual([])
+  expect(linesWhere((line) => conversion.test(line), 'src/base/component.ts')).toEqual([])
 })

@@ -1,6 +1,6 @@
 /** Feeds every decoder hundreds of seeded malformed inputs. `npm run fuzz` runs millions, guided by coverage. */
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { DecodeError } from '../../../src/errors.ts'
+import { DecodeError } from '../../../src/base/errors.ts'
 import { faultOf, findingText } from '../../fuzz/decoder.ts'
 import { decoders } from '../../fuzz/decoders.ts'
 import { extremeInputs } from '../../fuzz/extremes.ts'

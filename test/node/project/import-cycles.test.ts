@@ -24,7 +24,7 @@ async function importsBetweenSiblings (): Promise<ReadonlyMap<string, ReadonlySe
 
 it('there are no import cycles between files or folders', async () => {
   const imports = await importsBetweenSiblings()
-  expect(imports.get('src/cluster')).toContain('src/tracker')
+  expect(imports.get('src/cluster')).toContain('src/content')
   // Repeatedly remove the nodes that import no remaining node. Any node that is left is on a cycle or leads to one.
   const left = new Set(imports.keys())
   for (let size = -1; size !== left.size;) {

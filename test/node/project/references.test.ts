@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join, matchesGlob } from 'node:path'
 import { expect, test } from 'vitest'
-import { bitswapProtocols } from '../../../src/exchange/bitswap-message.ts'
-import { contentProtocol } from '../../../src/exchange/content-frames.ts'
-import { trackerStatusBits } from '../../../src/pin/status.ts'
-import { methodSchemas } from '../../../src/rpc/method-schemas.ts'
-import { rpcPolicy } from '../../../src/rpc/methods.ts'
+import { trackerStatusBits } from '../../../src/model/pin/status.ts'
+import { bitswapProtocols } from '../../../src/network/exchange/bitswap-message.ts'
+import { contentProtocol } from '../../../src/network/exchange/content-frames.ts'
+import { methodSchemas } from '../../../src/network/rpc/method-schemas.ts'
+import { rpcPolicy } from '../../../src/network/rpc/methods.ts'
 
 const root = join(import.meta.dirname, '../../..')
 const filesIn = async (folder: string): Promise<readonly string[]> =>

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { findBug, plantedBugs } from '../../replication/simulator/planted.ts'
+import { findBug, plantedBugs } from '../../runs/repair/simulator/planted.ts'
 
 it.for(plantedBugs)('the replication simulator detects that $name', async (bug) => {
   expect(await findBug(bug, 300)).toBeDefined()

@@ -52,18 +52,20 @@ test('each tier includes the tiers before it', () => {
 
 test('a path selects files of any tier, each in one suite, and the options go to its runner', () => {
   expect(
-    select(['./test/join/join', '-t', 'title', 'tab-and-tab']).selected.map(({ suite, args }) => [suite.name, args])
+    select(['./test/src/network/join/join', '-t', 'title', 'tab-and-tab']).selected.map((
+      { suite, args }
+    ) => [suite.name, args])
   )
     .toEqual([
-      ['unit', ['test/join/join-link.test.ts', '--testNamePattern=title']],
+      ['unit', ['test/src/network/join/join-link.test.ts', '--testNamePattern=title']],
       ['pages', ['test/e2e/tabs/tab-and-tab.spec.ts', '--grep=title']]
     ])
-  expect(namesFor('--suite=chromium', 'test/join')).toEqual(['chromium'])
+  expect(namesFor('--suite=chromium', 'test/src/network/join')).toEqual(['chromium'])
 })
 
 test('--resume takes only whole suites', () => {
   expect(select(['--resume', '--suite=unit']).isResumed).toBe(true)
-  for (const args of [['test/join'], ['-t', 'title'], ['--', '--bail=1']]) {
+  for (const args of [['test/src/network/join'], ['-t', 'title'], ['--', '--bail=1']]) {
     expect(() => select(['--resume', ...args])).toThrow('runs whole suites')
   }
 })

@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { openLevelStore } from '../../../node/store/level-store.ts'
-import { silentLogger } from '../../../src/component.ts'
+import { silentLogger } from '../../../src/base/component.ts'
 import { collect, testCid } from '../../contract/values.ts'
-import { PinMap } from '../../crdt-map/pin-map.ts'
+import { PinMap } from '../../src/pinset/crdt-map/pin-map.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 it('keeps every acknowledged pin, with no partial writes, when the process is killed', async () => {

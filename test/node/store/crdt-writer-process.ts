@@ -1,8 +1,8 @@
 /** Child process that pins continuously and reports each acknowledged pin until it is killed. */
 import { openLevelStore } from '../../../node/store/level-store.ts'
-import { silentLogger, systemClock } from '../../../src/component.ts'
-import { createCrdtConsensus } from '../../../src/consensus/crdt/crdt-consensus.ts'
-import { pinWith } from '../../../src/pin/pin.ts'
+import { silentLogger, systemClock } from '../../../src/base/component.ts'
+import { pinWith } from '../../../src/model/pin/pin.ts'
+import { createCrdtConsensus } from '../../../src/pinset/consensus/crdt/crdt-consensus.ts'
 import { testCid, testPeer } from '../../contract/values.ts'
 
 const [folder = '', round = '0'] = process.argv.slice(2)

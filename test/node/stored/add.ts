@@ -1,9 +1,9 @@
 /** Adds the content of the stored folders to a peer of a released version. */
 import type { CID } from 'multiformats/cid'
 import type { NodePeer } from '../../../node/peer.ts'
-import type { AddEntry } from '../../../src/adder/adder.ts'
+import type { AddEntry } from '../../../src/content/adder/adder.ts'
 import { collect } from '../../contract/values.ts'
-import { eventually } from '../../raft/processes.ts'
+import { eventually } from '../../runs/raft/processes.ts'
 import { isPinned, metadata, smallFiles } from './content.ts'
 
 export const file = (path: string, text: string): AddEntry => ({

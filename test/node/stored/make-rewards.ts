@@ -7,10 +7,10 @@
 import { execFileSync } from 'node:child_process'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { fileFormats } from '../../../src/rewards/views.ts'
+import { fileFormats } from '../../../src/features/rewards/views.ts'
 import { createPeerProcess, type PeerProcess } from '../../processes.ts'
-import { eventually } from '../../raft/processes.ts'
-import { addFor, rewardsAt } from '../../rewards/processes.ts'
+import { eventually } from '../../runs/raft/processes.ts'
+import { addFor, rewardsAt } from '../../src/features/rewards/processes.ts'
 import { pack } from './archives.ts'
 
 const [version, program] = process.argv.slice(2)

@@ -1,5 +1,5 @@
-import { silentLogger } from '../../../src/component.ts'
-import { bitswapExchange } from '../../../src/exchange/bitswap.ts'
+import { silentLogger } from '../../../src/base/component.ts'
+import { bitswapExchange } from '../../../src/network/exchange/bitswap.ts'
 import { exchangeContract } from '../../contract/exchange.ts'
 import { newMember } from './network.ts'
 

@@ -1,9 +1,9 @@
 /** Tests the connection protector with large transfers, and with connections that take turns with its cipher. */
 import { createHash } from 'node:crypto'
 import { expect, it, onTestFinished } from 'vitest'
-import { stopAll } from '../../../src/component.ts'
-import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
-import type { ByteStream } from '../../../src/transport/transport.ts'
+import { stopAll } from '../../../src/base/component.ts'
+import type { Libp2pTransport } from '../../../src/network/transport/libp2p/libp2p.ts'
+import type { ByteStream } from '../../../src/network/transport/transport.ts'
 import { newMember, webSocketListen } from './network.ts'
 
 const protocol = '/pinswarm-test/bulk/1.0.0'

@@ -5,9 +5,9 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { lazyWebRtc } from '../../../node/transport/lazy-webrtc.ts'
-import { silentLogger } from '../../../src/component.ts'
-import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
-import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import { silentLogger } from '../../../src/base/component.ts'
+import type { Libp2pTransport } from '../../../src/network/transport/libp2p/libp2p.ts'
+import { createLibp2pTransport } from '../../../src/network/transport/libp2p/libp2p.ts'
 import { freeUdpPort, secret } from './network.ts'
 
 interface StartedPeer {

@@ -7,15 +7,15 @@ import { once } from 'node:events'
 import { lastingListener } from '../../../node/transport/lasting-listener.ts'
 import type { NodeTransportOptions } from '../../../node/transport/node-transports.ts'
 import { nodeTransports } from '../../../node/transport/node-transports.ts'
-import type { ComponentLogger } from '../../../src/component.ts'
-import { silentLogger } from '../../../src/component.ts'
+import type { ComponentLogger } from '../../../src/base/component.ts'
+import { silentLogger } from '../../../src/base/component.ts'
 import type {
   Libp2pTransport,
   Libp2pTransportComponents,
   Libp2pTransportOptions
-} from '../../../src/transport/libp2p/libp2p.ts'
-import { createLibp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
-import { webRtcTransports } from '../../../src/transport/webrtc/webrtc.ts'
+} from '../../../src/network/transport/libp2p/libp2p.ts'
+import { createLibp2pTransport } from '../../../src/network/transport/libp2p/libp2p.ts'
+import { webRtcTransports } from '../../../src/network/transport/webrtc/webrtc.ts'
 
 export const secret = '0123456789abcdef'.repeat(4)
 

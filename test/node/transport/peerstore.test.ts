@@ -3,8 +3,8 @@ import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { readPeerstore, writePeerstore } from '../../../node/transport/peerstore-file.ts'
-import { silentLogger } from '../../../src/component.ts'
-import { peerOf } from '../../../src/transport/addresses.ts'
+import { silentLogger } from '../../../src/base/component.ts'
+import { peerOf } from '../../../src/network/transport/addresses.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 const ids = [

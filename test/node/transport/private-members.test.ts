@@ -1,11 +1,11 @@
 /**
  * The transport relies on private properties of some libp2p libraries. Checks that startup fails with a clear error if
- * a Node-only library lacks such a property. See also test/transport/private-members.test.ts.
+ * a Node-only library lacks such a property. See also test/src/network/transport/private-members.test.ts.
  */
 import type { CreateListenerOptions, Listener, Transport, Upgrader } from '@libp2p/interface'
 import { expect, it } from 'vitest'
 import { lastingListener, listenerMembers } from '../../../node/transport/lasting-listener.ts'
-import { testedVersions } from '../../../src/transport/private-members.ts'
+import { testedVersions } from '../../../src/network/transport/private-members.ts'
 
 it.each(listenerMembers)('throws if the webrtc-direct listener lacks %s', (member) => {
   const others = listenerMembers.filter((name) => name !== member).map((name) => [name, {}] as const)

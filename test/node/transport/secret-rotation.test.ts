@@ -1,8 +1,8 @@
 /** Tests cluster secret rotation over real sockets. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest'
-import { silentLogger, stopAll } from '../../../src/component.ts'
-import type { Libp2pTransport, Libp2pTransportOptions } from '../../../src/transport/libp2p/libp2p.ts'
+import { silentLogger, stopAll } from '../../../src/base/component.ts'
+import type { Libp2pTransport, Libp2pTransportOptions } from '../../../src/network/transport/libp2p/libp2p.ts'
 import { newHiddenMember, newMember, secret as old, webRtcDirectListen, webSocketListen } from './network.ts'
 import { collectingLogger } from './test-members.ts'
 

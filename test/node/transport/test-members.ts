@@ -1,9 +1,9 @@
 /** Setup that the transport tests share. */
 import { format } from 'node:util'
 import { onTestFinished } from 'vitest'
-import type { ComponentLogger } from '../../../src/component.ts'
-import { stopAll } from '../../../src/component.ts'
-import type { Libp2pTransport } from '../../../src/transport/libp2p/libp2p.ts'
+import type { ComponentLogger } from '../../../src/base/component.ts'
+import { stopAll } from '../../../src/base/component.ts'
+import type { Libp2pTransport } from '../../../src/network/transport/libp2p/libp2p.ts'
 
 /** Starts the members in order, and stops them when the test ends. */
 export async function start (...members: Libp2pTransport[]): Promise<void> {

@@ -2,7 +2,7 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { connect } from 'node:tls'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { stopAll } from '../../../src/component.ts'
+import { stopAll } from '../../../src/base/component.ts'
 import { certificate } from '../http/certificate.ts'
 import { newMember } from './network.ts'
 

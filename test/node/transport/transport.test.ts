@@ -1,4 +1,4 @@
-import type { Libp2pTransportOptions } from '../../../src/transport/libp2p/libp2p.ts'
+import type { Libp2pTransportOptions } from '../../../src/network/transport/libp2p/libp2p.ts'
 import { transportContract } from '../../contract/transport.ts'
 import { newMember, webSocketListen } from './network.ts'
 

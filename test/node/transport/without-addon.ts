@@ -9,5 +9,5 @@ registerHooks({
   }
 })
 process.stdout.write(`${String(await stubMissingAddon())}: ${await addonFailure()}\n`)
-const { createStoreNode } = await import('../../../src/ipfs/helia/node.ts')
+const { createStoreNode } = await import('../../../src/content/ipfs/helia/node.ts')
 process.stdout.write(`${createStoreNode.name} is loaded\n`)

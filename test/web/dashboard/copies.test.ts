@@ -1,7 +1,7 @@
 /** Tests how the page of a pin counts its copies. */
 import { expect, it } from 'vitest'
-import { type Pin, pinWith } from '../../../src/pin/pin.ts'
-import type { TrackerStatus } from '../../../src/pin/status.ts'
+import { type Pin, pinWith } from '../../../src/model/pin/pin.ts'
+import type { TrackerStatus } from '../../../src/model/pin/status.ts'
 import { type Copies, copiesOf } from '../../../web/dashboard/copies.ts'
 import type { Health } from '../../../web/dashboard/pin-list/health.ts'
 import type { Members } from '../../../web/dashboard/session/members.ts'

@@ -1,7 +1,7 @@
 /** Tests the parsing of form input, URLs and files in the dashboard. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { defaultPinOptions } from '../../../src/pin/pin.ts'
+import { defaultPinOptions } from '../../../src/model/pin/pin.ts'
 import { hrefWith, parseRoute } from '../../../web/dashboard/route.ts'
 import { servedBy } from '../../../web/dashboard/session/start.ts'
 import { itemsOfFiles, together } from '../../../web/dashboard/views/add/items.ts'

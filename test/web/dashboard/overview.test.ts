@@ -1,15 +1,15 @@
 /** Tests what the overview concludes from an inventory: the headline, the machines, the tasks and the graph. */
 import { describe, expect, it } from 'vitest'
 import { ApiError } from '../../../src/api/client.ts'
-import { activitiesOf } from '../../../src/overview/activities.ts'
-import { headlineOf, type Knowledge } from '../../../src/overview/headline.ts'
-import { isFull, machinesOf, type Space, spaceOf } from '../../../src/overview/machines.ts'
-import { tasksOf } from '../../../src/overview/tasks.ts'
-import type { FileState, Inventory, InventoryPeer } from '../../../src/replication/inventory/report.ts'
-import type { ReplicationReport } from '../../../src/replication/report.ts'
+import { activitiesOf } from '../../../src/api/overview/activities.ts'
+import { headlineOf, type Knowledge } from '../../../src/api/overview/headline.ts'
+import { isFull, machinesOf, type Space, spaceOf } from '../../../src/api/overview/machines.ts'
+import { tasksOf } from '../../../src/api/overview/tasks.ts'
+import type { FileState, Inventory, InventoryPeer } from '../../../src/features/repair/inventory/report.ts'
+import type { ReplicationReport } from '../../../src/features/repair/reconciler/report.ts'
 import type { Member } from '../../../web/dashboard/session/members.ts'
 import { networkOf, place } from '../../../web/dashboard/views/overview/graph-layout.ts'
-import { alpha, beta } from '../../api/memory-cluster.ts'
+import { alpha, beta } from '../../src/api/memory-cluster.ts'
 
 const total = (files = 0) => ({ files, bytes: files * 1e6 })
 

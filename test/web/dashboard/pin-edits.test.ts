@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { pinWith } from '../../../src/pin/pin.ts'
+import { pinWith } from '../../../src/model/pin/pin.ts'
 import { editBetween, requestOf } from '../../../web/dashboard/pin-edits.ts'
 import { testCid } from '../../contract/values.ts'
 

@@ -4,9 +4,9 @@
  */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { pinToJson } from '../../../src/pin/pin-json.ts'
+import { pinToJson } from '../../../src/model/pin/pin-json.ts'
 import { PinTable, rowOf } from '../../../web/dashboard/pin-list/pin-table.ts'
-import { versionPin } from '../../names/versions.ts'
+import { versionPin } from '../../src/content/versions/versions.ts'
 
 const line = {
   cid: 'bafyone',

@@ -2,10 +2,15 @@
 import { CID } from 'multiformats/cid'
 import { expect, it } from 'vitest'
 import { ApiError } from '../../../src/api/errors.ts'
-import { FewerCopiesError, FollowerModeError } from '../../../src/errors.ts'
-import { PathNotFoundError } from '../../../src/ipfs/dag/resolve.ts'
-import { BlockNotFoundError, PinTimeoutError, StorageFullError, UnpinDisabledError } from '../../../src/ipfs/errors.ts'
-import { lost } from '../../../src/tracker/listed.ts'
+import { FewerCopiesError, FollowerModeError } from '../../../src/base/errors.ts'
+import { lost } from '../../../src/cluster/tracker/listed.ts'
+import { PathNotFoundError } from '../../../src/content/ipfs/dag/resolve.ts'
+import {
+  BlockNotFoundError,
+  PinTimeoutError,
+  StorageFullError,
+  UnpinDisabledError
+} from '../../../src/model/blocks/errors.ts'
 import { explainError, explainStatus, isUnreachable, problemText } from '../../../web/dashboard/problem.ts'
 
 const cid = CID.parse('bafkreibpmsjuqdvcgjat6job2dyepgswvawrnlda6vlolommnivog6v5ky')

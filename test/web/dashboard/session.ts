@@ -3,7 +3,7 @@ import { createApi } from '../../../src/api/api.ts'
 import { ClusterClient, localTransport } from '../../../src/api/client.ts'
 import type { ApiEvent } from '../../../src/api/events.ts'
 import type { Live, Session } from '../../../web/dashboard/session/session.ts'
-import { MemoryCluster } from '../../api/memory-cluster.ts'
+import { MemoryCluster } from '../../src/api/memory-cluster.ts'
 
 export class TestSession implements Session {
   readonly mode = 'remote'

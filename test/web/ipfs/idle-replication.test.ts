@@ -3,7 +3,7 @@
  * allows it.
  */
 import { expect, it } from 'vitest'
-import { StorageFullError } from '../../../src/ipfs/errors.ts'
+import { StorageFullError } from '../../../src/model/blocks/errors.ts'
 import { IdleReplication } from '../../../web/ipfs/idle-replication.ts'
 
 it('serves callers in order and stops at the size limit', async () => {

@@ -4,8 +4,8 @@ import { createApi } from '../../../src/api/api.ts'
 import { ClusterClient, localTransport } from '../../../src/api/client.ts'
 import type { Member } from '../../../src/cluster/types.ts'
 import { LocalOnlyContent } from '../../../web/ipfs/local-only.ts'
-import { alpha, beta, MemoryCluster } from '../../api/memory-cluster.ts'
 import { testCid } from '../../contract/values.ts'
+import { alpha, beta, MemoryCluster } from '../../src/api/memory-cluster.ts'
 
 const entries = [{ kind: 'file', path: 'note.txt', content: new Blob(['mine']) }] as const
 

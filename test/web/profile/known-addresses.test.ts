@@ -1,7 +1,7 @@
 /** Tests reading the peer addresses that a tab saved, including corrupt data. */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { MemoryStore } from '../../../src/store/memory.ts'
+import { MemoryStore } from '../../../src/base/store/memory.ts'
 import { knownAddresses } from '../../../web/profile/known-addresses.ts'
 
 const key = 'web/known-addresses'

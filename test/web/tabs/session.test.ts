@@ -4,7 +4,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import type { ClientRequest } from '../../../src/api/client/transport.ts'
 import { ApiResponse } from '../../../src/api/http/response.ts'
-import { silentLogger } from '../../../src/component.ts'
+import { silentLogger } from '../../../src/base/component.ts'
 import { SleepingTabError } from '../../../web/errors.ts'
 import type { ChannelLike } from '../../../web/tabs/channel.ts'
 import { tabChannel } from '../../../web/tabs/channel.ts'

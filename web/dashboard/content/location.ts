@@ -1,7 +1,7 @@
 /** The position within a pin or a name, which the URL holds as `#/pins/<cid>?path=a/b.jpg` or `#/names/<name>?path=a`. */
 import type { ClusterClient } from '../../../src/api/client.ts'
-import type { AbortOptions } from '../../../src/component.ts'
-import { percentDecode, percentEncode } from '../../../src/encoding/file-names.ts'
+import type { AbortOptions } from '../../../src/base/component.ts'
+import { percentDecode, percentEncode } from '../../../src/base/encoding/file-names.ts'
 import { hrefWith } from '../route.ts'
 import type { Content, Folder } from './read.ts'
 import { inspect } from './read.ts'

@@ -1,7 +1,7 @@
 /** Creates thumbnails in the browser. A peer stores only the original images. */
 import type { ClusterClient } from '../../../src/api/client.ts'
-import { Semaphore } from '../../../src/async/semaphore.ts'
-import { LruMap } from '../../../src/collections/bounded-map.ts'
+import { Semaphore } from '../../../src/base/async/semaphore.ts'
+import { LruMap } from '../../../src/base/collections/bounded-map.ts'
 import { blobOf, dataUrlOf } from '../../media/blobs.ts'
 import { mediaOf, svgType } from '../../media/media-type.ts'
 import { maxSvgSize } from './media.ts'

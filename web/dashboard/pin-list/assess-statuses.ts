@@ -1,9 +1,9 @@
 /** Derives the health of a pin from its statuses, with the same assessment as the peer's inventory. */
 import type { MissingReason } from '../../../src/api/client.ts'
-import { codeOfStatus } from '../../../src/foreign-errors.ts'
-import type { PinInfoShort } from '../../../src/pin/pin-info.ts'
-import type { TrackerStatus } from '../../../src/pin/status.ts'
-import { assess, everywhereMinimum } from '../../../src/replication/assessment.ts'
+import { codeOfStatus } from '../../../src/base/foreign-errors.ts'
+import { assess, everywhereMinimum } from '../../../src/features/repair/reconciler/assessment.ts'
+import type { PinInfoShort } from '../../../src/model/pin/pin-info.ts'
+import type { TrackerStatus } from '../../../src/model/pin/status.ts'
 import type { Members } from '../session/members.ts'
 import type { Health } from './health.ts'
 import type { Layout } from './pin-table.ts'

@@ -1,6 +1,6 @@
 /** Tracks which files have private links. Links are not part of the pinset, so no pin event reports them. */
-import { toArray } from '../../../src/async/to-array.ts'
-import { fileKey, type Shareable } from '../../../src/sharing/titles.ts'
+import { toArray } from '../../../src/base/async/to-array.ts'
+import { fileKey, type Shareable } from '../../../src/features/sharing/titles.ts'
 import type { Session } from '../session/session.ts'
 
 /** The shortest time between two background loads, in ms. */

@@ -1,6 +1,6 @@
 /** Collects the versions of one name as their pins arrive, in any order. */
-import { newestFirst, stateOf } from '../../../src/names/history.ts'
-import type { NameState, NameVersion } from '../../../src/names/names.ts'
+import { newestFirst, stateOf } from '../../../src/content/versions/history.ts'
+import type { NameState, NameVersion } from '../../../src/content/versions/names.ts'
 
 export class NameGroup<Pin extends { readonly version: NameVersion }> {
   readonly #pins = new Map<string, Pin>()

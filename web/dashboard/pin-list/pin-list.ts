@@ -1,8 +1,8 @@
 /** The model behind the pin list. Streams in the pinset, keeps it up to date and determines which rows are shown. */
 import type { ApiEvent } from '../../../src/api/events.ts'
-import { backoffTime } from '../../../src/async/backoff.ts'
-import { pinToJson } from '../../../src/pin/pin-json.ts'
-import type { PinProgress } from '../../../src/tracker/tracker.ts'
+import { backoffTime } from '../../../src/base/async/backoff.ts'
+import type { PinProgress } from '../../../src/cluster/tracker/tracker.ts'
+import { pinToJson } from '../../../src/model/pin/pin-json.ts'
 import { subscribeTo } from '../listeners.ts'
 import { hrefOf, hrefWith } from '../route.ts'
 import type { Members } from '../session/members.ts'

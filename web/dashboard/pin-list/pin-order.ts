@@ -1,5 +1,5 @@
 /** Filters, counts and sorts the pin list. */
-import { folded } from '../../../src/pin/names.ts'
+import { folded } from '../../../src/model/pin/name-matching.ts'
 import type { Criteria } from './criteria.ts'
 import type { FileType } from './file-types.ts'
 import { type Health, type HealthFilter, healthFilterNames, healthFilters } from './health.ts'

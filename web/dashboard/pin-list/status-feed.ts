@@ -2,10 +2,10 @@
  * Derives the health of rows from pin statuses, for a peer that has no inventory. The member list and one listing of the
  * unfinished pins reveal the problems of all rows. Only the visible rows are confirmed, so the others stay unknown.
  */
-import { pauseFor } from '../../../src/async/signals.ts'
-import { TaskGroup } from '../../../src/async/task-group.ts'
-import { systemClock } from '../../../src/component.ts'
-import { parseStatusFilter } from '../../../src/pin/status.ts'
+import { pauseFor } from '../../../src/base/async/signals.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
+import { systemClock } from '../../../src/base/component.ts'
+import { parseStatusFilter } from '../../../src/model/pin/status.ts'
 import type { Members } from '../session/members.ts'
 import type { Session } from '../session/session.ts'
 import { assessStatuses, type Statuses } from './assess-statuses.ts'

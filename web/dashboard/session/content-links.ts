@@ -4,7 +4,7 @@ import { JsonClient } from '../../../src/api/client/json-client.ts'
 import { requestOf } from '../../../src/api/client/route-call.ts'
 import { webTransport } from '../../../src/api/client/transport.ts'
 import { downloadsApi } from '../../../src/api/definitions/downloads.ts'
-import { percentEncode } from '../../../src/encoding/file-names.ts'
+import { percentEncode } from '../../../src/base/encoding/file-names.ts'
 import type { Login } from './saved-settings.ts'
 import type { ContentLinks, Session } from './session.ts'
 

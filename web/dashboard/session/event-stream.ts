@@ -1,10 +1,10 @@
 /** Keeps one event stream open for the whole page and reconnects when it breaks. */
 import type { ApiEvent } from '../../../src/api/events.ts'
-import { backoffTime } from '../../../src/async/backoff.ts'
-import { onAbort, pauseFor, withTimeout } from '../../../src/async/signals.ts'
-import { TaskGroup } from '../../../src/async/task-group.ts'
-import type { AbortOptions, Clock } from '../../../src/component.ts'
-import { errorText, systemClock } from '../../../src/component.ts'
+import { backoffTime } from '../../../src/base/async/backoff.ts'
+import { onAbort, pauseFor, withTimeout } from '../../../src/base/async/signals.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
+import type { AbortOptions, Clock } from '../../../src/base/component.ts'
+import { errorText, systemClock } from '../../../src/base/component.ts'
 import { subscribeTo } from '../listeners.ts'
 import type { EventType, Live, LiveState } from './session.ts'
 

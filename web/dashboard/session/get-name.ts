@@ -1,5 +1,5 @@
 /** Reads a name from the connected peer. */
-import type { NameState } from '../../../src/names/names.ts'
+import type { NameState } from '../../../src/content/versions/names.ts'
 import { httpStatus } from '../problem.ts'
 import type { Session } from './session.ts'
 

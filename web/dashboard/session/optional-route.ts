@@ -1,6 +1,6 @@
 import { ApiError } from '../../../src/api/client.ts'
 import { decoded } from '../../../src/api/client/route-call.ts'
-import type { Codec } from '../../../src/encoding/json-codec.ts'
+import type { Codec } from '../../../src/base/encoding/json-codec.ts'
 import type { Session } from './session.ts'
 
 /** Resolves to undefined on a 404, which means that the feature is not configured or the peer is too old. */

@@ -1,7 +1,7 @@
 /** A session with a remote peer, using its REST API over HTTP. */
 import type { AddCallOptions, ClientOptions } from '../../../src/api/client.ts'
 import { ClusterClient, webTransport } from '../../../src/api/client.ts'
-import type { AbortOptions } from '../../../src/component.ts'
+import type { AbortOptions } from '../../../src/base/component.ts'
 import { httpStatus } from '../problem.ts'
 import { contentLinksAt } from './content-links.ts'
 import { LiveStream } from './event-stream.ts'

@@ -1,7 +1,7 @@
 /** The interface that all dashboard views build on: an API client for a peer, and the peer's event stream. */
-import type { Added } from '../../../src/adder/adder.ts'
 import type { AddCallOptions, ClusterClient, UploadEntry } from '../../../src/api/client.ts'
 import type { ApiEvent } from '../../../src/api/events.ts'
+import type { Added } from '../../../src/content/adder/adder.ts'
 import type { WebPeer } from '../../web-peer.ts'
 
 /**

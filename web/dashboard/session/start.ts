@@ -2,10 +2,10 @@
  * Chooses the first screen. In order of priority: a join link in the URL, the last peer shown, the API that served the
  * page, or the connect screen.
  */
-import { withTimeout } from '../../../src/async/signals.ts'
-import { errorText, systemClock } from '../../../src/component.ts'
-import type { JoinLink } from '../../../src/join/join-link.ts'
-import { decodeJoinLink, noTabsInRaft } from '../../../src/join/join-link.ts'
+import { withTimeout } from '../../../src/base/async/signals.ts'
+import { errorText, systemClock } from '../../../src/base/component.ts'
+import type { JoinLink } from '../../../src/network/join/join-link.ts'
+import { decodeJoinLink, noTabsInRaft } from '../../../src/network/join/join-link.ts'
 import { problemText } from '../problem.ts'
 import type { RemoteOptions } from './remote.ts'
 import { isUnauthorized, remoteClient } from './remote.ts'

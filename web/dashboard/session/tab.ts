@@ -2,7 +2,7 @@
  * A dashboard session with the peer that runs in this browser, in this tab or in another tab. It uses the same API as a
  * session with a remote peer.
  */
-import { errorText } from '../../../src/component.ts'
+import { errorText } from '../../../src/base/component.ts'
 import type { WebPeer, WebPeerOptions } from '../../web-peer.ts'
 import { LiveStream } from './event-stream.ts'
 import { forgetTab, rememberPeer } from './saved-settings.ts'

@@ -1,7 +1,7 @@
 /** Uploads with progress reporting. `XMLHttpRequest` can report the bytes sent over HTTP/1.1, but `fetch` cannot. */
 import type { ClientRequest, ClientResponse, Transport } from '../../../src/api/client.ts'
 import { webTransport } from '../../../src/api/client.ts'
-import { onAbort } from '../../../src/async/signals.ts'
+import { onAbort } from '../../../src/base/async/signals.ts'
 
 /**
  * Returns a transport that sends requests with a Blob body through XMLHttpRequest and all other requests through fetch.

@@ -1,8 +1,8 @@
 /** Placeholders for the empty, loading and error states of a view. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
-import { errorText } from '../../../src/component.ts'
-import { candidatesIn, candidatesText } from '../../../src/errors.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { candidatesIn, candidatesText } from '../../../src/base/errors.ts'
 import { problemText } from '../problem.ts'
 import { Button } from './button.tsx'
 import type { IconName } from './icons.tsx'

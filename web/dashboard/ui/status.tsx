@@ -1,6 +1,6 @@
 /** Status badges with a colored dot and a label, so that color is never the only indicator. */
 import type { ComponentChildren, JSX } from 'preact'
-import type { TrackerStatus } from '../../../src/pin/status.ts'
+import type { TrackerStatus } from '../../../src/model/pin/status.ts'
 
 export type Tone = 'good' | 'busy' | 'bad' | 'idle'
 

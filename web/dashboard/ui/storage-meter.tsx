@@ -1,6 +1,6 @@
 /** Shows how the capacity of a store divides into used space, the bin and free space. */
 import type { JSX } from 'preact'
-import type { StorageUse } from '../../../src/settings/types.ts'
+import type { StorageUse } from '../../../src/config/settings/types.ts'
 import { formatBytes } from '../format.ts'
 import { Meter } from './progress.tsx'
 

@@ -1,9 +1,9 @@
 /** The upload queue. Uploads continue while other views are shown and resume after a peer restart. */
-import type { ExistingPin } from '../../../src/adder/adder.ts'
 import type { AddCallOptions, PinRequest, UploadEntry } from '../../../src/api/client.ts'
-import { pauseFor, withTimeout } from '../../../src/async/signals.ts'
-import { systemClock } from '../../../src/component.ts'
-import { errorCodeOf } from '../../../src/error-codes.ts'
+import { pauseFor, withTimeout } from '../../../src/base/async/signals.ts'
+import { systemClock } from '../../../src/base/component.ts'
+import { errorCodeOf } from '../../../src/base/error-codes.ts'
+import type { ExistingPin } from '../../../src/content/adder/adder.ts'
 import { subscribeTo } from '../listeners.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'
 import { isOutOfSpace, isUnreachable, problemText } from '../problem.ts'

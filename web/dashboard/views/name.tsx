@@ -1,9 +1,9 @@
 /** The page of a name: the content of its current version or of the version in the URL, and its history. */
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
-import type { NameVersion } from '../../../src/names/names.ts'
-import { versionPrefix } from '../../../src/names/syntax.ts'
-import type { Pin } from '../../../src/pin/pin.ts'
+import type { NameVersion } from '../../../src/content/versions/names.ts'
+import { versionPrefix } from '../../../src/content/versions/syntax.ts'
+import type { Pin } from '../../../src/model/pin/pin.ts'
 import { recover, unpin } from '../actions.ts'
 import { hrefOfName, parsePath, type Path } from '../content/location.ts'
 import { pinListOf } from '../pin-list/pin-list.ts'

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useId } from 'preact/hooks'
 import type { PinRequest } from '../../../src/api/client.ts'
-import type { PinOptions } from '../../../src/pin/pin.ts'
+import type { PinOptions } from '../../../src/model/pin/pin.ts'
 import { Choice, Field } from '../ui/field.tsx'
 
 export type Replication = 'default' | 'everywhere' | 'copies'

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { rewardsApi } from '../../../src/api/definitions/rewards.ts'
 import '../styles/rewards.css'
-import { type OverviewJson, termsText, whatAnAuditShows } from '../../../src/rewards/views.ts'
+import { type OverviewJson, termsText, whatAnAuditShows } from '../../../src/features/rewards/views.ts'
 import type { Route } from '../route.ts'
 import { optionalFeature } from '../session/optional-route.ts'
 import type { Session } from '../session/session.ts'

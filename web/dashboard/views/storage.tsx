@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { StorageState } from '../../../src/cluster/types.ts'
-import { storageUseOf } from '../../../src/settings/storage-use.ts'
+import { storageUseOf } from '../../../src/config/settings/storage-use.ts'
 import type { Session } from '../session/session.ts'
 import { Badge, Button, ErrorState, Facts, Loading, Panel, StorageMeter, toast, useLoaded } from '../ui/index.ts'
 

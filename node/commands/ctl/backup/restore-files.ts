@@ -1,19 +1,24 @@
 /** Restores the selected files of a snapshot, and reports the result. */
-import type { BackupFile } from '../../../../src/backup/archive.ts'
-import { inRestoreOrder, isNameVersion, NameRestore, type RestoredName } from '../../../../src/backup/restore-name.ts'
-import { restoreFile } from '../../../../src/backup/restore.ts'
-import { plural } from '../../../../src/encoding/counts.ts'
-import { printable } from '../../../../src/encoding/printable.ts'
-import { shortList } from '../../../../src/format-list.ts'
-import type { NameVersion } from '../../../../src/names/names.ts'
-import type { Pin } from '../../../../src/pin/pin.ts'
-import { isShared } from '../../../../src/pin/sharing.ts'
-import { withArchive } from '../../../backup/backup-folder.ts'
-import type { FileList } from '../../../backup/file-lists.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { shortList } from '../../../../src/base/format-list.ts'
+import type { NameVersion } from '../../../../src/content/versions/names.ts'
+import type { BackupFile } from '../../../../src/features/backup/archive.ts'
+import {
+  inRestoreOrder,
+  isNameVersion,
+  NameRestore,
+  type RestoredName
+} from '../../../../src/features/backup/restore-name.ts'
+import { restoreFile } from '../../../../src/features/backup/restore.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { isShared } from '../../../../src/model/pin/sharing.ts'
+import { withArchive } from '../../../features/backup/backup-folder.ts'
+import type { FileList } from '../../../features/backup/file-lists.ts'
 import { quoted } from '../../invocation.ts'
 import { type CtlContext, DamageError, nounOf } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
-import { withTag } from '../names/resolve.ts'
+import { withTag } from '../lookup/resolve.ts'
 import { type FileGroup, forEachFile } from './each-file.ts'
 import { remoteCluster } from './remote-cluster.ts'
 import { damagedList, labelOf } from './snapshots.ts'

@@ -1,11 +1,11 @@
 /** Chooses a snapshot of a backup, and describes its files. */
-import { plural } from '../../../../src/encoding/counts.ts'
-import { versionOf } from '../../../../src/names/record.ts'
-import type { Pin } from '../../../../src/pin/pin.ts'
-import { listFolderOf } from '../../../backup/backup-folder.ts'
-import { type FileList, listsIn, snapshotAt } from '../../../backup/file-lists.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
+import { versionOf } from '../../../../src/content/versions/record.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { listFolderOf } from '../../../features/backup/backup-folder.ts'
+import { type FileList, listsIn, snapshotAt } from '../../../features/backup/file-lists.ts'
 import { type CtlContext, DamageError, nounOf, UsageError } from '../command.ts'
-import { withTag } from '../names/resolve.ts'
+import { withTag } from '../lookup/resolve.ts'
 
 /** Returns an argument that selects this file or version, even if others have its name. */
 export const labelOf = (pin: Pin): string =>

@@ -4,7 +4,7 @@ import { command, type CtlContext, repeated, UsageError } from '../command.ts'
 import { sourceOf } from '../content-source.ts'
 import { searchTimeout, timeoutOf } from '../duration-flags.ts'
 import type { Decrypt } from '../encryption.ts'
-import { explainMissing, namesNote, resolveReadable, type Target } from '../names/resolve.ts'
+import { explainMissing, namesNote, resolveReadable, type Target } from '../lookup/resolve.ts'
 
 export const identity = repeated('file', 'decrypt with the age keys in this file; can be repeated', 'i')
 export const decryptionOf = async (flags: { readonly identity: readonly string[] }): Promise<Decrypt | undefined> =>

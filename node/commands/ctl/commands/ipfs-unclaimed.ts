@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl ipfs unclaimed`. */
 import { editingApi } from '../../../../src/api/definitions/editing.ts'
-import { plural } from '../../../../src/encoding/counts.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
 import { command } from '../command.ts'
 import { supported } from '../editing.ts'
 import { humanBytes } from '../format/humanize.ts'

@@ -1,7 +1,7 @@
 /** `ipfs-cluster-ctl ipfs verify`. */
-import { plural } from '../../../../src/encoding/counts.ts'
-import type { JsonObject } from '../../../../src/encoding/go/json.ts'
-import { asBigInt, asBoolean, asInteger, asObject, asText } from '../../../../src/encoding/go/json.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
+import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { asBigInt, asBoolean, asInteger, asObject, asText } from '../../../../src/base/encoding/go/json.ts'
 import type { CtlContext } from '../command.ts'
 import { command, DamageError, toggle } from '../command.ts'
 import { supported } from '../editing.ts'

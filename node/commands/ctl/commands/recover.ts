@@ -1,8 +1,8 @@
 /** `ipfs-cluster-ctl recover`. */
 import { command, toggle } from '../command.ts'
 import { formatStatus } from '../format/pin.ts'
+import { resolveCids } from '../lookup/resolve.ts'
 import { printEach } from '../many.ts'
-import { resolveCids } from '../names/resolve.ts'
 
 export const recover = command({
   usage: '[NAME|CID]…',

@@ -1,9 +1,9 @@
 /** `ipfs-cluster-ctl settings show | set | test-webhook | link`. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
-import type { Json } from '../../../../src/encoding/go/json.ts'
-import { rateText } from '../../../../src/input/rate.ts'
-import type { SettingChanges, SettingName, Settings } from '../../../../src/settings/types.ts'
+import type { Json } from '../../../../src/base/encoding/go/json.ts'
+import { rateText } from '../../../../src/base/input/rate.ts'
+import type { SettingChanges, SettingName, Settings } from '../../../../src/config/settings/types.ts'
 import { copiesFlag, copiesText, parseCopies } from '../../copies.ts'
 import { command, UsageError } from '../command.ts'
 import { parseHosts, urlOf } from '../endpoints.ts'

@@ -1,12 +1,12 @@
 /** `ipfs-cluster-ctl status`. */
-import { asText, type JsonObject } from '../../../../src/encoding/go/json.ts'
-import { headsOf } from '../../../../src/names/history.ts'
-import { parseStatusFilter } from '../../../../src/pin/status.ts'
-import { versionPrefix } from '../../../../src/pin/versions.ts'
+import { asText, type JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { headsOf } from '../../../../src/content/versions/history.ts'
+import { parseStatusFilter } from '../../../../src/model/pin/status.ts'
+import { versionPrefix } from '../../../../src/model/pin/versions.ts'
 import { StepError } from '../../cli/flags.ts'
 import { command, type CtlContext, isForPerson, text, toggle, UsageError } from '../command.ts'
 import { formatStatus } from '../format/pin.ts'
-import { namesNote, resolveCids, withTag } from '../names/resolve.ts'
+import { namesNote, resolveCids, withTag } from '../lookup/resolve.ts'
 import { givenSelection, printSelected, rejectSelection, selectionFlags } from '../selection.ts'
 
 /** On a terminal, replaces the internal pin name of a version with NAME@VERSION. */

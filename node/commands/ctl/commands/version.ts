@@ -1,5 +1,5 @@
 /** `ipfs-cluster-ctl version`. */
-import { asText } from '../../../../src/encoding/go/json.ts'
+import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { command } from '../command.ts'
 
 export const version = command({

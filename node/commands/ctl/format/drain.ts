@@ -1,7 +1,7 @@
 /** Formats the status of a drain as text. */
-import type { BlockedPinCode, DrainStatus, Verification } from '../../../../src/cluster/durability/drain-status.ts'
-import { formatCount, plural } from '../../../../src/encoding/counts.ts'
-import { drainCodeOfText } from '../../../../src/foreign-errors.ts'
+import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
+import { drainCodeOfText } from '../../../../src/base/foreign-errors.ts'
+import type { BlockedPinCode, DrainStatus, Verification } from '../../../../src/features/repair/drains/status.ts'
 import { humanBytes } from './humanize.ts'
 
 /** Remedies for the reasons why a pin is blocked. */

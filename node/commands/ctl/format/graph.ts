@@ -1,7 +1,7 @@
 /** Formats the connectivity graph in Graphviz's DOT language. */
-import type { JsonObject } from '../../../../src/encoding/go/json.ts'
-import { asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
-import { escapeMarkup } from '../../../../src/encoding/html.ts'
+import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { asList, asObject, asText } from '../../../../src/base/encoding/go/json.ts'
+import { escapeMarkup } from '../../../../src/base/encoding/html.ts'
 
 /** Abbreviates a peer ID, for example to `12*kQrX4H`. */
 const shortId = (id: string): string => id.length < 6 ? id : `${id.slice(0, 2)}*${id.slice(-6)}`

@@ -1,9 +1,9 @@
 /** Formats metrics, alerts, bandwidth, sync progress and garbage collection reports as text. */
 import type { GcPart } from '../../../../src/api/json/repo-gc.ts'
-import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
-import { asBigInt, asBoolean, asInteger, asNumber, asObject, asText } from '../../../../src/encoding/go/json.ts'
-import { printable } from '../../../../src/encoding/printable.ts'
-import { problemAlertNames } from '../../../../src/monitor/metric.ts'
+import type { Json, JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { asBigInt, asBoolean, asInteger, asNumber, asObject, asText } from '../../../../src/base/encoding/go/json.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { problemAlertNames } from '../../../../src/network/monitor/metric.ts'
 import { humanBytes, humanTime } from './humanize.ts'
 import { table } from './table.ts'
 

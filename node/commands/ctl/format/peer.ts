@@ -1,7 +1,7 @@
 /** Formats the text output of `id` and `peers ls`. */
-import { plural } from '../../../../src/encoding/counts.ts'
-import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
-import { asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
+import type { Json, JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { asList, asObject, asText } from '../../../../src/base/encoding/go/json.ts'
 
 const texts = (value: Json | undefined, at: string): readonly string[] =>
   asList(value, at).map((item) => asText(item, at)).toSorted()

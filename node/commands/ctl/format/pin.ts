@@ -1,6 +1,6 @@
 /** Formats pins and pin statuses as text. */
-import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
-import { asInteger, asList, asObject, asText } from '../../../../src/encoding/go/json.ts'
+import type { Json, JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { asInteger, asList, asObject, asText } from '../../../../src/base/encoding/go/json.ts'
 import { copiesText } from '../../copies.ts'
 
 const zero = '0001-01-01T00:00:00Z'

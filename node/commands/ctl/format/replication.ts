@@ -1,18 +1,18 @@
 /** Formats the replication report as text, with the steps that restore missing replicas. */
-import { formatCount, plural } from '../../../../src/encoding/counts.ts'
-import { formatDuration } from '../../../../src/encoding/go/duration.ts'
-import type { JsonObject } from '../../../../src/encoding/go/json.ts'
-import { lagAdvice, pinsetLossAdvice } from '../../../../src/replication/lag-advice.ts'
-import { pinReplicationJson } from '../../../../src/replication/report-json.ts'
+import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
+import { formatDuration } from '../../../../src/base/encoding/go/duration.ts'
+import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { graceText } from '../../../../src/cluster/holders/timing.ts'
+import { lagAdvice, pinsetLossAdvice } from '../../../../src/features/repair/lag/lag-advice.ts'
+import { pinReplicationJson } from '../../../../src/features/repair/reconciler/report-json.ts'
 import type {
   BlockedReason,
   NamedPeer,
   OfflineHolder,
   ReplicationCaveat,
   ReplicationReport
-} from '../../../../src/replication/report.ts'
-import { blockedReasons, replicationStates } from '../../../../src/replication/report.ts'
-import { graceText } from '../../../../src/replication/timing.ts'
+} from '../../../../src/features/repair/reconciler/report.ts'
+import { blockedReasons, replicationStates } from '../../../../src/features/repair/reconciler/report.ts'
 import { inPlainWords } from '../../cli/vocabulary.ts'
 import { humanTime } from './humanize.ts'
 

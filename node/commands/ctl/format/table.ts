@@ -1,5 +1,5 @@
 /** Lays out tables for a terminal. */
-import { printable } from '../../../../src/encoding/printable.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
 import { wrapLine } from '../../cli/wrap.ts'
 
 const gap = '  '

@@ -5,13 +5,13 @@
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
 import { absent, outcomes } from '../../../../src/api/client/many.ts'
-import { raceSignal } from '../../../../src/async/signals.ts'
-import { errorText } from '../../../../src/component.ts'
-import { formatCount, plural } from '../../../../src/encoding/counts.ts'
-import type { Json } from '../../../../src/encoding/go/json.ts'
-import { printable } from '../../../../src/encoding/printable.ts'
-import type { PinList } from '../../../../src/input/pin-list.ts'
-import type { PinRequest } from '../../../../src/pin/pin.ts'
+import type { PinList } from '../../../../src/api/pin-lists/pin-list.ts'
+import { raceSignal } from '../../../../src/base/async/signals.ts'
+import { errorText } from '../../../../src/base/component.ts'
+import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
+import type { Json } from '../../../../src/base/encoding/go/json.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import type { PinRequest } from '../../../../src/model/pin/pin.ts'
 import { isYes, nextLine } from '../../prompt.ts'
 import type { CommandContext, Flags } from '../command.ts'
 import { dashed, repeated, text, toggle, UsageError } from '../command.ts'
@@ -96,8 +96,8 @@ export async function readList (
   { flags: { from, field: fields, dryRun }, err, signal }: CommandContext<typeof listFlags>
 ): Promise<PinList> {
   const [{ decodeText }, { readPinList }] = await Promise.all([
-    import('../../../../src/input/text.ts'),
-    import('../../../../src/input/pin-list.ts')
+    import('../../../../src/base/input/text.ts'),
+    import('../../../../src/api/pin-lists/pin-list.ts')
   ])
   const name = from === '-' ? 'standard input' : from
   const list = readPinList(decodeText(await readBytes(from, name, signal), name), { fields, purpose })

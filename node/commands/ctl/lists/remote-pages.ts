@@ -5,8 +5,8 @@
  * `after` may be inclusive, and `limit` may be capped. A query is therefore complete only if it returns `count`
  * results. Otherwise it is repeated with a higher limit, then split by time, and finally split by status.
  */
-import type { Json } from '../../../../src/encoding/go/json.ts'
-import { isObject } from '../../../../src/encoding/object-fields.ts'
+import type { Json } from '../../../../src/base/encoding/go/json.ts'
+import { isObject } from '../../../../src/base/encoding/object-fields.ts'
 
 export interface Page {
   readonly count: number

@@ -4,13 +4,13 @@
  * A generated API client would not help here: most of the work is pagination and rate limiting, and generated clients
  * handle neither.
  */
-import { backoffTime } from '../../../../src/async/backoff.ts'
-import type { Clock } from '../../../../src/component.ts'
-import { errorText, systemClock } from '../../../../src/component.ts'
-import { decodeCid } from '../../../../src/encoding/content-name.ts'
-import type { Json, JsonObject } from '../../../../src/encoding/go/json.ts'
-import { isObject } from '../../../../src/encoding/object-fields.ts'
-import { addressOfText } from '../../../../src/encoding/parse-address.ts'
+import { backoffTime } from '../../../../src/base/async/backoff.ts'
+import type { Clock } from '../../../../src/base/component.ts'
+import { errorText, systemClock } from '../../../../src/base/component.ts'
+import { decodeCid } from '../../../../src/base/encoding/content-name.ts'
+import type { Json, JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { isObject } from '../../../../src/base/encoding/object-fields.ts'
+import { addressOfText } from '../../../../src/base/encoding/parse-address.ts'
 import { retryAfter } from '../../../http/retry-after.ts'
 import { UsageError } from '../command.ts'
 import type { Page, PageQuery } from './remote-pages.ts'

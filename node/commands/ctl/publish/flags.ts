@@ -1,6 +1,6 @@
 /** The flags of the commands that create a version. */
-import { settingsOf } from '../../../../src/names/history.ts'
-import type { NameState, PublishOptions } from '../../../../src/names/names.ts'
+import { settingsOf } from '../../../../src/content/versions/history.ts'
+import type { NameState, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { copiesFlag } from '../../copies.ts'
 import { type Flag, integer, repeated, toggle, type Values } from '../command.ts'
 import { duration } from '../duration-flags.ts'

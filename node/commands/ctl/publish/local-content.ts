@@ -1,7 +1,7 @@
 /** Reads the file or folder that `publish` was given as the entries of a version. */
 import { realpath } from 'node:fs/promises'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
-import { nameOfBytes } from '../../../../src/encoding/file-names.ts'
+import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import { UsageError } from '../command.ts'
 import { fileError, type Found, statOf, type Totals } from '../upload/files.ts'
 import type { LocalSource, LocalWalk, ReadOptions } from '../upload/local-walk.ts'

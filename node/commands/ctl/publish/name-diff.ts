@@ -1,9 +1,9 @@
 /** `pinswarm name diff`. */
-import { printable } from '../../../../src/encoding/printable.ts'
-import { versionId } from '../../../../src/names/version-ids.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { versionId } from '../../../../src/content/versions/version-ids.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, UsageError } from '../command.ts'
-import { requireName } from '../names/requests.ts'
+import { requireName } from '../lookup/requests.ts'
 import { printChanges } from './print-changes.ts'
 import { changesOfVersions, selectVersion } from './versions.ts'
 

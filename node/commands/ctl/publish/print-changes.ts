@@ -1,6 +1,6 @@
 /** Prints the differences between two versions, for `name diff` and `publish --dry-run`. */
-import { printable } from '../../../../src/encoding/printable.ts'
-import { type Change, changePath, countChanges, countsText } from '../../../../src/names/changes.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { type Change, changePath, countChanges, countsText } from '../../../../src/content/versions/changes.ts'
 import type { CtlContext } from '../command.ts'
 
 /** Prints a line or a JSON object for each file, and then the counts on stderr. */

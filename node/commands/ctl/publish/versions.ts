@@ -1,9 +1,9 @@
 /** Selects a version by the ID in an argument, and reads the content of versions. */
 import { CID } from 'multiformats/cid'
-import type { BlockGet } from '../../../../src/ipfs/dag/resolve.ts'
-import { type Change, changesBetween, storedTree, type Tree } from '../../../../src/names/changes.ts'
-import type { NameState, NameVersion } from '../../../../src/names/names.ts'
-import { tagLength } from '../../../../src/names/version-ids.ts'
+import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
+import { type Change, changesBetween, storedTree, type Tree } from '../../../../src/content/versions/changes.ts'
+import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
+import { tagLength } from '../../../../src/content/versions/version-ids.ts'
 import { quoted } from '../../invocation.ts'
 import { remoteCluster } from '../backup/remote-cluster.ts'
 import { type CtlContext, UsageError } from '../command.ts'

@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import { statementsApi } from '../../../../src/api/definitions/statements.ts'
-import { decodeText, parseJsonText } from '../../../../src/input/text.ts'
-import { paymentText } from '../../../../src/rewards/statements/views.ts'
+import { decodeText, parseJsonText } from '../../../../src/base/input/text.ts'
+import { paymentText } from '../../../../src/features/rewards/statements/views.ts'
 import { StepError } from '../../cli/flags.ts'
 import { command, text, UsageError } from '../command.ts'
 import { epochText } from './format.ts'
@@ -69,8 +69,8 @@ export const verify = command({
   flags: { statement: statementFlag },
   run: async ({ client, args, flags: { statement }, out, signal }) => {
     checkOneSubject(args, statement)
-    const { verifyEpoch } = await import('../../../../src/rewards/settle/verify-payout.ts')
-    const { verifyFile } = await import('../../../../src/rewards/statements/files.ts')
+    const { verifyEpoch } = await import('../../../../src/features/rewards/settle/verify-payout.ts')
+    const { verifyFile } = await import('../../../../src/features/rewards/statements/files.ts')
     const what = statement === '' ? args[0] ?? 'last' : `statement ${statement}`
     const check = async (verify: () => Promise<string>): Promise<void> => {
       const shown = await verify().catch((cause: unknown) => {

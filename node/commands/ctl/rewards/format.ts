@@ -1,7 +1,7 @@
 /** Formats rewards data as text. */
-import { dateText } from '../../../../src/rewards/statements/views.ts'
-import type { EpochJson, LineJson, OverviewJson, PeerRewardsJson } from '../../../../src/rewards/views.ts'
-import { auditText, money, termsText } from '../../../../src/rewards/views.ts'
+import { dateText } from '../../../../src/features/rewards/statements/views.ts'
+import type { EpochJson, LineJson, OverviewJson, PeerRewardsJson } from '../../../../src/features/rewards/views.ts'
+import { auditText, money, termsText } from '../../../../src/features/rewards/views.ts'
 import { humanBytes } from '../format/humanize.ts'
 
 const shownEpochs = 7

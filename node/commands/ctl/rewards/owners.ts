@@ -2,7 +2,7 @@
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import { statementsApi } from '../../../../src/api/definitions/statements.ts'
-import { auditText } from '../../../../src/rewards/views.ts'
+import { auditText } from '../../../../src/features/rewards/views.ts'
 import { command, text, UsageError } from '../command.ts'
 import { parsePeer } from '../ids.ts'
 import { communityText, peerStatusText, peerText } from './format.ts'

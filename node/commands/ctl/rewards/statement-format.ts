@@ -6,9 +6,9 @@ import type {
   StatementHeadJson,
   StatementJson,
   StatementsJson
-} from '../../../../src/rewards/statements/views.ts'
-import { dateText, openText, paymentText, spanText } from '../../../../src/rewards/statements/views.ts'
-import { money } from '../../../../src/rewards/views.ts'
+} from '../../../../src/features/rewards/statements/views.ts'
+import { dateText, openText, paymentText, spanText } from '../../../../src/features/rewards/statements/views.ts'
+import { money } from '../../../../src/features/rewards/views.ts'
 import { list, table } from './format.ts'
 
 export const grantText = ({ epoch, begin, like, reason }: GrantJson): string =>

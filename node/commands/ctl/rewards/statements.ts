@@ -2,7 +2,7 @@
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import { statementsApi } from '../../../../src/api/definitions/statements.ts'
-import { paymentText } from '../../../../src/rewards/statements/views.ts'
+import { paymentText } from '../../../../src/features/rewards/statements/views.ts'
 import { command, required, text, toggle, UsageError } from '../command.ts'
 import { parsePeer } from '../ids.ts'
 import { balanceText, grantText, statementsText, statementText } from './statement-format.ts'

@@ -3,15 +3,15 @@
  * and 0.4.0 always replaces the expiry.
  */
 import type { CID } from 'multiformats/cid'
-import { CarImport } from '../../../../src/adder/car-import.ts'
-import { existingPin } from '../../../../src/adder/sinks/sink.ts'
-import { UnixFsImport } from '../../../../src/adder/unixfs-import.ts'
 import type { AddRequest } from '../../../../src/api/client/query.ts'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
-import { errorCodeOf } from '../../../../src/error-codes.ts'
-import { keptOptions, laterExpiry } from '../../../../src/pin/kept-options.ts'
-import { pinFromJson } from '../../../../src/pin/pin-json.ts'
-import { defaultPinOptions } from '../../../../src/pin/pin.ts'
+import { errorCodeOf } from '../../../../src/base/error-codes.ts'
+import { CarImport } from '../../../../src/content/adder/car-import.ts'
+import { existingPin } from '../../../../src/content/adder/sinks/sink.ts'
+import { UnixFsImport } from '../../../../src/content/adder/unixfs-import.ts'
+import { keptOptions, laterExpiry } from '../../../../src/model/pin/kept-options.ts'
+import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
+import { defaultPinOptions } from '../../../../src/model/pin/pin.ts'
 import type { CtlContext } from '../command.ts'
 import { streamedEntries } from './files.ts'
 

@@ -1,8 +1,8 @@
 /** The walk of `add` and `publish`: decides which entries an upload has, and reports those that it leaves out. */
-import { storesAttributes } from '../../../../src/adder/attributes.ts'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
-import { printable } from '../../../../src/encoding/printable.ts'
-import { shortList } from '../../../../src/format-list.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { shortList } from '../../../../src/base/format-list.ts'
+import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
 import { repeated, toggle, type Values } from '../command.ts'
 import { Exclusions } from './exclusions.ts'
 import { entriesAt, type Found, type Totals, totalsAt, walk, type WalkOptions } from './files.ts'

@@ -1,5 +1,5 @@
 /** Detects the release of the contacted machine, because older ones silently ignore some options of an upload. */
-import { asText } from '../../../../src/encoding/go/json.ts'
+import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 
 /** `older` is Go, or pinswarm up to 0.3.0. `unknown` means that the credentials do not allow reading. */

@@ -1,6 +1,6 @@
 /** Encodes and parses the invitation that `invite` prints and `join` accepts. */
-import type { JoinLink } from '../../../../src/join/join-link.ts'
-import { decodeJoinLink, encodeJoinFragment, InvalidJoinLinkError } from '../../../../src/join/join-link.ts'
+import type { JoinLink } from '../../../../src/network/join/join-link.ts'
+import { decodeJoinLink, encodeJoinFragment, InvalidJoinLinkError } from '../../../../src/network/join/join-link.ts'
 import { parsePeers } from '../../../folder/setup.ts'
 
 /** A parsed invitation. If the user typed plain addresses, only `addresses` is set. */

@@ -1,9 +1,9 @@
 /** Reports whether a peer that `pinswarm join` has started reaches its cluster. */
 import type { Multiaddr } from '@multiformats/multiaddr'
+import type { AbortOptions, Clock } from '../../../../src/base/component.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
 import type { Cluster } from '../../../../src/cluster/cluster.ts'
-import type { AbortOptions, Clock } from '../../../../src/component.ts'
-import { plural } from '../../../../src/encoding/counts.ts'
-import { isLocal, withoutPeer } from '../../../../src/transport/addresses.ts'
+import { isLocal, withoutPeer } from '../../../../src/network/transport/addresses.ts'
 
 /** Time in ms to wait for a connection before reporting that no peer was reached. */
 const warnAfter = 20_000

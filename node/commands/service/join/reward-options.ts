@@ -1,8 +1,8 @@
 /** Parses a node owner's reward options for `join`: the storage offered and the payout address. */
+import { readSize } from '../../../../src/base/input/size.ts'
 import type { Offer } from '../../../../src/config/joined.ts'
-import { readSize } from '../../../../src/input/size.ts'
-import { checkNewAddress } from '../../../../src/rewards/address-check.ts'
-import { readAddress } from '../../../../src/rewards/address.ts'
+import { checkNewAddress } from '../../../../src/features/rewards/address-check.ts'
+import { readAddress } from '../../../../src/features/rewards/address.ts'
 
 export interface OfferFlags {
   readonly payTo?: string | undefined

@@ -1,5 +1,5 @@
 /** `ipfs-cluster-service state cleanup`: removes the peer's pinset. */
-import { plural } from '../../../../src/encoding/counts.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
 import { confirm } from '../../prompt.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError, doing } from '../context.ts'

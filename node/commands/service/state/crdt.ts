@@ -1,7 +1,7 @@
 /** `ipfs-cluster-service state crdt …`: inspects and repairs the CRDT state behind the pinset. */
-import type { CrdtInfo, OfflineCrdtState } from '../../../../src/consensus/crdt/offline.ts'
-import type { DeltaBlock } from '../../../../src/crdt/block.ts'
-import type { StoreError } from '../../../../src/store/errors.ts'
+import type { StoreError } from '../../../../src/base/store/errors.ts'
+import type { CrdtInfo, OfflineCrdtState } from '../../../../src/pinset/consensus/crdt/offline.ts'
+import type { DeltaBlock } from '../../../../src/pinset/crdt/block.ts'
 import { refuseForeign } from '../../../folder/foreign-store.ts'
 import { repairState, repairStore } from '../../../folder/repair-state.ts'
 import { repairEmbeddedStore } from '../../../ipfs/store/repair.ts'

@@ -1,5 +1,5 @@
 /** `ipfs-cluster-service state export`: writes the pinset as one JSON object per line. */
-import type { PinsetReader } from '../../../../src/pinset/pinset.ts'
+import type { PinsetReader } from '../../../../src/pinset/reader/pinset.ts'
 import type { ServiceContext } from '../context.ts'
 import { writeOut } from '../output.ts'
 import { withState } from './open-state.ts'

@@ -1,6 +1,6 @@
 /** Consensus-independent access to the pinset of a stopped peer, used by export, import and cleanup. */
-import type { Pin } from '../../../../src/pin/pin.ts'
-import type { PinsetReader } from '../../../../src/pinset/pinset.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
+import type { PinsetReader } from '../../../../src/pinset/reader/pinset.ts'
 
 /**
  * A callback that fills a new pinset. It must call `importPins` once, which resolves with the number of imported pins.

@@ -1,7 +1,7 @@
 /** Streams objects from JSON text, either concatenated (as `state export` writes them) or in arrays. */
-import { DecodeError } from '../../../../src/errors.ts'
-import type { TextPosition } from '../../../../src/input/json-error-position.ts'
-import { locateJsonError } from '../../../../src/input/json-error-position.ts'
+import { DecodeError } from '../../../../src/base/errors.ts'
+import type { TextPosition } from '../../../../src/base/input/json-error-position.ts'
+import { locateJsonError } from '../../../../src/base/input/json-error-position.ts'
 
 const maxLength = 1 << 20
 

@@ -1,5 +1,5 @@
 /** Opens the folder of a stopped peer for the `state` commands. */
-import type { OfflineCrdtState } from '../../../../src/consensus/crdt/offline.ts'
+import type { OfflineCrdtState } from '../../../../src/pinset/consensus/crdt/offline.ts'
 import type { Loaded } from '../../../folder/folder.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError, doing } from '../context.ts'

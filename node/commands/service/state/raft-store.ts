@@ -1,6 +1,6 @@
 /** Implements the `state` commands for Raft consensus. The caller must hold the folder's lock. */
 import type { RaftConfig } from '../../../../src/config/sections/raft.ts'
-import { importRaftState, withRaftPinset } from '../../../../src/consensus/raft/offline.ts'
+import { importRaftState, withRaftPinset } from '../../../../src/pinset/consensus/raft/offline.ts'
 import { type Loaded, peerstorePath } from '../../../folder/folder.ts'
 import { peerIdOf } from '../../../folder/setup.ts'
 import { RaftFolder } from '../../../raft/raft-folder.ts'

@@ -1,5 +1,5 @@
 /** `ipfs-cluster-service state raft info`: prints the last Raft log entry, pin count and voters of a stopped peer. */
-import { readRaftInfo } from '../../../../src/consensus/raft/offline.ts'
+import { readRaftInfo } from '../../../../src/pinset/consensus/raft/offline.ts'
 import { RaftFolder } from '../../../raft/raft-folder.ts'
 import type { ServiceContext } from '../context.ts'
 import { CommandError, doing } from '../context.ts'

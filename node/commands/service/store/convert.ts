@@ -1,5 +1,5 @@
 /** `store convert`: changes the format of a stopped peer's store. */
-import { formatCount, plural } from '../../../../src/encoding/counts.ts'
+import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { convertStore } from '../../../ipfs/store/convert/convert.ts'
 import { humanBytes } from '../../ctl/format/humanize.ts'
 import { wrapped } from '../../ctl/format/table.ts'

@@ -1,5 +1,5 @@
 /** `store disk`: lists, adds, empties and gives up the disks of a pack store. */
-import { formatCount, plural } from '../../../../src/encoding/counts.ts'
+import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { DiskEditor } from '../../../ipfs/store/disk-editor.ts'
 import { moveAllPacks } from '../../../ipfs/store/empty-disk.ts'
 import { humanBytes } from '../../ctl/format/humanize.ts'

@@ -1,7 +1,7 @@
 /** `store salvage`: copies the intact blocks of packs into CAR files that other programs accept. */
 import { readdir, stat } from 'node:fs/promises'
-import { errorText } from '../../../../src/component.ts'
-import { formatCount, plural } from '../../../../src/encoding/counts.ts'
+import { errorText } from '../../../../src/base/component.ts'
+import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { isDiskFull } from '../../../ipfs/disk-full.ts'
 import { packsIn } from '../../../ipfs/store/disk-editor.ts'
 import { pathOfDisk, readDisks } from '../../../ipfs/store/disk-list.ts'

@@ -1,6 +1,6 @@
 /** What a conversion uses. Tests replace it with simulated disks and databases. */
 import { rmdir } from 'node:fs/promises'
-import type { Store } from '../../../../src/store/store.ts'
+import type { Store } from '../../../../src/base/store/store.ts'
 import { makeFolder } from '../../../system/chown.ts'
 import { rename } from '../../../system/rename.ts'
 import { type FileSystem, nodeFileSystem } from '../../disks/file-system.ts'

@@ -1,7 +1,7 @@
 /** Converts the store of a stopped peer between block files and packs. */
 import { lstat, rm, rmdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { errorText, type Logger } from '../../../../src/component.ts'
+import { errorText, type Logger } from '../../../../src/base/component.ts'
 import { namesIn } from '../../../store/level-folder.ts'
 import { openLevelStore } from '../../../store/level-store.ts'
 import { isCounterName } from '../../disks/counter.ts'

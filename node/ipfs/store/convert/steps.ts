@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { schedulePinCheck } from '../../../../src/ipfs/embedded/pins/pin-check.ts'
+import { schedulePinCheck } from '../../../../src/content/ipfs/embedded/pins/pin-check.ts'
 import { predatesCounters } from '../../disks/counter.ts'
 import { unlinkIfExists, withFile, writeAll } from '../../disks/file-system.ts'
 import { compareFolder } from '../../files/folder-counter.ts'

@@ -1,8 +1,8 @@
 /** Moves the blocks of one pack at a time into block files, and the small ones into the pin database. */
-import { forEachConcurrently } from '../../../../src/async/concurrently.ts'
-import { plural } from '../../../../src/encoding/counts.ts'
-import { blockKey } from '../../../../src/ipfs/block.ts'
-import type { Block } from '../../../../src/ipfs/ipfs.ts'
+import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
+import { blockKey } from '../../../../src/model/blocks/block.ts'
+import type { Block } from '../../../../src/model/blocks/connector.ts'
 import { unlinkIfExists, withFile, writeAll } from '../../disks/file-system.ts'
 import { blockFile } from '../../files/block-names.ts'
 import { smallBlock, smallBlockPrefix } from '../../files/small-blocks.ts'

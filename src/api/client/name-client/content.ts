@@ -1,6 +1,6 @@
 /** The forms in which an application can pass the content of a version. */
 import { CID } from 'multiformats/cid'
-import type { NameSource } from '../../../names/names.ts'
+import type { NameSource } from '../../../content/versions/names.ts'
 import type { UploadEntry } from '../../multipart/writer.ts'
 import type { UploadEntries } from '../upload.ts'
 

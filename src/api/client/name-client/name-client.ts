@@ -1,7 +1,7 @@
 /** The interface through which applications use names. */
-import { KeyedLock } from '../../../async/keyed-lock.ts'
-import { type AbortOptions, systemClock } from '../../../component.ts'
-import type { Names, NameState, NameVersion, PublishResult } from '../../../names/names.ts'
+import { KeyedLock } from '../../../base/async/keyed-lock.ts'
+import { type AbortOptions, systemClock } from '../../../base/component.ts'
+import type { Names, NameState, NameVersion, PublishResult } from '../../../content/versions/names.ts'
 import { type ContentOptions, fileOf } from '../content.ts'
 import { escapedPath, type JsonClient } from '../json-client.ts'
 import { nameCalls, type PublishCallOptions } from '../names.ts'

@@ -12,7 +12,7 @@ export type {
   PublishResult,
   RemoveNameOptions,
   VersionRecord
-} from '../../../names/names.ts'
+} from '../../../content/versions/names.ts'
 export type { PublishCallOptions } from '../names.ts'
 export type { UploadEntries } from '../upload.ts'
 export type { NameContent } from './content.ts'

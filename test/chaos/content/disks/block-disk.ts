@@ -2,11 +2,11 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { createHash } from 'node:crypto'
-import { blockKey, isPbLeaf, linksOf } from '../../../../src/ipfs/block.ts'
-import type { BlockInfo, BlockStorage, DamageHandler } from '../../../../src/ipfs/embedded/block-storage.ts'
-import { StorageFullError } from '../../../../src/ipfs/errors.ts'
-import type { Block } from '../../../../src/ipfs/ipfs.ts'
-import type { Store } from '../../../../src/store/store.ts'
+import type { Store } from '../../../../src/base/store/store.ts'
+import type { BlockInfo, BlockStorage, DamageHandler } from '../../../../src/content/ipfs/embedded/block-storage.ts'
+import { blockKey, isPbLeaf, linksOf } from '../../../../src/model/blocks/block.ts'
+import type { Block } from '../../../../src/model/blocks/connector.ts'
+import { StorageFullError } from '../../../../src/model/blocks/errors.ts'
 import type { ProcessState } from '../../simulation/process-state.ts'
 
 /**

@@ -1,6 +1,6 @@
 /** Fills the disk with a peer's pinset while another peer adds a file, and checks what every peer then reports. */
-import { headlineOf } from '../../../../src/overview/headline.ts'
-import { isOutdated } from '../../../../src/replication/report.ts'
+import { headlineOf } from '../../../../src/api/overview/headline.ts'
+import { isOutdated } from '../../../../src/features/repair/reconciler/report.ts'
 import { collect } from '../../../contract/values.ts'
 import type { SimCluster } from '../../simulation/sim-cluster.ts'
 import type { EmbeddedIpfs } from '../embedded-ipfs.ts'

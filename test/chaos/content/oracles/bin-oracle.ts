@@ -1,5 +1,5 @@
 /** Checks that a peer deletes removed content only on request, or when it needs the space. */
-import type { Clock } from '../../../../src/component.ts'
+import type { Clock } from '../../../../src/base/component.ts'
 import type { Member } from '../workloads/actions.ts'
 import type { Violate } from './oracle.ts'
 

@@ -1,6 +1,6 @@
 /** Compares what the peers report about replication with the copies that the oracle counts. */
 import type { CID } from 'multiformats/cid'
-import { checkDag } from '../../../../src/ipfs/dag/check-dag.ts'
+import { checkDag } from '../../../../src/content/ipfs/dag/check-dag.ts'
 import type { SimCluster } from '../../simulation/sim-cluster.ts'
 import type { BlockDisk } from '../disks/block-disk.ts'
 import { type EmbeddedIpfs, gracePeriod, scrubInterval } from '../embedded-ipfs.ts'

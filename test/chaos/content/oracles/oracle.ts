@@ -1,7 +1,7 @@
 /** Knows which files the cluster must keep, and counts their copies by hashing the stored blocks. It asks no peer. */
 import type { CID } from 'multiformats/cid'
-import type { Pin } from '../../../../src/pin/pin.ts'
-import { confirmationLifetime } from '../../../../src/replication/timing.ts'
+import { confirmationLifetime } from '../../../../src/cluster/holders/timing.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
 import type { BlockDisk, LossCause } from '../disks/block-disk.ts'
 import type { SimFile } from '../workloads/files.ts'
 

@@ -1,9 +1,9 @@
 /** What the users and operators of a simulated cluster do, and the faults of its disks and clocks. */
 import type { Peer } from '../../../../src/cluster/peer.ts'
-import { schedulePinCheck } from '../../../../src/ipfs/embedded/pins/pin-check.ts'
-import type { Block } from '../../../../src/ipfs/ipfs.ts'
-import type { PinEditing } from '../../../../src/pin/editing.ts'
-import type { Pin } from '../../../../src/pin/pin.ts'
+import { schedulePinCheck } from '../../../../src/content/ipfs/embedded/pins/pin-check.ts'
+import type { Block } from '../../../../src/model/blocks/connector.ts'
+import type { PinEditing } from '../../../../src/model/pin/editing.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { each } from '../../../contract/ipfs-connector.ts'
 import { collect } from '../../../contract/values.ts'
 import { FragileStore } from '../../simulation/fragile-store.ts'

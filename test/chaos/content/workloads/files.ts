@@ -1,11 +1,11 @@
 /** The files of a seed. They start with the same chunks, so that pins share blocks, and sharded pins share shards. */
 import type { CID } from 'multiformats/cid'
-import type { AddEntry, AddOptions } from '../../../../src/adder/adder.ts'
-import { blockKey } from '../../../../src/ipfs/block.ts'
-import { defaultPinOptions, type PinOptions } from '../../../../src/pin/pin.ts'
-import { localAdder } from '../../../adder/local-adder.ts'
+import type { AddEntry, AddOptions } from '../../../../src/content/adder/adder.ts'
+import { blockKey } from '../../../../src/model/blocks/block.ts'
+import { defaultPinOptions, type PinOptions } from '../../../../src/model/pin/pin.ts'
 import { each } from '../../../contract/ipfs-connector.ts'
 import { collect, testPeer } from '../../../contract/values.ts'
+import { localAdder } from '../../../src/content/adder/local-adder.ts'
 
 export const chunkSize = 256
 

@@ -1,5 +1,5 @@
 /** Creates and revokes private links in the simulation, and checks that nothing brings a revoked link back. */
-import { shortId } from '../../../../src/private-links/token.ts'
+import { shortId } from '../../../../src/features/sharing/private-links/token.ts'
 import type { SimCluster } from '../../simulation/sim-cluster.ts'
 import type { EmbeddedIpfs } from '../embedded-ipfs.ts'
 import { type Actions, type Member, pinOf } from './actions.ts'

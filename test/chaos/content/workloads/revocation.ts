@@ -1,6 +1,6 @@
 /** Revokes running peers, which keep writing, and checks that their later changes reach no member. */
 import type { CID } from 'multiformats/cid'
-import { pinWith } from '../../../../src/pin/pin.ts'
+import { pinWith } from '../../../../src/model/pin/pin.ts'
 import type { SimCluster } from '../../simulation/sim-cluster.ts'
 import type { EmbeddedIpfs } from '../embedded-ipfs.ts'
 import type { Violate } from '../oracles/oracle.ts'

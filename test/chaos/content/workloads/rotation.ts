@@ -2,7 +2,7 @@
  * The last phase of a seed: small stores take a rotating backup, and then a pin that one of them cannot fit. It starts
  * from whatever the faults have left. Its files share no blocks, so the space that each store needs is known exactly.
  */
-import { writeSlack } from '../../../../src/ipfs/space/collector.ts'
+import { writeSlack } from '../../../../src/content/ipfs/space/collector.ts'
 import { collect } from '../../../contract/values.ts'
 import type { SimCluster } from '../../simulation/sim-cluster.ts'
 import { largeDisk } from '../disks/block-disk.ts'

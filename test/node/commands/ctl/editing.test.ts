@@ -6,9 +6,9 @@ import { scopedCluster } from '../../../../src/api/auth/scoped-cluster.ts'
 import type { Grant } from '../../../../src/api/auth/tokens.ts'
 import { ClusterClient, localTransport } from '../../../../src/api/client.ts'
 import { editingRoutes } from '../../../../src/api/routes/editing.ts'
-import { EditingCluster, factors } from '../../../cluster/editing/editing-cluster.ts'
 import { collect, testCid } from '../../../contract/values.ts'
 import { createPeerProcess, run } from '../../../processes.ts'
+import { EditingCluster, factors } from '../../../src/features/editing/editing-cluster.ts'
 import { ctlFor, runCtlAt } from './peer.ts'
 
 const [one, two] = [testCid(1), testCid(2)]

@@ -7,9 +7,9 @@ import { expect, test } from 'vitest'
 import { decryptionWith, encryptionTo } from '../../../../node/commands/ctl/encryption.ts'
 import { chunksOf } from '../../../../node/commands/ctl/upload/files.ts'
 import { openApiOf } from '../../../../src/api/openapi-document.ts'
-import { toArray } from '../../../../src/async/to-array.ts'
-import { runningCluster } from '../../../cluster/test-cluster.ts'
+import { toArray } from '../../../../src/base/async/to-array.ts'
 import { has, needs } from '../../../prerequisites.ts'
+import { runningCluster } from '../../../src/cluster/test-cluster.ts'
 import { ctlFor } from './peer.ts'
 
 const chunk = 65_536

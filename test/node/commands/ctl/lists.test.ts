@@ -13,9 +13,9 @@ import { remotePins } from '../../../../node/commands/ctl/lists/remote-pins.ts'
 import { runCtl } from '../../../../node/commands/ctl/program.ts'
 import { createApi } from '../../../../src/api/api.ts'
 import { createPinsvcApi } from '../../../../src/api/pinsvc/pinsvc.ts'
-import { MemoryCluster } from '../../../api/memory-cluster.ts'
 import { testCid, testPeer } from '../../../contract/values.ts'
 import { programPath, run } from '../../../processes.ts'
+import { MemoryCluster } from '../../../src/api/memory-cluster.ts'
 import { serveApi } from '../../http/serve-api.ts'
 import { runInProcess } from '../run-in-process.ts'
 
@@ -191,7 +191,7 @@ describe('a pin list given with --from', () => {
     expect(cluster.pinset.size).toBe(1)
   })
 
-  const samples = join(import.meta.dirname, '../../../input/lists')
+  const samples = join(import.meta.dirname, '../../../src/api/pin-lists/samples')
   const expected = JSON.parse(readFileSync(join(samples, 'expected.json'), 'utf8')) as Record<
     string,
     { readonly cids: readonly string[], readonly names?: Record<string, readonly string[]>, readonly may_refuse?: true }

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
 import { drainRoutes } from '../../../../src/api/routes/drain.ts'
-import type { DrainStatus } from '../../../../src/cluster/durability/drain-status.ts'
-import { MemoryCluster } from '../../../api/memory-cluster.ts'
-import { drainsOf, heldBy, repairing } from '../../../cluster/durability/drain-helpers.ts'
-import { runningCluster } from '../../../cluster/test-cluster.ts'
+import type { DrainStatus } from '../../../../src/features/repair/drains/status.ts'
 import { testCid, testPeer } from '../../../contract/values.ts'
+import { MemoryCluster } from '../../../src/api/memory-cluster.ts'
+import { runningCluster } from '../../../src/cluster/test-cluster.ts'
+import { drainsOf, heldBy, repairing } from '../../../src/features/repair/drains/drain-helpers.ts'
 import { ctlFor } from './peer.ts'
 
 it('starts, shows and cancels a drain, and exits with 0 after --wait only if it is complete', async () => {

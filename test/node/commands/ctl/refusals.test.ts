@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { TestCluster } from '../../../cluster/test-cluster.ts'
 import { testCid, testPeer } from '../../../contract/values.ts'
+import { TestCluster } from '../../../src/cluster/test-cluster.ts'
 import { ctlFor } from './peer.ts'
 
 it('an untrusted peer refuses with 409, and the exit codes are those of any other API error', async () => {

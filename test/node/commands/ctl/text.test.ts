@@ -5,10 +5,10 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { printable } from '../../../../src/encoding/printable.ts'
-import { MemoryCluster } from '../../../api/memory-cluster.ts'
-import { runningCluster } from '../../../cluster/test-cluster.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
 import { run } from '../../../processes.ts'
+import { MemoryCluster } from '../../../src/api/memory-cluster.ts'
+import { runningCluster } from '../../../src/cluster/test-cluster.ts'
 import { ctlFor } from './peer.ts'
 
 const [one, other] = [

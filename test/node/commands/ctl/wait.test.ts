@@ -1,6 +1,6 @@
 /** Tests `pin add --wait` with content that no peer has. */
 import { expect, test, vi } from 'vitest'
-import { MemoryCluster } from '../../../api/memory-cluster.ts'
+import { MemoryCluster } from '../../../src/api/memory-cluster.ts'
 import { ctlFor } from './peer.ts'
 
 const cid = 'QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o'

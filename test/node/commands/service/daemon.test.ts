@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { decodeJoinLink } from '../../../../src/join/join-link.ts'
+import { decodeJoinLink } from '../../../../src/network/join/join-link.ts'
 import { freePort } from '../../../ports.ts'
 import { end, programPath, run } from '../../../processes.ts'
 

@@ -7,9 +7,9 @@ import { runService } from '../../../../node/commands/service/program.ts'
 import { runStart } from '../../../../node/commands/service/start.ts'
 import { folderAt, inspectFolder } from '../../../../node/folder/folder.ts'
 import { loadMemberList } from '../../../../node/folder/member-list.ts'
-import { decodeJoinLink } from '../../../../src/join/join-link.ts'
-import { decodeJoinLink as decodeAsReleased } from '../../../join/decoder-0.3.0.ts'
+import { decodeJoinLink } from '../../../../src/network/join/join-link.ts'
 import { createPeerProcess } from '../../../processes.ts'
+import { decodeJoinLink as decodeAsReleased } from '../../../src/network/join/decoder-0.3.0.ts'
 import { runInProcess } from '../run-in-process.ts'
 
 const secret = 'cd'.repeat(32)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { runService } from '../../../../node/commands/service/program.ts'
 import { folderAt, loadFolder } from '../../../../node/folder/folder.ts'
-import { silentLogger } from '../../../../src/component.ts'
+import { silentLogger } from '../../../../src/base/component.ts'
 import { runInProcess } from '../run-in-process.ts'
 
 let folder = ''

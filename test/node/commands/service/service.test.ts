@@ -11,8 +11,8 @@ import { folderAt, inspectFolder } from '../../../../node/folder/folder.ts'
 import { lockFolder } from '../../../../node/folder/lock.ts'
 import { openLevelStore } from '../../../../node/store/level-store.ts'
 import manifest from '../../../../package.json' with { type: 'json' }
-import { decodeJoinLink } from '../../../../src/join/join-link.ts'
-import { version } from '../../../../src/version.ts'
+import { version } from '../../../../src/base/version.ts'
+import { decodeJoinLink } from '../../../../src/network/join/join-link.ts'
 import { freePort } from '../../../ports.ts'
 import goConfig from '../../../vectors/ctl/service-crdt.json' with { type: 'json' }
 import transcripts from '../../../vectors/ctl/transcripts.json' with { type: 'json' }

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { describe, expect, it } from 'vitest'
-import { encodePinLine, pinFromJson } from '../../../../src/pin/pin-json.ts'
+import { encodePinLine, pinFromJson } from '../../../../src/model/pin/pin-json.ts'
 
 const lines = (await readFile(new URL('../../../vectors/wire/state-export.jsonl', import.meta.url), 'utf8')).trim()
   .split(

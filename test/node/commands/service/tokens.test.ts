@@ -10,7 +10,7 @@ import { createApi } from '../../../../src/api/api.ts'
 import { loginWith } from '../../../../src/api/auth/auth.ts'
 import { tokenGate } from '../../../../src/api/auth/token-gate.ts'
 import { ClusterClient, localTransport } from '../../../../src/api/client.ts'
-import { MemoryCluster } from '../../../api/memory-cluster.ts'
+import { MemoryCluster } from '../../../src/api/memory-cluster.ts'
 import { runInProcess } from '../run-in-process.ts'
 
 let folder = ''

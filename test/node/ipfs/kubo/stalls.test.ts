@@ -1,12 +1,12 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { silentLogger } from '../../../../src/component.ts'
-import { KuboConnector } from '../../../../src/ipfs/kubo/kubo.ts'
-import { pinWith } from '../../../../src/pin/pin.ts'
+import { silentLogger } from '../../../../src/base/component.ts'
+import { KuboConnector } from '../../../../src/content/ipfs/kubo/kubo.ts'
+import { pinWith } from '../../../../src/model/pin/pin.ts'
 import { each, rawBlock } from '../../../contract/ipfs-connector.ts'
 import { TestPinset } from '../../../contract/tracker.ts'
 import { collect, ManualClock } from '../../../contract/values.ts'
 import { has, needs } from '../../../prerequisites.ts'
-import { testTracker } from '../../../tracker/test-tracker.ts'
+import { testTracker } from '../../../src/cluster/tracker/test-tracker.ts'
 import { startKubo } from './daemon.ts'
 
 it.runIf(has('kubo'))(

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { encodeRecords, pageSize, recordLength } from '../../../../node/ipfs/packs/records.ts'
-import { carBlock } from '../../../../src/ipfs/dag/car-writer.ts'
+import { carBlock } from '../../../../src/content/ipfs/dag/car-writer.ts'
 import { testCid } from '../../../contract/values.ts'
 
 it('encodes any mix of small and large blocks as the sections of a CAR file', () => {

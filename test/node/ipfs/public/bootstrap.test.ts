@@ -4,7 +4,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, vi } from 'vitest'
 import type { BootstrapComponents } from '../../../../node/ipfs/public/bootstrap.ts'
 import { stayConnected } from '../../../../node/ipfs/public/bootstrap.ts'
-import { silentLogger } from '../../../../src/component.ts'
+import { silentLogger } from '../../../../src/base/component.ts'
 import { ManualClock, testPeer } from '../../../contract/values.ts'
 
 const node = (number: number): Multiaddr => multiaddr(`/ip4/11.0.0.${number}/tcp/4001/p2p/${testPeer(number)}`)

@@ -2,7 +2,7 @@
 import type { Libp2p } from '@libp2p/interface'
 import { expect, it } from 'vitest'
 import { maxConnections, trimConnections } from '../../../../node/ipfs/public/connection-trimmer.ts'
-import { TaskGroup } from '../../../../src/async/task-group.ts'
+import { TaskGroup } from '../../../../src/base/async/task-group.ts'
 import { ManualClock } from '../../../contract/values.ts'
 
 it.each(['inbound', 'outbound'])('closes the oldest %s connections that are not in use', async (direction) => {

@@ -7,8 +7,8 @@ import { format } from 'node:util'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { HttpClient } from '../../../../node/ipfs/public/http-client.ts'
 import { Router } from '../../../../node/ipfs/public/router.ts'
-import { toArray } from '../../../../src/async/to-array.ts'
-import { silentLogger } from '../../../../src/component.ts'
+import { toArray } from '../../../../src/base/async/to-array.ts'
+import { silentLogger } from '../../../../src/base/component.ts'
 import { ManualClock, testCid, testPeer } from '../../../contract/values.ts'
 
 const { signal } = new AbortController()

@@ -10,7 +10,7 @@
  *
  * The constants describe the existing archives too, so they must not change.
  */
-import type { NameState, NameVersion } from '../../../../src/names/names.ts'
+import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
 
 export interface Manifest {
   /** The Unix time in ms at which the archive was written. */

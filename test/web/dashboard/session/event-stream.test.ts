@@ -1,7 +1,7 @@
 /** Tests the page's shared event stream: its states and the events that subscribers receive. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { ApiEvent } from '../../../../src/api/events.ts'
-import type { AbortOptions } from '../../../../src/component.ts'
+import type { AbortOptions } from '../../../../src/base/component.ts'
 import type { LiveOptions, LiveSource } from '../../../../web/dashboard/session/event-stream.ts'
 import { LiveStream } from '../../../../web/dashboard/session/event-stream.ts'
 

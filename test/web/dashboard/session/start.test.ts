@@ -1,6 +1,6 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import { encodeJoinFragment } from '../../../../src/join/join-link.ts'
+import { encodeJoinFragment } from '../../../../src/network/join/join-link.ts'
 import { forgetPeer, rememberPeer } from '../../../../web/dashboard/session/saved-settings.ts'
 import type { Start } from '../../../../web/dashboard/session/start.ts'
 import { decideStart, takeJoinLink } from '../../../../web/dashboard/session/start.ts'

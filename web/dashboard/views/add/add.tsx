@@ -1,8 +1,8 @@
 /** The Add view: uploads files and folders, or pins existing content by CID. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { parseName } from '../../../../src/names/syntax.ts'
-import { namesTogether } from '../../../../src/pin/names.ts'
+import { parseName } from '../../../../src/content/versions/syntax.ts'
+import { namesTogether } from '../../../../src/model/pin/name-matching.ts'
 import { publishUpload } from '../../name-changes.ts'
 import type { Session } from '../../session/session.ts'
 import {

@@ -1,6 +1,6 @@
 /** Shows a pasted, dropped or selected list of CIDs and the progress of pinning it. */
 import type { JSX } from 'preact'
-import type { PinList } from '../../../../src/input/pin-list.ts'
+import type { PinList } from '../../../../src/api/pin-lists/pin-list.ts'
 import type { PinRun, RunState } from '../../pin-run.ts'
 import { pinRunOf } from '../../pin-run.ts'
 import type { Session } from '../../session/session.ts'
@@ -26,8 +26,8 @@ const maxListBytes = 8 * 2 ** 20
 /** Parses a list of CIDs. The parser is loaded lazily on first use. */
 export async function readList (title: string, content: string | Blob): Promise<NamedList> {
   const [{ readPinList }, { decodeText }] = await Promise.all([
-    import('../../../../src/input/pin-list.ts'),
-    import('../../../../src/input/text.ts')
+    import('../../../../src/api/pin-lists/pin-list.ts'),
+    import('../../../../src/base/input/text.ts')
   ])
   if ((typeof content === 'string' ? content.length : content.size) > maxListBytes) {
     throw new Error(

@@ -1,8 +1,8 @@
 /** The form for pinning content that already exists on the network. */
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
-import { errorText } from '../../../../src/component.ts'
-import { contentPathOf, readContentName } from '../../../../src/encoding/content-name.ts'
+import { errorText } from '../../../../src/base/component.ts'
+import { contentPathOf, readContentName } from '../../../../src/base/encoding/content-name.ts'
 import { titleOf } from '../../actions.ts'
 import { navigate } from '../../route.ts'
 import type { Session } from '../../session/session.ts'

@@ -1,6 +1,6 @@
 /** The list of uploads and their progress. */
 import type { JSX } from 'preact'
-import { keptExpiryReason } from '../../../../src/pin/kept-options.ts'
+import { keptExpiryReason } from '../../../../src/model/pin/kept-options.ts'
 import { hrefOf } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
 import { Badge, Button, formatBytes, formatCount, Icon, MiddleText, Notice, plural, Progress } from '../../ui/index.ts'

@@ -1,8 +1,8 @@
 /** The connect screen: join a cluster by link, or connect to a remote peer. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { errorText } from '../../../../src/component.ts'
-import { decodeJoinLink, noTabsInRaft } from '../../../../src/join/join-link.ts'
+import { errorText } from '../../../../src/base/component.ts'
+import { decodeJoinLink, noTabsInRaft } from '../../../../src/network/join/join-link.ts'
 import { hrefOf } from '../../route.ts'
 import { rememberedLogin, rememberedPeer, rememberedTab, rememberPeer } from '../../session/saved-settings.ts'
 import type { Session } from '../../session/session.ts'

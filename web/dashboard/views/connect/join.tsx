@@ -1,7 +1,7 @@
 /** The join screen: shows the contents of a join link and joins the cluster. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { JoinLink } from '../../../../src/join/join-link.ts'
+import type { JoinLink } from '../../../../src/network/join/join-link.ts'
 import { defaultCopyMax } from '../../../ipfs/idle-replication.ts'
 import type { WebPeer } from '../../../web-peer.ts'
 import { problemText } from '../../problem.ts'

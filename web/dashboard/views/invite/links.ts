@@ -1,8 +1,8 @@
 /** Selects the join links that can work, given where the dashboard is served and how the peer can be reached. */
-import type { JoinLink } from '../../../../src/join/join-link.ts'
-import { encodeJoinFragment } from '../../../../src/join/join-link.ts'
-import type { JoinPageState } from '../../../../src/join/join-page.ts'
-import { joinPageLink } from '../../../../src/join/join-page.ts'
+import type { JoinLink } from '../../../../src/network/join/join-link.ts'
+import { encodeJoinFragment } from '../../../../src/network/join/join-link.ts'
+import type { JoinPageState } from '../../../../src/network/join/join-page.ts'
+import { joinPageLink } from '../../../../src/network/join/join-page.ts'
 
 export interface InviteLink {
   readonly url: string

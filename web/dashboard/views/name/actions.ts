@@ -1,9 +1,9 @@
 /** The actions on the page of a name. Each asks first where needed, and reports its outcome. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { type LinkInfo, linksApi } from '../../../../src/api/definitions/links.ts'
-import { toArray } from '../../../../src/async/to-array.ts'
-import type { NameState, NameVersion } from '../../../../src/names/names.ts'
-import { contains, shareableOf } from '../../../../src/sharing/titles.ts'
+import { toArray } from '../../../../src/base/async/to-array.ts'
+import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
+import { contains, shareableOf } from '../../../../src/features/sharing/titles.ts'
 import { removeVersions, repin } from '../../actions.ts'
 import { hrefOfName, type Path } from '../../content/location.ts'
 import type { Folder } from '../../content/read.ts'

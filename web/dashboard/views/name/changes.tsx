@@ -1,9 +1,9 @@
 /** Lists the files that differ between two versions, as `pinswarm name diff` does. */
 import { CID } from 'multiformats/cid'
 import type { JSX } from 'preact'
-import { toArray } from '../../../../src/async/to-array.ts'
-import { concat } from '../../../../src/encoding/bytes.ts'
-import type { BlockGet } from '../../../../src/ipfs/dag/resolve.ts'
+import { toArray } from '../../../../src/base/async/to-array.ts'
+import { concat } from '../../../../src/base/encoding/bytes.ts'
+import type { BlockGet } from '../../../../src/content/ipfs/dag/resolve.ts'
 import {
   type Change,
   changePath,
@@ -12,8 +12,8 @@ import {
   countsText,
   storedTree,
   type Tree
-} from '../../../../src/names/changes.ts'
-import type { NameVersion } from '../../../../src/names/names.ts'
+} from '../../../../src/content/versions/changes.ts'
+import type { NameVersion } from '../../../../src/content/versions/names.ts'
 import type { Session } from '../../session/session.ts'
 import { Badge, Failure, Loading, useLoaded } from '../../ui/index.ts'
 

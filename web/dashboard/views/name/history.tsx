@@ -1,9 +1,9 @@
 /** Lists the versions of a name with their changes, and edits how long they are kept. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { maxVersions, settingsOf } from '../../../../src/names/history.ts'
-import type { NameVersion } from '../../../../src/names/names.ts'
-import { sameContentId, versionId } from '../../../../src/names/version-ids.ts'
+import { maxVersions, settingsOf } from '../../../../src/content/versions/history.ts'
+import type { NameVersion } from '../../../../src/content/versions/names.ts'
+import { sameContentId, versionId } from '../../../../src/content/versions/version-ids.ts'
 import { hrefOfName } from '../../content/location.ts'
 import { formatDuration } from '../../format.ts'
 import { publishChange, warningsOf } from '../../name-changes.ts'

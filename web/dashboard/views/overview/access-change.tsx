@@ -3,7 +3,6 @@ import type { ComponentChildren, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ClientOf } from '../../../../src/api/client/client-of.ts'
 import type { ListedPeer, memberListApi, MemberListChange } from '../../../../src/api/definitions/member-list.ts'
-import { errorCodeOf } from '../../../../src/error-codes.ts'
 import {
   type AccessChange,
   adviceWithoutList,
@@ -13,7 +12,8 @@ import {
   resultNotes,
   roleText,
   unenforcedNote
-} from '../../../../src/overview/access.ts'
+} from '../../../../src/api/overview/access.ts'
+import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import type { Session } from '../../session/session.ts'
 import { Select } from '../../ui/field.tsx'
 import { Button, Checkbox, Dialog, Failure, Loading, Notice, Tag, useLoaded, valueOf } from '../../ui/index.ts'

@@ -1,6 +1,6 @@
 /** The steps that set up a cluster, shown while it has no files. */
 import type { JSX } from 'preact'
-import type { Machine } from '../../../../src/overview/machines.ts'
+import type { Machine } from '../../../../src/api/overview/machines.ts'
 import { hrefOf } from '../../route.ts'
 import { Badge, Button, LinkButton, Panel, plural } from '../../ui/index.ts'
 

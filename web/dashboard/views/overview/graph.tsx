@@ -1,8 +1,8 @@
 /** Draws the cluster's connection graph, with a text equivalent for screen readers. */
 import type { JSX } from 'preact'
 import { useMemo } from 'preact/hooks'
+import type { Machine } from '../../../../src/api/overview/machines.ts'
 import type { ConnectGraph } from '../../../../src/cluster/types.ts'
-import type { Machine } from '../../../../src/overview/machines.ts'
 import { plural } from '../../ui/index.ts'
 import type { Network, NetworkNode } from './graph-layout.ts'
 import { networkOf, place } from './graph-layout.ts'

@@ -2,8 +2,8 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { DrainStatus } from '../../../../src/api/client.ts'
-import type { Machine } from '../../../../src/overview/machines.ts'
-import { files } from '../../../../src/overview/phrases.ts'
+import type { Machine } from '../../../../src/api/overview/machines.ts'
+import { files } from '../../../../src/api/overview/phrases.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import {

@@ -1,8 +1,8 @@
 /** Shows the copies that the cluster is making, or waiting to make. */
 import type { JSX } from 'preact'
-import { activitiesOf } from '../../../../src/overview/activities.ts'
-import type { Inventory } from '../../../../src/replication/inventory/report.ts'
-import type { ReplicationReport } from '../../../../src/replication/report.ts'
+import { activitiesOf } from '../../../../src/api/overview/activities.ts'
+import type { Inventory } from '../../../../src/features/repair/inventory/report.ts'
+import type { ReplicationReport } from '../../../../src/features/repair/reconciler/report.ts'
 import { formatCount, Panel, Progress } from '../../ui/index.ts'
 
 const maxShown = 8

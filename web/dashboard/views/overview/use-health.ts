@@ -1,8 +1,8 @@
 /** Loads the state of files and machines, which every page shows in short and the overview in full. */
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
-import { type Headline, headlineOf, type Knowledge } from '../../../../src/overview/headline.ts'
-import { type Machine, machinesOf, type Space, spacesOf } from '../../../../src/overview/machines.ts'
-import type { Inventory } from '../../../../src/replication/inventory/report.ts'
+import { type Headline, headlineOf, type Knowledge } from '../../../../src/api/overview/headline.ts'
+import { type Machine, machinesOf, type Space, spacesOf } from '../../../../src/api/overview/machines.ts'
+import type { Inventory } from '../../../../src/features/repair/inventory/report.ts'
 import { subscribeTo } from '../../listeners.ts'
 import { problemText } from '../../problem.ts'
 import { inventoryOf } from '../../session/inventory.ts'

@@ -1,7 +1,7 @@
 /** Shows a pin's content at the path in the URL: a folder to browse, or a file with next and previous. */
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { Pin } from '../../../../src/pin/pin.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
 import type { Item } from '../../content/location.ts'
 import { itemFinder, parsePath } from '../../content/location.ts'
 import type { Content } from '../../content/read.ts'

@@ -1,9 +1,9 @@
 /** Tracks the live state of one pin: its options, its status on every peer, and the connected peer's progress. */
 import { useEffect, useState } from 'preact/hooks'
-import { codeOfStatus } from '../../../../src/foreign-errors.ts'
-import type { PinInfoShort } from '../../../../src/pin/pin-info.ts'
-import type { Pin } from '../../../../src/pin/pin.ts'
-import type { PinProgress } from '../../../../src/tracker/tracker.ts'
+import { codeOfStatus } from '../../../../src/base/foreign-errors.ts'
+import type { PinProgress } from '../../../../src/cluster/tracker/tracker.ts'
+import type { PinInfoShort } from '../../../../src/model/pin/pin-info.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { httpStatus } from '../../problem.ts'
 import { membersOf } from '../../session/members.ts'
 import type { Session } from '../../session/session.ts'

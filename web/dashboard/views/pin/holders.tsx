@@ -1,9 +1,9 @@
 /** Shows the status of a pin on each peer. */
 import type { JSX } from 'preact'
-import type { PinInfoShort } from '../../../../src/pin/pin-info.ts'
-import type { Pin } from '../../../../src/pin/pin.ts'
-import { isEverywhere } from '../../../../src/pin/pin.ts'
-import type { PinProgress } from '../../../../src/tracker/tracker.ts'
+import type { PinProgress } from '../../../../src/cluster/tracker/tracker.ts'
+import type { PinInfoShort } from '../../../../src/model/pin/pin-info.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { isEverywhere } from '../../../../src/model/pin/pin.ts'
 import { type Copies, copiesOf, sharingHosts } from '../../copies.ts'
 import { pinListOf } from '../../pin-list/pin-list.ts'
 import { explainStatus } from '../../problem.ts'

@@ -1,9 +1,9 @@
 /** Displays and edits a pin's options. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { PinEdit } from '../../../../src/pin/editing.ts'
-import type { Pin } from '../../../../src/pin/pin.ts'
-import { isEverywhere } from '../../../../src/pin/pin.ts'
+import type { PinEdit } from '../../../../src/model/pin/editing.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { isEverywhere } from '../../../../src/model/pin/pin.ts'
 import { titleOf } from '../../format.ts'
 import { editBetween, editPins, requestOf } from '../../pin-edits.ts'
 import type { Session } from '../../session/session.ts'

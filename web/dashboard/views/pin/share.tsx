@@ -1,9 +1,9 @@
 /** The Share button of a pin's page. Inside a folder, it shares only the file or folder that is open. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Pin } from '../../../../src/pin/pin.ts'
-import { isShared } from '../../../../src/pin/sharing.ts'
-import { contains, publishedName } from '../../../../src/sharing/titles.ts'
+import { contains, publishedName } from '../../../../src/features/sharing/titles.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { isShared } from '../../../../src/model/pin/sharing.ts'
 import { parsePath } from '../../content/location.ts'
 import { pinListOf } from '../../pin-list/pin-list.ts'
 import { useRoute } from '../../route.ts'

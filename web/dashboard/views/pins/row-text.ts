@@ -1,6 +1,6 @@
 /** Computes the display text of a pin row. */
 import type { FileState, MissingReason } from '../../../../src/api/client.ts'
-import { missingReasons } from '../../../../src/replication/inventory/report.ts'
+import { missingReasons } from '../../../../src/features/repair/inventory/report.ts'
 import { formatBytes, formatDay, plural, shorten } from '../../format.ts'
 import type { FileType } from '../../pin-list/file-types.ts'
 import type { Health } from '../../pin-list/health.ts'

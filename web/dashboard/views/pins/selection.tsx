@@ -1,8 +1,8 @@
 /** The actions on the selected files. */
 import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import type { PinEdit } from '../../../../src/pin/editing.ts'
-import type { Pin } from '../../../../src/pin/pin.ts'
+import type { PinEdit } from '../../../../src/model/pin/editing.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { namesAmong, recover, setCopies, unpin } from '../../actions.ts'
 import { isRetryable } from '../../pin-list/health.ts'
 import { type PinList, pinListOf } from '../../pin-list/pin-list.ts'

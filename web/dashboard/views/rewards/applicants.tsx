@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
-import type { OwnerJson } from '../../../../src/rewards/views.ts'
+import type { OwnerJson } from '../../../../src/features/rewards/views.ts'
 import { Checkbox, confirm, Panel, plural, toastError } from '../../ui/index.ts'
 import { Action, nameIn, type RewardsProps } from './parts.tsx'
 

@@ -1,6 +1,6 @@
 /** Lists all reward epochs and the owners of storage peers. */
 import type { JSX } from 'preact'
-import { money, type OverviewJson, type OwnerJson } from '../../../../src/rewards/views.ts'
+import { money, type OverviewJson, type OwnerJson } from '../../../../src/features/rewards/views.ts'
 import { hrefOf } from '../../route.ts'
 import { type Column, formatBytes, formatTime, Panel, Table } from '../../ui/index.ts'
 import { epochColumn, HeldChart, nameIn, type RewardsProps, StateBadge } from './parts.tsx'

@@ -6,8 +6,8 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
-import { errorText } from '../../../../src/component.ts'
-import type { FileJson, LineJson } from '../../../../src/rewards/views.ts'
+import { errorText } from '../../../../src/base/component.ts'
+import type { FileJson, LineJson } from '../../../../src/features/rewards/views.ts'
 import { hrefOf } from '../../route.ts'
 import { type Column, Facts, formatTime, Notice, Panel, Table, ViewHead } from '../../ui/index.ts'
 import { Action, lineColumns, nameIn, Pending, type RewardsProps, Sentences, StateBadge, usePolled } from './parts.tsx'
@@ -30,7 +30,7 @@ export function EpochPage ({ session, overview, epoch }: RewardsProps & { readon
   const shown = loaded.value
   const nameOf = nameIn(overview)
   const recompute = async (): Promise<void> => {
-    const { recomputeShown } = await import('../../../../src/rewards/settle/recompute.ts')
+    const { recomputeShown } = await import('../../../../src/features/rewards/settle/recompute.ts')
     const records = await clientOf(rewardsApi, json).rewardsRecords({ epoch: shown.epoch })
     try {
       await recomputeShown(shown, { ...records, payer: overview.payer })

@@ -3,8 +3,8 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
-import { dateText } from '../../../../src/rewards/statements/views.ts'
-import { type AuditJson, auditText, type PeerRewardsJson } from '../../../../src/rewards/views.ts'
+import { dateText } from '../../../../src/features/rewards/statements/views.ts'
+import { type AuditJson, auditText, type PeerRewardsJson } from '../../../../src/features/rewards/views.ts'
 import { type Column, Facts, formatTime, Notice, Panel, plural, Table } from '../../ui/index.ts'
 import {
   Action,

@@ -1,7 +1,7 @@
 /** Components and hooks shared by the rewards pages. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { type EpochHeadJson, type LineJson, money, type OverviewJson } from '../../../../src/rewards/views.ts'
+import { type EpochHeadJson, type LineJson, money, type OverviewJson } from '../../../../src/features/rewards/views.ts'
 import { hrefOf } from '../../route.ts'
 import type { Session } from '../../session/session.ts'
 import type { Column, Loaded } from '../../ui/index.ts'

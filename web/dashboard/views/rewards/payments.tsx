@@ -2,9 +2,9 @@
 import type { JSX } from 'preact'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { statementsApi } from '../../../../src/api/definitions/statements.ts'
-import type { AccountJson, StatementHeadJson } from '../../../../src/rewards/statements/views.ts'
-import { dateText, openText, paymentText, spanText } from '../../../../src/rewards/statements/views.ts'
-import { money } from '../../../../src/rewards/views.ts'
+import type { AccountJson, StatementHeadJson } from '../../../../src/features/rewards/statements/views.ts'
+import { dateText, openText, paymentText, spanText } from '../../../../src/features/rewards/statements/views.ts'
+import { money } from '../../../../src/features/rewards/views.ts'
 import { type Column, Notice, Panel, Table } from '../../ui/index.ts'
 import { Pending, type RewardsProps, usePolled } from './parts.tsx'
 

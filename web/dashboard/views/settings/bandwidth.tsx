@@ -1,7 +1,7 @@
 /** The form for a server's upload or download limit. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { rateText } from '../../../../src/input/rate.ts'
+import { rateText } from '../../../../src/base/input/rate.ts'
 import { Field } from '../../ui/index.ts'
 import type { SectionProps } from './section.tsx'
 import { SettingForm } from './section.tsx'

@@ -1,7 +1,7 @@
 /** The forms for a server's name, storage limit, default number of copies and repair. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { lacksUnit, readSize } from '../../../../src/input/size.ts'
+import { lacksUnit, readSize } from '../../../../src/base/input/size.ts'
 import { Checkbox, Choice, Field, formatBytes, Notice, StorageMeter } from '../../ui/index.ts'
 import type { SectionProps } from './section.tsx'
 import { SettingForm } from './section.tsx'

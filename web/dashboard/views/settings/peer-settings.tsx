@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
-import type { SettingChanges } from '../../../../src/settings/types.ts'
+import type { SettingChanges } from '../../../../src/config/settings/types.ts'
 import { membersOf } from '../../session/members.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'

@@ -1,7 +1,7 @@
 /** The frame of one setting: its controls, a save button, and the reason if it is read-only. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { SettingChanges, Settings } from '../../../../src/settings/types.ts'
+import type { SettingChanges, Settings } from '../../../../src/config/settings/types.ts'
 import { Button, Failure } from '../../ui/index.ts'
 
 export interface SectionProps {

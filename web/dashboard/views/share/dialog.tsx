@@ -10,7 +10,7 @@ import {
   linkNotes
 } from '../../../../src/api/client/share-links.ts'
 import { gatewayApi } from '../../../../src/api/definitions/gateway.ts'
-import { type Shareable, titleOf } from '../../../../src/sharing/titles.ts'
+import { type Shareable, titleOf } from '../../../../src/features/sharing/titles.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin } from '../../ui/admin.tsx'
 import { Button, Dialog, Failure, Loading, Notice, useLoaded, valueOf } from '../../ui/index.ts'

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { makePrivate, makePublic } from '../../../../src/api/client/public-sharing.ts'
 import { announceSummary, canShare, shareLink } from '../../../../src/api/client/share-links.ts'
-import { innerPath, publishedName, titleOf } from '../../../../src/sharing/titles.ts'
+import { innerPath, publishedName, titleOf } from '../../../../src/features/sharing/titles.ts'
 import { Button, toast } from '../../ui/index.ts'
 import { LinkCard } from './link-card.tsx'
 import { parentWarnings, type ShareSectionProps } from './state.ts'

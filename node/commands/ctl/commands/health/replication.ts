@@ -1,7 +1,7 @@
 /** `ipfs-cluster-ctl health replication`. */
-import { plural } from '../../../../../src/encoding/counts.ts'
-import { replicationJson } from '../../../../../src/replication/report-json.ts'
-import { isOutdated, replicationStates } from '../../../../../src/replication/report.ts'
+import { plural } from '../../../../../src/base/encoding/counts.ts'
+import { replicationJson } from '../../../../../src/features/repair/reconciler/report-json.ts'
+import { isOutdated, replicationStates } from '../../../../../src/features/repair/reconciler/report.ts'
 import { command, DamageError, optional, UsageError } from '../../command.ts'
 import { formatPinReplication, formatReplication } from '../../format/replication.ts'
 

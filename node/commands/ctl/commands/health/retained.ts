@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl health retained`. */
-import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
-import { asText } from '../../../../../src/encoding/go/json.ts'
+import type { JsonObject } from '../../../../../src/base/encoding/go/json.ts'
+import { asText } from '../../../../../src/base/encoding/go/json.ts'
 import { command, toggle, UsageError } from '../../command.ts'
 
 const format = (copy: JsonObject): string => `${asText(copy['cid'], 'cid')} | ${asText(copy['reason'], 'reason')}\n`

@@ -1,5 +1,5 @@
 /** `ipfs-cluster-ctl health sync`. */
-import { plural } from '../../../../../src/encoding/counts.ts'
+import { plural } from '../../../../../src/base/encoding/counts.ts'
 import { command, toggle } from '../../command.ts'
 import { formatSync } from '../../format/health.ts'
 

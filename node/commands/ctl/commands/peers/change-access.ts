@@ -7,9 +7,6 @@ import {
   type MemberListStatus
 } from '../../../../../src/api/definitions/member-list.ts'
 import { ApiError } from '../../../../../src/api/errors.ts'
-import type { Json } from '../../../../../src/encoding/go/json.ts'
-import { printable } from '../../../../../src/encoding/printable.ts'
-import { machineName } from '../../../../../src/history/machines.ts'
 import {
   type AccessChange,
   adviceWithoutList,
@@ -20,12 +17,15 @@ import {
   roleText,
   unenforcedNote,
   whyNotInForce
-} from '../../../../../src/overview/access.ts'
+} from '../../../../../src/api/overview/access.ts'
+import type { Json } from '../../../../../src/base/encoding/go/json.ts'
+import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { machineName } from '../../../../../src/features/alerts/machines.ts'
 import { nextLine } from '../../../prompt.ts'
 import { type CtlContext, repeated, toggle, UsageError, type Values } from '../../command.ts'
 import { table, wrapped } from '../../format/table.ts'
 import { askToConfirm } from '../../lists/lists.ts'
-import { resolveMachine } from '../../names/machines.ts'
+import { resolveMachine } from '../../lookup/machines.ts'
 import { prettyJson } from '../../output.ts'
 
 export const adminNote =

@@ -1,7 +1,7 @@
 /** `peers set`, `peers mode` and `peers manage`. */
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { memberListApi } from '../../../../../src/api/definitions/member-list.ts'
-import { keyNotes, managerBackupNote, statusNotes } from '../../../../../src/overview/access.ts'
+import { keyNotes, managerBackupNote, statusNotes } from '../../../../../src/api/overview/access.ts'
 import { command, required, toggle, UsageError } from '../../command.ts'
 import { wrapped } from '../../format/table.ts'
 import { askToConfirm } from '../../lists/lists.ts'

@@ -1,11 +1,11 @@
 /** `ipfs-cluster-ctl pin accept-loss`. */
 import { editingApi } from '../../../../../src/api/definitions/editing.ts'
-import { printable } from '../../../../../src/encoding/printable.ts'
-import { machineName } from '../../../../../src/history/machines.ts'
+import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { machineName } from '../../../../../src/features/alerts/machines.ts'
 import { command, toggle, UsageError } from '../../command.ts'
 import { supported } from '../../editing.ts'
 import { wrapped } from '../../format/table.ts'
-import { resolveCids } from '../../names/resolve.ts'
+import { resolveCids } from '../../lookup/resolve.ts'
 
 export const pinAcceptLoss = command({
   usage: '<NAME|CID>',

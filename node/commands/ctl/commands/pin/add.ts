@@ -1,6 +1,6 @@
 /** `ipfs-cluster-ctl pin add`. */
-import { listedRequest } from '../../../../../src/input/list/request.ts'
-import type { PinRequest } from '../../../../../src/pin/pin.ts'
+import { listedRequest } from '../../../../../src/api/pin-lists/request.ts'
+import type { PinRequest } from '../../../../../src/model/pin/pin.ts'
 import { command, integer, text, UsageError } from '../../command.ts'
 import { parseTargets } from '../../ids.ts'
 import { checkListFlags, failOn, listFlags, pinMissing, problemsOf, readList } from '../../lists/lists.ts'

@@ -1,12 +1,12 @@
 /** `ipfs-cluster-ctl pin erase`. */
-import { plural } from '../../../../../src/encoding/counts.ts'
-import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
-import { asList, asObject, asText } from '../../../../../src/encoding/go/json.ts'
-import { printable } from '../../../../../src/encoding/printable.ts'
+import { plural } from '../../../../../src/base/encoding/counts.ts'
+import type { JsonObject } from '../../../../../src/base/encoding/go/json.ts'
+import { asList, asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
+import { printable } from '../../../../../src/base/encoding/printable.ts'
 import { command, UsageError } from '../../command.ts'
 import { printResults, supported } from '../../editing.ts'
 import { failOn } from '../../lists/lists.ts'
-import { cidsToErase } from '../../names/removed-pins.ts'
+import { cidsToErase } from '../../lookup/removed-pins.ts'
 
 const labels: Readonly<Record<string, string>> = {
   erased: 'erased',

@@ -1,15 +1,15 @@
 /** `ipfs-cluster-ctl pin restore`. */
-import { plural } from '../../../../../src/encoding/counts.ts'
-import type { JsonObject } from '../../../../../src/encoding/go/json.ts'
-import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
-import { publishedName } from '../../../../../src/sharing/titles.ts'
+import { plural } from '../../../../../src/base/encoding/counts.ts'
+import type { JsonObject } from '../../../../../src/base/encoding/go/json.ts'
+import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
+import { publishedName } from '../../../../../src/features/sharing/titles.ts'
 import { isPinswarm } from '../../../cli/command.ts'
 import { command, text, toggle, UsageError } from '../../command.ts'
 import { duration } from '../../duration-flags.ts'
 import { printResults, supported } from '../../editing.ts'
 import { failOn } from '../../lists/lists.ts'
-import { cidsToRestore, isRemovedName } from '../../names/removed-pins.ts'
-import { withTag } from '../../names/resolve.ts'
+import { cidsToRestore, isRemovedName } from '../../lookup/removed-pins.ts'
+import { withTag } from '../../lookup/resolve.ts'
 import { filterFlags, filterOf } from '../../selection.ts'
 
 /** Formats the CID and the name of a pin. A version is shown as `NAME@VERSION`. */

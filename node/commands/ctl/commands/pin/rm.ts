@@ -1,8 +1,8 @@
 /** `ipfs-cluster-ctl pin rm`. */
 import { absent } from '../../../../../src/api/client/many.ts'
-import { plural } from '../../../../../src/encoding/counts.ts'
-import { pinReplicationJson } from '../../../../../src/replication/report-json.ts'
-import type { PinReplication } from '../../../../../src/replication/report.ts'
+import { plural } from '../../../../../src/base/encoding/counts.ts'
+import { pinReplicationJson } from '../../../../../src/features/repair/reconciler/report-json.ts'
+import type { PinReplication } from '../../../../../src/features/repair/reconciler/report.ts'
 import { isPinswarm } from '../../../cli/command.ts'
 import { command, type CommandContext, type CtlContext, toggle, UsageError } from '../../command.ts'
 import { parseTarget } from '../../ids.ts'
@@ -15,8 +15,8 @@ import {
   processItems,
   readList
 } from '../../lists/lists.ts'
-import { warnOfLinks } from '../../names/removed-pins.ts'
-import { namesNote, resolvePins } from '../../names/resolve.ts'
+import { warnOfLinks } from '../../lookup/removed-pins.ts'
+import { namesNote, resolvePins } from '../../lookup/resolve.ts'
 import { printChanges, waitFlags, waitUntil } from '../../wait.ts'
 
 async function removeReappeared (context: CtlContext, isConfirmed: boolean): Promise<void> {
@@ -48,7 +48,7 @@ async function removeArguments (context: CommandContext<typeof waitFlags>, isCon
   const pins = await resolvePins(context, args.length === 0 ? [''] : args, parseTarget)
   const names = pins.flatMap(({ published }) => published ?? [])
   const versions = names.flatMap((name) => name.versions.map(({ cid }) => cid))
-  if (names.length > 0) await (await import('../../names/remove.ts')).removeNames(context, names, isConfirmed)
+  if (names.length > 0) await (await import('../../lookup/remove.ts')).removeNames(context, names, isConfirmed)
   const removed = new Set(versions.map((cid) => parseTarget(cid)))
   const targets = pins.map(({ cid }) => cid).filter((target) => !removed.has(target))
   if (targets.length > 0) {

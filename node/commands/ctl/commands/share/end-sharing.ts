@@ -3,9 +3,15 @@ import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { makePrivate } from '../../../../../src/api/client/public-sharing.ts'
 import { exposureNotes, revocationNotes, uncheckedNotes } from '../../../../../src/api/client/share-links.ts'
 import { type LinkInfo, linksApi, maxTargets } from '../../../../../src/api/definitions/links.ts'
-import { printable } from '../../../../../src/encoding/printable.ts'
-import type { Shareable } from '../../../../../src/sharing/titles.ts'
-import { contains, innerPath, missingFileText, publishedName, titleOf } from '../../../../../src/sharing/titles.ts'
+import { printable } from '../../../../../src/base/encoding/printable.ts'
+import type { Shareable } from '../../../../../src/features/sharing/titles.ts'
+import {
+  contains,
+  innerPath,
+  missingFileText,
+  publishedName,
+  titleOf
+} from '../../../../../src/features/sharing/titles.ts'
 import { type CtlContext, isForPerson } from '../../command.ts'
 import { failOn } from '../../lists/lists.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks } from './targets.ts'

@@ -15,23 +15,29 @@ import {
 } from '../../../../../src/api/client/share-links.ts'
 import { linksApi } from '../../../../../src/api/definitions/links.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
-import { errorText } from '../../../../../src/component.ts'
-import { plural } from '../../../../../src/encoding/counts.ts'
-import { asObject, asText } from '../../../../../src/encoding/go/json.ts'
-import type { Infer } from '../../../../../src/encoding/json-codec.ts'
-import { printable } from '../../../../../src/encoding/printable.ts'
-import { errorCodeOf } from '../../../../../src/error-codes.ts'
-import { versionPrefix } from '../../../../../src/names/syntax.ts'
-import { shareKey } from '../../../../../src/pin/sharing.ts'
-import { contains, innerPath, publishedName, type Shareable, titleOf } from '../../../../../src/sharing/titles.ts'
+import { errorText } from '../../../../../src/base/component.ts'
+import { plural } from '../../../../../src/base/encoding/counts.ts'
+import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
+import type { Infer } from '../../../../../src/base/encoding/json-codec.ts'
+import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { errorCodeOf } from '../../../../../src/base/error-codes.ts'
+import { versionPrefix } from '../../../../../src/content/versions/syntax.ts'
+import {
+  contains,
+  innerPath,
+  publishedName,
+  type Shareable,
+  titleOf
+} from '../../../../../src/features/sharing/titles.ts'
+import { shareKey } from '../../../../../src/model/pin/sharing.ts'
 import { quoted } from '../../../invocation.ts'
 import type { CtlContext, Flag } from '../../command.ts'
 import { command, isForPerson, optional, toggle, UsageError } from '../../command.ts'
 import { duration } from '../../duration-flags.ts'
 import { formatDate, table } from '../../format/table.ts'
 import { failOn } from '../../lists/lists.ts'
-import { siteAddress } from '../../names/address.ts'
-import { namesNote } from '../../names/resolve.ts'
+import { siteAddress } from '../../lookup/address.ts'
+import { namesNote } from '../../lookup/resolve.ts'
 import { disableGateway, enableGateway } from './gateway.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks, targetsOf } from './targets.ts'
 

@@ -1,12 +1,12 @@
 /** `unshare` and `name unshare`. */
 import { nameCalls } from '../../../../../src/api/client/names.ts'
 import { ApiError } from '../../../../../src/api/errors.ts'
-import { printable } from '../../../../../src/encoding/printable.ts'
-import { idOfToken, shortId, tokenIn } from '../../../../../src/private-links/token.ts'
-import { shareableOf } from '../../../../../src/sharing/titles.ts'
+import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { idOfToken, shortId, tokenIn } from '../../../../../src/features/sharing/private-links/token.ts'
+import { shareableOf } from '../../../../../src/features/sharing/titles.ts'
 import { command, type CtlContext, repeated, UsageError } from '../../command.ts'
-import { requireName } from '../../names/requests.ts'
-import { namesNote, withoutPrefix } from '../../names/resolve.ts'
+import { requireName } from '../../lookup/requests.ts'
+import { namesNote, withoutPrefix } from '../../lookup/resolve.ts'
 import { endSharing } from './end-sharing.ts'
 import { printNotes, targetsOf } from './targets.ts'
 

@@ -1,5 +1,5 @@
 /** A template tag for HTML that escapes every interpolated string. */
-import { escapeHtml } from '../../../../../src/encoding/html.ts'
+import { escapeHtml } from '../../../../../src/base/encoding/html.ts'
 
 export class Html {
   readonly text: string

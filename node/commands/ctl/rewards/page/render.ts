@@ -1,6 +1,6 @@
 /** Renders the public page of a community. It has no script and loads nothing. */
-import { plural } from '../../../../../src/encoding/counts.ts'
-import { money, type SummaryJson, termsText, whatAnAuditShows } from '../../../../../src/rewards/views.ts'
+import { plural } from '../../../../../src/base/encoding/counts.ts'
+import { money, type SummaryJson, termsText, whatAnAuditShows } from '../../../../../src/features/rewards/views.ts'
 import { quoted } from '../../../invocation.ts'
 import { humanBytes } from '../../format/humanize.ts'
 import { Html, html } from './html.ts'

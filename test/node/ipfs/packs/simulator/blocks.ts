@@ -3,8 +3,8 @@ import { CID } from 'multiformats/cid'
 import { create } from 'multiformats/hashes/digest'
 import assert from 'node:assert/strict'
 import { packHeader } from '../../../../../node/ipfs/packs/records.ts'
-import { carBlockHeader } from '../../../../../src/ipfs/dag/car-writer.ts'
-import { hashFunctions } from '../../../../../src/ipfs/hashes.ts'
+import { carBlockHeader } from '../../../../../src/content/ipfs/dag/car-writer.ts'
+import { hashFunctions } from '../../../../../src/model/blocks/hashes.ts'
 
 export interface TestBlock {
   readonly name: string

@@ -1,7 +1,7 @@
 /** A simulated LevelDB. It can lose any unsynced batch, apply a failed one later, and return corrupt values. */
-import { StoreError } from '../../../../../src/store/errors.ts'
-import { MemoryStore } from '../../../../../src/store/memory.ts'
-import type { Store, StoreOperation } from '../../../../../src/store/store.ts'
+import { StoreError } from '../../../../../src/base/store/errors.ts'
+import { MemoryStore } from '../../../../../src/base/store/memory.ts'
+import type { Store, StoreOperation } from '../../../../../src/base/store/store.ts'
 import { type Dispatch, throwIfFailed, withoutFaults } from './system-calls.ts'
 
 export type Batches = ReadonlyArray<readonly StoreOperation[]>

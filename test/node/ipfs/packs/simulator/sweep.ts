@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { basename } from 'node:path'
 import { isCounterName } from '../../../../../node/ipfs/disks/counter.ts'
-import { errorText } from '../../../../../src/component.ts'
+import { errorText } from '../../../../../src/base/component.ts'
 import { testBlocks } from './blocks.ts'
 import { crashes, type Injection, type MachineOptions } from './machine.ts'
 import type { Call } from './system-calls.ts'

@@ -1,0 +1,89 @@
+/** Lists pins as users know them: without the parts of sharded files, and with one entry for each published name. */
+import { absent } from '../../../../src/api/client/many.ts'
+import type { SelectionRequest } from '../../../../src/api/client/query.ts'
+import { asText, type JsonObject } from '../../../../src/base/encoding/go/json.ts'
+import { stateOf } from '../../../../src/content/versions/history.ts'
+import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
+import { versionPrefix } from '../../../../src/content/versions/syntax.ts'
+import type { CtlContext } from '../command.ts'
+
+export interface PinSource extends Pick<CtlContext, 'client' | 'signal' | 'backup'> {
+  /** Lists the pins among which names are looked up. @default those of the backup, or the pinset */
+  readonly listPins?: (filter: SelectionRequest) => AsyncIterable<JsonObject>
+}
+
+export interface NamedPin {
+  readonly cid: string
+  readonly name: string
+  /** Unix time in ms. It is not positive if the pin has no date. */
+  readonly time: number
+  /** Set if the pin is a version of a published name. */
+  readonly version?: NameVersion | undefined
+  /** Set if the pin stands for a published name as a whole. It is then the current version. */
+  readonly published?: NameState | undefined
+}
+
+const namedPinOf = ({ cid, name, timestamp }: JsonObject): NamedPin => ({
+  cid: asText(cid, 'cid'),
+  name: asText(name, 'name'),
+  time: Date.parse(asText(timestamp, 'timestamp')) || 0
+})
+
+export const versionPin = (version: NameVersion): NamedPin => ({
+  cid: version.cid,
+  name: version.name,
+  time: version.time ?? version.number,
+  version
+})
+
+/** Returns the path of the content that the user stored. The root of a version also has its record. */
+export const storedPath = ({ cid, version }: NamedPin): string =>
+  `/ipfs/${cid}${version === undefined ? '' : '/content'}`
+
+/** Combines the versions among pins of one name. The records are read here, so this also works through a Go peer. */
+async function combined (listed: readonly JsonObject[]): Promise<readonly NamedPin[]> {
+  // These modules are slow to load, and most commands never see a version.
+  const [{ hasUnknownFormat, versionOf }, { pinFromJson }] = await Promise.all([
+    import('../../../../src/content/versions/record.ts'),
+    import('../../../../src/model/pin/pin-json.ts')
+  ])
+  const pins = listed.map((pin) => pinFromJson(pin))
+  // If a later release has written the name, its current version is unknown.
+  const versions = pins.some(hasUnknownFormat) ? [] : pins.map((pin) => pin.maxDepth < 0 ? versionOf(pin) : undefined)
+  const published = stateOf(versions.filter((version) => version !== undefined))
+  const others = listed.filter((_, at) => versions[at] === undefined).map(namedPinOf)
+  return published === undefined ? others : [...others, { ...versionPin(published.current), published }]
+}
+
+async function* query (
+  { client, signal, backup, listPins = backup?.listPins }: PinSource,
+  filter: SelectionRequest
+): AsyncGenerator<NamedPin> {
+  const groups = new Map<string, JsonObject[]>()
+  for await (const json of listPins?.(filter) ?? client.allocations({ ...filter, filter: 'pin,meta-pin', signal })) {
+    const pin = namedPinOf(json)
+    if (!pin.name.startsWith(versionPrefix)) yield pin
+    else if (groups.get(pin.name)?.push(json) === undefined) groups.set(pin.name, [json])
+  }
+  for (const group of groups.values()) yield* await combined(group)
+}
+
+/** Lists all files and published names, or those with one name or prefix. */
+export async function* namedPins (
+  context: PinSource,
+  filter?: { readonly name: string } | { readonly namePrefix: string }
+): AsyncGenerator<NamedPin> {
+  if (filter === undefined) return yield* query(context, {})
+  const ofVersions = 'name' in filter
+    ? { name: versionPrefix + filter.name }
+    : { namePrefix: versionPrefix + filter.namePrefix }
+  for await (const pin of query(context, filter)) if (pin.published === undefined) yield pin
+  for await (const pin of query(context, ofVersions)) if (pin.published !== undefined) yield pin
+}
+
+/** Describes a CID, which need not be pinned. */
+export async function pinOf ({ client, signal, backup }: PinSource, cid: string): Promise<NamedPin> {
+  for await (const pin of backup?.listPins({}) ?? []) if (pin['cid'] === cid) return namedPinOf(pin)
+  const pin = backup === undefined ? await client.allocation(cid, { signal }).catch(absent) : undefined
+  return namedPinOf(pin ?? { cid })
+}

@@ -1,0 +1,63 @@
+/** Removes published names, for `name rm` and `pin rm`. */
+import { nameCalls } from '../../../../src/api/client/names.ts'
+import { versionJson } from '../../../../src/api/definitions/names.ts'
+import { toArray } from '../../../../src/base/async/to-array.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
+import { asText } from '../../../../src/base/encoding/go/json.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
+import { versionPrefix } from '../../../../src/content/versions/syntax.ts'
+import { quoted } from '../../invocation.ts'
+import { type CtlContext, UsageError } from '../command.ts'
+import { askToConfirm } from '../lists/lists.ts'
+import { warnOfLinks } from './removed-pins.ts'
+import { explainUnsupported } from './requests.ts'
+import { publishedPrefix } from './resolve.ts'
+
+/** Prints the versions as JSON, or the summary as text. */
+export async function printVersions (
+  { out }: CtlContext,
+  versions: readonly NameVersion[],
+  summary: string
+): Promise<void> {
+  await out.value(versions.map(versionJson.encode), () => `${printable(summary)}\n`)
+}
+
+/** Returns the arguments of `pin restore` that select these versions, and none that were removed before them. */
+async function undoArguments (
+  { client, signal }: CtlContext,
+  name: string,
+  versions: readonly NameVersion[]
+): Promise<string> {
+  const cids = new Set(versions.map(({ cid }) => cid))
+  // If the records cannot be read, the CIDs do the same in a longer command.
+  const records = await toArray(client.removedPins({ name: versionPrefix + name, signal })).catch(() => [])
+  const own = records.filter(({ cid }) => cids.has(asText(cid, 'cid')))
+  const since = asText(own.at(-1)?.['removed_at'], 'removed_at')
+  const selected = records.filter((record) =>
+    Date.parse(asText(record['removed_at'], 'removed_at')) >= Date.parse(since)
+  )
+  return own.length === cids.size && selected.length === cids.size
+    ? `--since ${since} ${printable(quoted(publishedPrefix + name))}`
+    : [...cids].join(' ')
+}
+
+/** Removes names with all of their versions, after one confirmation. */
+export async function removeNames (
+  context: CtlContext,
+  names: readonly NameState[],
+  isConfirmed: boolean
+): Promise<void> {
+  const { client, err, program, signal } = context
+  const counts = new Map(names.map(({ name, versions }) => [name, versions.length]))
+  const titles = Array.from(counts, ([name, count]) => `${printable(name)} with ${plural(count, 'version')}`)
+  await warnOfLinks(context, names.flatMap(({ versions }) => versions.map(({ cid }) => cid)))
+  if (!isConfirmed && !await askToConfirm(`Remove ${titles.join(', ')}?`, context)) {
+    throw new UsageError('not confirmed, so nothing was removed')
+  }
+  for (const name of counts.keys()) {
+    const removed = await nameCalls(client).remove(name, { signal }).catch(explainUnsupported)
+    await printVersions(context, removed, `Removed ${name} with ${plural(removed.length, 'version')}.`)
+    err(`To undo, run: ${program} pin restore ${await undoArguments(context, name, removed)}\n`)
+  }
+}

@@ -1,0 +1,89 @@
+/** Resolves the names of removed files, and says what a restore cannot bring back. */
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { linksApi } from '../../../../src/api/definitions/links.ts'
+import { toArray } from '../../../../src/base/async/to-array.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
+import { asText } from '../../../../src/base/encoding/go/json.ts'
+import { sameRemoval } from '../../../../src/model/pin/versions.ts'
+import { isPinswarm } from '../../cli/command.ts'
+import { type CtlContext, isForPerson, UsageError } from '../command.ts'
+import { supported } from '../editing.ts'
+import { parseCid } from '../ids.ts'
+import { type NamedPin, type PinSource, versionPin } from './named-pins.ts'
+import { isName, matchNames, onlyPin, publishedPrefix, withTag } from './resolve.ts'
+
+const listCommand = 'pin restore --list'
+
+/** `ipfs-cluster-ctl` takes only `/name/NAME`, which its `name rm` prints. */
+export const isRemovedName = ({ program }: CtlContext, text: string): boolean =>
+  isPinswarm(program) ? isName(text) : text.startsWith(publishedPrefix)
+
+/** Returns the removed pins that each name among the arguments can mean, and the time of each removal by CID. */
+async function findRemoved (context: CtlContext, args: readonly string[], since?: string) {
+  const { client, program, signal } = context
+  const times = new Map<string, number>()
+  const listPins: PinSource['listPins'] = async function* (filter) {
+    for await (const pin of supported(client.removedPins({ ...filter, since, signal }))) {
+      times.set(asText(pin['cid'], 'cid'), Date.parse(asText(pin['removed_at'], 'removed_at')))
+      yield pin
+    }
+  }
+  const matches = await matchNames({ client, signal, listPins }, args.filter((text) => isRemovedName(context, text)))
+  for (const [text, { pins, segments }] of matches) {
+    if (pins.length > 0 && segments.length === 0) continue
+    throw new UsageError(
+      `no removed file has the name or CID ${JSON.stringify(text)}. To list them, run: ${program} ${listCommand}`
+    )
+  }
+  return { matches, times }
+}
+
+/** Resolves arguments to CIDs. A published name stands for its last removal, or for all removals from `since` on. */
+export async function cidsToRestore (
+  context: CtlContext,
+  args: readonly string[],
+  since: string | undefined
+): Promise<readonly string[]> {
+  const { matches, times } = await findRemoved(context, args, since)
+  const timeOf = (cid = ''): number => times.get(cid) ?? 0
+  return args.flatMap((text) => {
+    const match = matches.get(text)
+    if (match === undefined) return parseCid(text)
+    const pin = onlyPin(context, text, match, listCommand)
+    const cids = (pin.published?.versions ?? [pin]).map(({ cid }) => cid).sort((one, other) =>
+      timeOf(other) - timeOf(one)
+    )
+    const gap = cids.findIndex((cid, at) => at > 0 && timeOf(cids[at - 1]) - timeOf(cid) >= sameRemoval)
+    return since !== undefined || gap < 0 ? cids : cids.slice(0, gap)
+  })
+}
+
+/** Resolves arguments to CIDs. Erasing is final, so a name must mean exactly one removed pin, and no stored one. */
+export async function cidsToErase (context: CtlContext, args: readonly string[]): Promise<readonly string[]> {
+  const { matches } = await findRemoved(context, args)
+  const stored = await matchNames(context, [...matches.keys()])
+  return args.map((text) => {
+    const [match, other] = [matches.get(text), stored.get(text)]
+    if (match === undefined) return parseCid(text)
+    const pins = match.pins.flatMap((each): readonly NamedPin[] => each.published?.versions.map(versionPin) ?? [each])
+    const pin = onlyPin(context, text, { ...match, pins }, listCommand)
+    if (other === undefined || other.pins.length === 0 || other.segments.length > 0) return pin.cid
+    throw new UsageError(
+      `a file that is not removed is also named ${JSON.stringify(text)}. To erase the removed one, give ${
+        JSON.stringify(withTag(pin))
+      }`
+    )
+  })
+}
+
+/** On a terminal, mentions the private links that end with these pins, which are given as CIDs or as `/ipfs/CID`. */
+export async function warnOfLinks (context: CtlContext, pins: readonly string[]): Promise<void> {
+  if (!isForPerson(context)) return
+  const cids = new Set(pins.map((pin) => pin.replace('/ipfs/', '')))
+  // The removal must also work on a peer without private links, and with a token that may not list them.
+  const links = await toArray(clientOf(linksApi, context.client, context).links()).catch(() => [])
+  const { length } = links.filter(({ cid, expired }) => cids.has(cid) && !expired)
+  if (length > 0) {
+    context.err(`This revokes ${plural(length, 'private link')} for good, even if you restore the content.\n`)
+  }
+}

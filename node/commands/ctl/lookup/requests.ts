@@ -1,0 +1,77 @@
+/** Calls the routes of names for a command. Explains why a peer lacks them, and repeats a publish that got no response. */
+import { nameCalls, type PublishCallOptions } from '../../../../src/api/client/names.ts'
+import type { UploadEntries } from '../../../../src/api/client/upload.ts'
+import { ApiError } from '../../../../src/api/errors.ts'
+import { backoffTime } from '../../../../src/base/async/backoff.ts'
+import { systemClock } from '../../../../src/base/component.ts'
+import type { NameSource, NameState, PublishResult } from '../../../../src/content/versions/names.ts'
+import { type CtlContext, UsageError } from '../command.ts'
+import { uploadBar } from '../progress.ts'
+import { namedPins } from './named-pins.ts'
+import { withoutPrefix } from './resolve.ts'
+
+export interface PublishContext extends CtlContext {
+  /** Print only the CID, and no progress. @default false */
+  readonly isQuiet?: boolean
+}
+
+const maxAttempts = 4
+
+/** Rethrows an error, with an explanation if it shows that the peer has no routes for names. */
+export function explainUnsupported (cause: unknown): never {
+  if (!(cause instanceof ApiError) || cause.code !== 404 || cause.errorCode !== undefined) throw cause
+  throw new UsageError(
+    'this machine runs Go IPFS Cluster or an older pinswarm, which have no names. Upgrade it, or use --host to contact another one',
+    { cause }
+  )
+}
+
+export async function findName (context: CtlContext, name: string): Promise<NameState | undefined> {
+  const { client, signal, backup } = context
+  if (backup === undefined) return await nameCalls(client).get(name, { signal }).catch(explainUnsupported)
+  for await (const { published } of namedPins(context, { name })) if (published !== undefined) return published
+  return undefined
+}
+
+/** Returns the state of the name in an argument, which may start with `/name/`. Throws if it does not exist. */
+export async function requireName (context: CtlContext, text = ''): Promise<NameState> {
+  const bare = withoutPrefix(text)
+  const state = await findName(context, text) ?? (bare === text ? undefined : await findName(context, bare))
+  if (state !== undefined) return state
+  throw new UsageError(
+    `the name ${JSON.stringify(text)} does not exist. ${
+      context.backup?.hint ?? `To list the names, run: ${context.program} name ls`
+    }`
+  )
+}
+
+/** Returns true if the version may have been written. A reverse proxy reports a lost response with 502 or 504. */
+const isOutcomeUnknown = ({ code, errorCode }: ApiError): boolean =>
+  [0, 502, 504].includes(code) || errorCode === 'outcome_unknown'
+
+/** Publishes a version. Each attempt calls `openSource`, and all have one request ID, so at most one creates a version. */
+export async function sendVersion (
+  { client, signal, err, program, isQuiet }: PublishContext,
+  name: string,
+  openSource: () => NameSource<UploadEntries>,
+  options: PublishCallOptions
+): Promise<PublishResult> {
+  const request = crypto.randomUUID()
+  for (let attempt = 1;; attempt++) {
+    const bar = uploadBar(options.size, err, isQuiet)
+    try {
+      return await nameCalls(client).publish(name, openSource(), { ...options, request, signal, onUpload: bar?.update })
+        .finally(bar?.clear)
+    } catch (error) {
+      if (!(error instanceof ApiError) || !isOutcomeUnknown(error)) throw error
+      // A local file could not be read, so the upload ended early.
+      if (error.cause instanceof UsageError) throw error.cause
+      if (attempt === maxAttempts) {
+        err(`The version may have been published. Check it with "${program} name log".\n`)
+        throw error
+      }
+      err('The request got no response. Trying again.\n')
+      await systemClock.sleep(backoffTime(attempt, 500, 5000), { signal })
+    }
+  }
+}

@@ -1,0 +1,261 @@
+/**
+ * Resolves the names of files in arguments. A file is given as `NAME`, or as `NAME@TAG` if several have that name. The
+ * tag is the end of the CID, so it keeps its meaning when other files are added or removed. A published name
+ * can also be given as `/name/NAME`, and its tags select its versions.
+ */
+import type { JsonClient } from '../../../../src/api/client/json-client.ts'
+import { ApiError } from '../../../../src/api/errors.ts'
+import { toArray } from '../../../../src/base/async/to-array.ts'
+import { readContentName } from '../../../../src/base/encoding/content-name.ts'
+import { formatCount } from '../../../../src/base/encoding/counts.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { errorCodeOf } from '../../../../src/base/error-codes.ts'
+import type { NameState, NameVersion } from '../../../../src/content/versions/names.ts'
+import { tagLength } from '../../../../src/content/versions/version-ids.ts'
+import { isPinswarm } from '../../cli/command.ts'
+import { quoted } from '../../invocation.ts'
+import { type CtlContext, UsageError } from '../command.ts'
+import { formatDate, table } from '../format/table.ts'
+import { parseCid, parseTarget } from '../ids.ts'
+import { type NamedPin, namedPins, type PinSource, storedPath, versionPin } from './named-pins.ts'
+
+export type NameContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program' | 'backup'>
+
+type Named = Pick<NamedPin, 'name' | 'cid' | 'published'>
+
+export interface Target {
+  /** A content path: `/ipfs/<CID>[/path]`. */
+  readonly path: string
+  /** Set if the argument was a name. */
+  readonly pin?: NamedPin | undefined
+  /** Set if the token cannot read by CID. It reads `path`, and the paths below it. */
+  readonly reader?: Pick<JsonClient, 'content'> | undefined
+}
+
+/** The pins that an argument can mean, and the path that follows their name. */
+export interface Match {
+  readonly pins: readonly NamedPin[]
+  readonly segments: readonly string[]
+}
+
+export const namesNote = 'Only pinswarm accepts a NAME. `pinswarm ls` lists the names.'
+
+/** Tells a published name from a file that has the same name. */
+export const publishedPrefix = '/name/'
+const tagged = new RegExp(`^(.*)@([a-z\\d]{${tagLength},})$`, 'is')
+/** Each query by name scans the pinset on the peer. For more names than this, one complete listing is cheaper. */
+const maxQueries = 8
+const maxCandidates = 20
+
+/** Returns false for a CID, a content path, a gateway URL and an empty argument. */
+export function isName (text: string): boolean {
+  try {
+    readContentName(text)
+    return false
+  } catch {
+    return text !== ''
+  }
+}
+
+/** Returns true if a name alone could mean a folder, a CID or nothing. The pattern only avoids the slow parsing of most names. */
+const needsTag = (name: string): boolean => name === '' || name.endsWith('/') || (/\w{40}/.test(name) && !isName(name))
+
+export const withTag = ({ name, cid }: Pick<NamedPin, 'name' | 'cid'>, length = tagLength): string =>
+  `${name}@${cid.slice(-length)}`
+
+/** Returns a function that gives the shortest argument that selects one of these pins. */
+export function selectorsOf (pins: readonly Named[]): (pin: Named) => string {
+  const uses = new Map<string, number>()
+  for (const pin of pins) {
+    for (const text of [pin.name.normalize(), withTag(pin).normalize()]) uses.set(text, (uses.get(text) ?? 0) + 1)
+  }
+  const isUnique = (text: string): boolean => uses.get(text.normalize()) === 1
+  return (pin) => {
+    if (!needsTag(pin.name) && isUnique(pin.name)) return pin.name
+    if (pin.published !== undefined) return publishedPrefix + pin.name
+    return isUnique(withTag(pin)) ? withTag(pin) : withTag(pin, Infinity)
+  }
+}
+
+/** Lists the meanings of `NAME` or `NAME@TAG`, with normalized names. A name may itself contain an @. */
+export function meaningsOf (text: string): ReadonlyArray<{ readonly name: string, readonly tag: string }> {
+  const [, name, tag = ''] = tagged.exec(text.normalize()) ?? []
+  return [...text === '' ? [] : [{ name: text.normalize(), tag: '' }], ...name === undefined ? [] : [{ name, tag }]]
+}
+
+/** Lists the ways to split an argument into a name and a path, the longest name first. */
+const readingsOf = (text: string) =>
+  text.split('/').map((_, at, parts) => ({
+    selectors: meaningsOf(parts.slice(0, at + 1).join('/')),
+    segments: parts.slice(at + 1).filter((segment) => segment !== '')
+  })).reverse()
+
+export const withoutPrefix = (text: string): string =>
+  text.startsWith(publishedPrefix) && text !== publishedPrefix ? text.slice(publishedPrefix.length) : text
+
+/** Returns what a tag selects of a file or of a published name. */
+const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
+  tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => cid.endsWith(tag))
+
+/** If a backup's snapshot lacks the version with this tag, adds the versions from the earlier snapshots. */
+async function withEarlierVersions ({ backup }: PinSource, pin: NamedPin, tag: string): Promise<NamedPin> {
+  if (backup === undefined || pin.published === undefined || taggedPins(pin, tag).length > 0) return pin
+  return { ...pin, published: await backup.withEarlier(pin.published) }
+}
+
+/** Looks up all names at once. A name may contain slashes, so the longest one that exists is used. */
+export async function matchNames (
+  context: PinSource,
+  texts: readonly string[],
+  list: (context: PinSource, filter?: { readonly name: string }) => AsyncIterable<NamedPin> = namedPins
+): Promise<ReadonlyMap<string, Match>> {
+  const wanted = texts.flatMap(readingsOf).flatMap(({ selectors }) => selectors)
+  const byName = new Map<string, NamedPin[]>(wanted.map(({ name }) => [name, []]))
+  const names = new Set([...byName.keys()].flatMap((name) => [name, withoutPrefix(name)]))
+  const filters = byName.size > maxQueries || byName.has('') ? [undefined] : Array.from(names, (name) => ({ name }))
+  for (const filter of filters) {
+    for await (const pin of list(context, filter)) {
+      byName.get(pin.name.normalize())?.push(pin)
+      if (pin.published !== undefined) byName.get(publishedPrefix + pin.name)?.push(pin)
+    }
+  }
+  for (const { name, tag } of wanted) {
+    // A restore may have stored a version as a file named NAME@TAG. That file is then the only meaning.
+    if ((byName.get(`${name}@${tag}`) ?? []).length > 0) continue
+    const pins = byName.get(name) ?? []
+    for (const [at, pin] of pins.entries()) pins[at] = await withEarlierVersions(context, pin, tag)
+  }
+  return new Map(texts.map((text) => {
+    const matches = readingsOf(text).map(({ selectors, segments }) => ({
+      pins: selectors.flatMap(({ name, tag }) => byName.get(name)?.flatMap((pin) => taggedPins(pin, tag)) ?? []),
+      segments
+    }))
+    const { segments = [] } = matches.find(({ pins }) => pins.length > 0) ?? {}
+    // Several readings have the same path if names differ only in a final slash.
+    return [text, {
+      segments,
+      pins: matches.flatMap((each) => each.segments.length === segments.length ? each.pins : [])
+    }]
+  }))
+}
+
+/** Returns the only pin of a match. Otherwise lists the candidates on stderr, and throws UsageError. */
+export function onlyPin (
+  { err, program, backup }: NameContext,
+  text: string,
+  { pins, segments }: Match,
+  listCommand?: string
+): NamedPin {
+  const sorted = pins.toSorted((one, other) => other.time - one.time)
+  const [newest] = sorted
+  if (newest === undefined) {
+    // For a mistyped CID or content path, the reason why it is invalid helps more.
+    if (/^(?:Qm\w{30}|baf\w{30}|\/ip(?:fs|ns|ld)\/)/i.test(text)) parseTarget(text)
+    throw new UsageError(
+      `no file is named ${JSON.stringify(text)}. ${backup?.hint ?? `To search, run: ${program} ls --search TEXT`}`
+    )
+  }
+  if (pins.length === 1) return newest
+  const selectorOf = selectorsOf(pins)
+  const argumentOf = (pin: NamedPin): string => {
+    // The name alone would select the current version.
+    const isOneVersion = pin.version !== undefined && pin.published === undefined
+    return quoted([isOneVersion ? publishedPrefix + withTag(pin) : selectorOf(pin), ...segments].join('/'))
+  }
+  const rows = sorted.slice(0, maxCandidates).map((pin) => [argumentOf(pin), formatDate(pin.time, 'seconds')])
+  err([...table(['NAME', 'ADDED'], rows)].join(''))
+  const listAll = listCommand ?? `ls ${quoted(newest.name)}`
+  if (pins.length > rows.length) err(`To list the older ones, run: ${program} ${listAll}\n`)
+  throw new UsageError(
+    `${formatCount(pins.length)} files are named ${JSON.stringify(newest.name)}. Choose one, such as ${
+      argumentOf(newest)
+    }`
+  )
+}
+
+/** Converts a match to a content path. Throws as `onlyPin` does. */
+export function targetOf (context: NameContext, text: string, match: Match): Target {
+  const pin = onlyPin(context, text, match)
+  return { path: [storedPath(pin), ...match.segments].join('/'), pin }
+}
+
+/** Rethrows an error. A path that a version lacks is shown as the user gave it, not as it is stored. */
+export function explainMissing (cause: unknown, { pin }: Target, argument = ''): never {
+  if (pin?.version === undefined || errorCodeOf(cause) !== 'path_not_found') throw cause
+  const message = `${argument} was not found`
+  throw cause instanceof ApiError ? new ApiError(cause.code, message, { cause }) : new UsageError(message, { cause })
+}
+
+/** `ipfs-cluster-ctl` takes no names, as in the Go implementation. */
+const matchArguments = async (context: NameContext, args: readonly string[]): Promise<ReadonlyMap<string, Match>> =>
+  await matchNames(context, isPinswarm(context.program) ? args.filter(isName) : [])
+
+/** Resolves `NAME[/path]` and `CID[/path]`. Throws UsageError unless every argument has exactly one meaning. */
+export async function resolveTargets (context: NameContext, args: readonly string[]): Promise<readonly Target[]> {
+  const matches = await matchArguments(context, args)
+  return args.map((text) => {
+    const match = matches.get(text)
+    return match === undefined ? { path: parseTarget(text) } : targetOf(context, text, match)
+  })
+}
+
+/** Resolves arguments for reading, as `resolveTargets` does. It also works with an upload token. */
+export const resolveReadable = async (context: NameContext, args: readonly string[]): Promise<readonly Target[]> =>
+  await resolveTargets(context, args).catch(async (error: unknown) => {
+    const { isForbidden, nameReader, ownNames } = await import('./upload-token.ts')
+    if (!isForbidden(error) || !args.every(isName)) throw error
+    const matches = await matchNames(context, args, ownNames)
+    return args.map((text) => {
+      const match = matches.get(text)
+      if (match?.pins[0] === undefined) {
+        throw new UsageError(
+          `this token has no file named ${JSON.stringify(text)}. To list its files, run: ${context.program} name ls`
+        )
+      }
+      return { ...targetOf(context, text, match), reader: nameReader(context.client, match.pins[0]) }
+    })
+  })
+
+/**
+ * Resolves the names of whole pins to CIDs, and passes these and all other arguments to `parse`. Throws UsageError
+ * unless every argument has exactly one meaning.
+ */
+export async function resolvePins (
+  context: NameContext,
+  args: readonly string[],
+  parse: (text: string) => string = parseCid
+): Promise<ReadonlyArray<Pick<NamedPin, 'cid' | 'published'>>> {
+  const matches = await matchArguments(context, args)
+  return args.map((text) => {
+    const match = matches.get(text)
+    if (match === undefined) return { cid: parse(text) }
+    if (match.segments.length === 0) {
+      const { cid, published } = onlyPin(context, text, match)
+      return { cid: parse(cid), published }
+    }
+    throw new UsageError(
+      `${JSON.stringify(text)} is a path inside ${
+        JSON.stringify(match.pins[0]?.name)
+      }. This command applies only to a whole file or folder, as \`${context.program} ls\` lists it`
+    )
+  })
+}
+
+/** Resolves arguments as `resolvePins` does. A published name stands for `versionsOf` it, by default all of them. */
+export const resolveCids = async (
+  context: NameContext,
+  args: readonly string[],
+  versionsOf = (state: NameState): readonly NameVersion[] => state.versions
+): Promise<string[]> =>
+  (await resolvePins(context, args)).flatMap(({ cid, published }) =>
+    published === undefined ? cid : versionsOf(published).map((version) => version.cid)
+  )
+
+/** Returns a note if a file that was just added has the name of other files. Scans the pinset on the peer. */
+export async function sameNameNote (context: NameContext, name: string, cid: string): Promise<string> {
+  const pins = name === '' ? [] : await toArray(namedPins(context, { name }))
+  if (!pins.some((pin) => pin.cid !== cid) || !pins.some((pin) => pin.cid === cid)) return ''
+  return `Stored as ${
+    printable(withTag({ name, cid }))
+  }, because other content has the same name.\nEach has its own options. To compare them, run: ${context.program} ls\n`
+}

@@ -1,0 +1,38 @@
+/** Creates the member list of a stopped server, and decides whether a server may create one when it invites. */
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import type { PeerId } from '@libp2p/interface'
+import type { Config } from '../../../src/config/config.ts'
+import { publicKeyOf, writeList } from '../../../src/features/access/list-signer.ts'
+import { type Mode, modeId } from '../../../src/features/access/records.ts'
+import { hasNoPeers, listsInFolder, readManagerKey } from '../../folder/member-list.ts'
+import { listKeySetting, saveListKey, type SignerOptions } from './open-signer.ts'
+
+const namesOthers = ({ cluster, consensus: { crdt: { trustedPeers } } }: Config, self: PeerId): boolean =>
+  cluster.peerAddresses.length > 0 || (trustedPeers !== '*' && trustedPeers.some((peer) => !peer.equals(self)))
+
+/**
+ * Returns true if a server has no list, and its folder knows no other server. `init` cannot create the list, because
+ * in Go's procedure every peer runs it before it gets the secret.
+ */
+export async function mayCreateList ({ folder, config, file }: SignerOptions, self: PeerId): Promise<boolean> {
+  const { cluster, consensus: { raft } } = config()
+  return cluster.memberListKey === '' && raft === undefined && !cluster.followerMode && !namesOthers(config(), self)
+    && await hasNoPeers(folder, cluster) && (await file.state()).whyReadOnly(listKeySetting) === undefined
+}
+
+/**
+ * Writes a list that has only a mode and its manager, and returns its public key. A manager keeps its key, and
+ * these records have the number 0, so the first server that joins again brings back the former roles and mode.
+ */
+export async function createList (options: SignerOptions, self: PeerId, mode: Mode): Promise<string> {
+  const { folder, config } = options
+  const stored = await readManagerKey(folder)
+  const isCurrent = stored !== undefined && publicKeyOf(stored) === config().cluster.memberListKey
+  const key = isCurrent ? stored : await generateKeyPair('Ed25519')
+  await writeList(listsInFolder(folder), key, [
+    { id: modeId, name: '', value: mode },
+    { id: self.toString(), name: config().cluster.peername, value: 'manager' }
+  ], 0)
+  if (!isCurrent) await saveListKey(options, key)
+  return publicKeyOf(key)
+}

@@ -1,0 +1,36 @@
+/** Opens the member list of a server, and connects it to `manager.key` and `service.json`. */
+import type { PrivateKey } from '@libp2p/interface'
+import { type Logger, systemClock } from '../../../src/base/component.ts'
+import type { Store } from '../../../src/base/store/store.ts'
+import type { Config } from '../../../src/config/config.ts'
+import { withSection } from '../../../src/config/document.ts'
+import { ListSigner, publicKeyOf } from '../../../src/features/access/list-signer.ts'
+import type { Folder } from '../../folder/folder.ts'
+import { readManagerKey, saveManagerKey } from '../../folder/member-list.ts'
+import type { ConfigFile } from '../../settings/config-file.ts'
+import { openList } from './open-list.ts'
+
+export interface SignerOptions {
+  readonly folder: Folder
+  readonly config: () => Config
+  readonly file: ConfigFile
+}
+
+export const listKeySetting = 'cluster.member_list_key'
+
+/** The configuration comes first. If it is read-only, the old key is kept. */
+export async function saveListKey ({ folder, file }: SignerOptions, key: PrivateKey): Promise<void> {
+  await file.edit(
+    [listKeySetting],
+    (document) => withSection(document, ['cluster'], { member_list_key: publicKeyOf(key) })
+  )
+  await saveManagerKey(folder, key)
+}
+
+export const openListSigner = async (options: SignerOptions, store: Store, log: Logger): Promise<ListSigner> =>
+  new ListSigner({
+    ...await openList(options.folder, store, options.config().cluster, log),
+    clock: systemClock,
+    readKey: async () => await readManagerKey(options.folder),
+    saveKey: async (key) => await saveListKey(options, key)
+  })

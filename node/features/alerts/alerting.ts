@@ -1,0 +1,55 @@
+/** Connects the alerting service to a server's peer, its configuration and the network. */
+import type { ClusterPeer } from '../../../src/cluster/peer.ts'
+import type { Config } from '../../../src/config/config.ts'
+import { unclaimedProblem } from '../../../src/content/ipfs/space/errors.ts'
+import { Alerting } from '../../../src/features/alerts/alerting.ts'
+import type { History } from '../../../src/features/alerts/history.ts'
+import { machineName } from '../../../src/features/alerts/machines.ts'
+import type { ProblemSources } from '../../../src/features/alerts/problems.ts'
+import { maxResponseLength } from '../../../src/features/alerts/webhook-reason.ts'
+import type { WebhookComponents } from '../../../src/features/alerts/webhook.ts'
+import type { Replication } from '../../../src/features/repair/replication.ts'
+import { proxiedFetch } from '../../http/proxied-fetch.ts'
+
+async function startOf (body: AsyncIterable<Uint8Array>): Promise<string> {
+  const decoder = new TextDecoder()
+  let text = ''
+  for await (const chunk of body) {
+    text += decoder.decode(chunk, { stream: true })
+    if (text.length >= maxResponseLength) break
+  }
+  return text
+}
+
+/** Does not follow redirects, because that would turn the request into a GET, and lose the message. */
+const post: WebhookComponents['post'] = async (url, headers, body, { signal = null }) => {
+  const response = await proxiedFetch(url, { method: 'POST', headers, body, redirect: 'manual', signal })
+  const { status, body: stream } = response
+  if (status >= 400 && stream !== null) return { status, text: await startOf(stream).catch(() => '') }
+  await stream?.cancel()
+  return { status }
+}
+
+export const serverAlerting = (
+  peer: ClusterPeer<Replication>,
+  history: History,
+  gateway: Required<Pick<ProblemSources, 'unservedSites'>>,
+  config: () => Config,
+  sources: Pick<ProblemSources, 'divergence' | 'diskProblems'>
+): Alerting =>
+  new Alerting({
+    ...peer.context,
+    history,
+    events: peer,
+    ...sources,
+    unclaimed: () => {
+      const { self, options, connector } = peer.context
+      return unclaimedProblem(machineName(self, options.peername), connector.unclaimedBytes())
+    },
+    members: () => peer.members(),
+    ignoredChanges: () => peer.ignoredChanges,
+    unservedSites: async (options) => await gateway.unservedSites(options),
+    report: async (isFresh) => await peer.replication?.report(isFresh),
+    url: () => config().cluster.alertWebhookUrl,
+    post
+  })

@@ -1,0 +1,72 @@
+/** Creates, recognizes and locks the folder of a backup. docs/backup.md describes its format. */
+import { access, constants, mkdir, readdir } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import type { AbortOptions } from '../../../src/base/component.ts'
+import { FolderLockedError, lockFile } from '../../folder/lock.ts'
+import { codeOf, readIfExists, writeAtomic } from '../../system/files.ts'
+import { syncFolder } from '../../system/fsync-directory.ts'
+import { CarArchive } from './car-archive.ts'
+
+const [markerName, marker] = ['format', 'pinswarm backup 1']
+
+async function create (folder: string): Promise<void> {
+  const parent = dirname(resolve(folder))
+  // Missing parents are not created, because they usually mean that a disk is not mounted.
+  await mkdir(folder, { mode: 0o700 }).then(async () => await syncFolder(parent), (cause: unknown) => {
+    if (codeOf(cause) === 'ENOENT') throw new Error(`${parent} does not exist. Mount the disk, or create it`, { cause })
+    if (codeOf(cause) !== 'EEXIST') throw cause
+  })
+  const names = await readdir(folder)
+  if (names.includes(markerName)) return
+  if (names.some((name) => !/^(?:\..*|lost\+found|format\.\w+\.tmp)$/.test(name))) {
+    throw new Error(`${folder} has other files, and is not a backup. Choose a new or empty folder`)
+  }
+  await writeAtomic(join(folder, markerName), `${marker}\n`, 0o600)
+}
+
+/** Returns the folder that has the file lists. Throws unless `folder` is a backup that this version can read. */
+export async function listFolderOf (folder: string): Promise<string> {
+  const path = join(folder, markerName)
+  const format = (await readIfExists(path))?.trim()
+  if (format === marker) return join(folder, 'pins')
+  throw new Error(
+    format === undefined
+      ? `${folder} is not a backup. Give the folder that "backup" wrote to`
+      : `${path} does not say "${marker}". If a newer version wrote this backup, upgrade pinswarm`
+  )
+}
+
+/** Opens the blocks of a backup for the duration of `use`. `check` records damage if the folder is writable. */
+export async function withArchive<T> (
+  folder: string,
+  mode: 'write' | 'check' | 'read',
+  { signal }: AbortOptions,
+  use: (archive: CarArchive) => Promise<T>
+): Promise<T> {
+  if (mode === 'write') await create(folder)
+  const [lists, blocks] = [await listFolderOf(folder), join(folder, 'blocks')]
+  const isWritable = mode !== 'read' && await access(folder, constants.W_OK).then(() => true, () => false)
+  if (mode === 'write' && !isWritable) throw new Error(`${folder} is not writable. Check its permissions and its mount`)
+  const lock = isWritable
+    ? await lockFile(join(folder, 'lock')).catch((cause: unknown) => {
+      if (!(cause instanceof FolderLockedError)) throw cause
+      // The lock file could not be written, for example because the disk is full.
+      if (cause.cause instanceof Error) throw cause.cause
+      throw new Error(`another backup is using ${folder}. Wait for it, or remove ${cause.path} if none runs`, { cause })
+    })
+    : undefined
+  try {
+    if (mode === 'write') {
+      for (const each of [lists, blocks]) await mkdir(each, { recursive: true, mode: 0o700 })
+      await syncFolder(folder)
+    }
+    const archive = await CarArchive.open(blocks, { isWritable, signal })
+    try {
+      return await use(archive)
+    } finally {
+      await archive.close()
+    }
+  } finally {
+    await lock?.release()
+  }
+}

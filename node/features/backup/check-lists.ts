@@ -1,0 +1,58 @@
+/** Checks the files of all snapshots, and separates the lost files from the files that were never copied. */
+import { hash } from 'node:crypto'
+import type { ArchiveCheck, Loss } from '../../../src/features/backup/archive-check.ts'
+import type { BackupFile } from '../../../src/features/backup/archive.ts'
+import type { Pin } from '../../../src/model/pin/pin.ts'
+import { type FileList, fileOf, isIntact, linesOf } from './file-lists.ts'
+import { readUncopied } from './uncopied.ts'
+
+export interface IncompleteFile {
+  readonly pin: Pin
+  readonly loss: Loss
+  /** The lists that have the file, newest first. */
+  readonly lists: FileList[]
+  /** True if a backup run has copied the file completely, or if that is unknown. */
+  wasCopied: boolean
+}
+
+export interface ListFindings {
+  readonly incomplete: readonly IncompleteFile[]
+  /** The lists that do not match their checksums. `copy` is an intact list with the same files. */
+  readonly damaged: ReadonlyArray<{ readonly list: FileList, readonly copy: FileList | undefined }>
+}
+
+/** Returns a key that is equal for files that need the same blocks, even if their names or options differ. */
+const contentKey = ({ pin, parts }: BackupFile): string =>
+  [pin, ...parts].map(({ cid, maxDepth }) => `${cid.toString()}/${maxDepth}`).join()
+
+export async function checkLists (lists: readonly FileList[], check: ArchiveCheck): Promise<ListFindings> {
+  const intact = new Set<FileList>()
+  for (const list of lists) if (await isIntact(list)) intact.add(list)
+  const damaged = lists.filter((list) => !intact.has(list))
+    .map((list) => ({ list, copy: [...intact].find(({ checksum }) => checksum === list.checksum) }))
+
+  const incomplete = new Map<string, IncompleteFile>()
+  async function checkFile (file: BackupFile | undefined): Promise<IncompleteFile | undefined> {
+    const loss = file && await check.lossOf(file)
+    if (file === undefined || loss === undefined) return undefined
+    const found = incomplete.get(contentKey(file)) ?? { pin: file.pin, loss, lists: [], wasCopied: false }
+    incomplete.set(contentKey(file), found)
+    return found
+  }
+  /** The result for each line, by its hash. Most lines are the same in every list, and decoding them is slow. */
+  const known = new Map<string, IncompleteFile | undefined>()
+  for (const list of lists.toReversed()) {
+    // A damaged line could name content that never existed, so the intact copy of a list is checked instead.
+    if (damaged.some((each) => each.list === list && each.copy !== undefined)) continue
+    const isUncopied = await readUncopied(list)
+    for await (const line of linesOf(list)) {
+      const key = hash('sha256', line, 'base64')
+      if (!known.has(key)) known.set(key, await checkFile(fileOf(line)))
+      const found = known.get(key)
+      if (found === undefined) continue
+      found.lists.push(list)
+      found.wasCopied ||= !isUncopied(found.pin.cid.toString())
+    }
+  }
+  return { incomplete: [...incomplete.values()], damaged }
+}

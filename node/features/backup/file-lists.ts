@@ -1,0 +1,132 @@
+/**
+ * The lists of files that the runs of a backup have saved, one JSON line per file. The name of a list has its number,
+ * its time, its scope, its length and its checksum. The number orders the lists, because the clock may be wrong.
+ */
+import { createHash } from 'node:crypto'
+import { createReadStream, createWriteStream } from 'node:fs'
+import { readdir, rm } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { pipeline } from 'node:stream/promises'
+import { type BackupFile, decodeFile, encodeFile } from '../../../src/features/backup/archive.ts'
+import { syncFolder } from '../../system/fsync-directory.ts'
+import { rename } from '../../system/rename.ts'
+import { recordNewList, recordsWithoutList } from './uncopied.ts'
+
+export interface FileList {
+  readonly path: string
+  readonly number: number
+  /** In RFC 3339 format. */
+  readonly time: string
+  readonly scope: 'all' | 'selection'
+  readonly count: number
+  readonly checksum: string
+}
+
+/** Returns the lists in a folder, oldest first. */
+export async function listsIn (folder: string): Promise<readonly FileList[]> {
+  return (await readdir(folder)).flatMap((name): FileList | [] => {
+    const [, number, time = '', scope, count, checksum] =
+      /^(\d+)_([\dT.-]+Z)_(all|selection)_(\d+)_(\w+)\.jsonl$/.exec(name) ?? []
+    return checksum === undefined ? [] : {
+      path: join(folder, name),
+      number: Number(number),
+      time: time.replaceAll('.', ':'),
+      scope: scope === 'all' ? 'all' : 'selection',
+      count: Number(count),
+      checksum
+    }
+  }).toSorted((one, other) => one.number - other.number)
+}
+
+async function checksumOf (path: string): Promise<string> {
+  const hash = createHash('sha256')
+  await pipeline(createReadStream(path), hash)
+  return hash.digest('hex').slice(0, 16)
+}
+
+export const isIntact = async ({ path, checksum }: FileList): Promise<boolean> => await checksumOf(path) === checksum
+
+/** Returns the number of a new list. The number of a list that was lost is not used again. */
+async function nextNumber (folder: string, last: FileList | undefined): Promise<number> {
+  const lost = (await recordsWithoutList(folder)).map((path) => Number.parseInt(basename(path)) || 0)
+  return Math.max(last?.number ?? 0, ...lost) + 1
+}
+
+/**
+ * Saves a list, or returns the latest one if it is the same. An empty list is not saved, so that a scheduled backup of
+ * a cluster that has lost everything does not become the one to restore.
+ */
+export async function saveList (
+  folder: string,
+  files: AsyncIterable<BackupFile>,
+  scope: FileList['scope']
+): Promise<FileList | undefined> {
+  const [partial, last] = [join(folder, 'next.partial'), (await listsIn(folder)).at(-1)]
+  let count = 0
+  async function* lines (): AsyncGenerator<string> {
+    for await (const file of files) {
+      count++
+      yield `${encodeFile(file)}\n`
+    }
+  }
+  try {
+    await pipeline(lines(), createWriteStream(partial, { mode: 0o600, flush: true }))
+    if (count === 0) return undefined
+    const checksum = await checksumOf(partial)
+    if (last?.checksum === checksum && last.scope === scope && await isIntact(last)) return last
+    const number = String(await nextNumber(folder, last)).padStart(6, '0')
+    // FAT and Windows do not allow colons in names.
+    const time = `${new Date().toISOString().slice(0, 19).replaceAll(':', '.')}Z`
+    const path = join(folder, `${[number, time, scope, count, checksum].join('_')}.jsonl`)
+    await recordNewList({ path })
+    await rename(partial, path)
+    await syncFolder(folder)
+    return (await listsIn(folder)).at(-1)
+  } finally {
+    await rm(partial, { force: true })
+  }
+}
+
+/** Returns the lists that make up a snapshot, newest first: a selection adds to the lists before it. */
+export function snapshotAt (lists: readonly FileList[], number = Infinity): readonly FileList[] {
+  const earlier = lists.filter((list) => list.number <= number)
+  return earlier.slice(Math.max(0, earlier.findLastIndex(({ scope }) => scope === 'all'))).toReversed()
+}
+
+export async function* linesOf ({ path }: FileList): AsyncGenerator<string> {
+  const input = createReadStream(path)
+  try {
+    yield* createInterface({ input })
+  } finally {
+    input.destroy()
+  }
+}
+
+/** Decodes a line of a list. Returns undefined if it is damaged. */
+export function fileOf (line: string): BackupFile | undefined {
+  try {
+    return decodeFile(line)
+  } catch {
+    return undefined
+  }
+}
+
+/** Yields each file of a snapshot once. Calls `onDamage` for a list that has changed, and yields what it can read. */
+export async function* filesOf (
+  snapshot: readonly FileList[],
+  onDamage: (list: FileList) => void
+): AsyncGenerator<BackupFile> {
+  const seen = new Set<string>()
+  for (const list of snapshot) {
+    if (!await isIntact(list)) onDamage(list)
+    for await (const line of linesOf(list)) {
+      const file = fileOf(line)
+      if (file === undefined) onDamage(list)
+      else if (!seen.has(file.pin.cid.toString())) {
+        if (list !== snapshot.at(-1)) seen.add(file.pin.cid.toString())
+        yield file
+      }
+    }
+  }
+}

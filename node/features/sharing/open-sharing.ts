@@ -1,0 +1,130 @@
+/** Creates the services and routes for sharing. The code of a public listener is loaded only when it is turned on. */
+import { linkRoutes } from '../../../src/api/routes/links.ts'
+import type { RestRoute } from '../../../src/api/routes/route.ts'
+import { sharingRoutes } from '../../../src/api/routes/sharing.ts'
+import type { ComponentLogger, Startable } from '../../../src/base/component.ts'
+import { startAll, stopAll } from '../../../src/base/component.ts'
+import type { Store } from '../../../src/base/store/store.ts'
+import type { ClusterEvents } from '../../../src/cluster/cluster.ts'
+import type { ClusterPeer } from '../../../src/cluster/peer.ts'
+import type { Config } from '../../../src/config/config.ts'
+import { Exposure } from '../../../src/features/sharing/exposure.ts'
+import { PrivateLinks } from '../../../src/features/sharing/private-links/private-links.ts'
+import { publicBlocks } from '../../../src/features/sharing/public-blocks.ts'
+import { PublicContent } from '../../../src/features/sharing/public-content.ts'
+import type { LocalBlocks } from '../../../src/model/blocks/block-exchange.ts'
+import type { MemberBlocks } from '../../../src/model/blocks/block-sources.ts'
+import type { Throttle } from '../../../src/network/bandwidth/throttle.ts'
+import type { PublicNode } from '../../ipfs/public/public-node.ts'
+import type { ConfigFile } from '../../settings/config-file.ts'
+import { GatewayListener } from './gateway-listener.ts'
+import { gatewayRoutes } from './gateway-routes.ts'
+import type { PublicListeners, SharingState } from './listeners.ts'
+import { publicListeners, servesAll, sharingInfo } from './listeners.ts'
+
+export interface SharingComponents {
+  readonly peer: ClusterPeer
+  readonly members: MemberBlocks
+  readonly upload: Throttle
+  readonly publicNode: PublicNode | undefined
+  readonly store: Store
+  readonly logger: ComponentLogger
+  readonly config: () => Config
+  readonly file: ConfigFile
+  /** A peer without HTTP APIs has no gateway either. */
+  readonly hasApis: boolean
+}
+
+export interface Sharing extends Startable {
+  /** The blocks that the embedded store serves on the public IPFS network. */
+  readonly publicBlocks: LocalBlocks | undefined
+  readonly gateway: GatewayListener
+  readonly links: PrivateLinks
+  readonly routes: readonly RestRoute[]
+}
+
+/**
+ * Reports the changes of the pinset to `content`. Indexing blocks is left to the first public listener, so that other
+ * peers do not scan their pinset.
+ */
+function tracking (
+  peer: ClusterPeer,
+  content: PublicContent,
+  isPublic: boolean
+): Startable & { readonly startIndexing: () => Promise<void> } {
+  let started: Promise<void> | undefined
+  const startIndexing = async (): Promise<void> => await (started ??= content.start())
+  const onPin = ({ detail }: ClusterEvents['pin:added']): void => content.changed(detail)
+  const onRemoved = ({ detail }: ClusterEvents['pin:removed']): void => content.removed(detail)
+  const onStatus = ({ detail }: ClusterEvents['status:changed']): void => {
+    if (detail.status === 'pinned') content.changed(detail)
+  }
+  return {
+    startIndexing,
+    start: async () => {
+      peer.addEventListener('pin:added', onPin)
+      peer.addEventListener('pin:removed', onRemoved)
+      peer.addEventListener('status:changed', onStatus)
+      if (isPublic) await startIndexing()
+    },
+    stop: async () => {
+      peer.removeEventListener('pin:added', onPin)
+      peer.removeEventListener('pin:removed', onRemoved)
+      peer.removeEventListener('status:changed', onStatus)
+      await content.stop()
+    }
+  }
+}
+
+export async function openSharing (components: SharingComponents): Promise<Sharing> {
+  const { peer, members, upload, publicNode, store, logger, config, file, hasApis } = components
+  const { self, connector, consensus, clock } = peer.context
+  const log = logger.forComponent('gateway')
+  const listeners = (): PublicListeners => publicListeners(hasApis ? config() : { ...config(), gateway: undefined })
+  const { network } = listeners()
+  const content = new PublicContent(
+    { self, pinset: consensus.log.pinset, connector, store, clock, log },
+    servesAll({ network, gateway: config().gateway }) ? 'all' : 'shared'
+  )
+  const tracker = tracking(peer, content, network !== undefined)
+  const exposure = new Exposure({ content, connector, members, store, clock })
+  const links = new PrivateLinks({
+    peer,
+    store,
+    openness: () => ({ servesAll: servesAll(listeners()), kubo: config().ipfsConnector.kind === 'ipfshttp' })
+  })
+  const gateway = new GatewayListener({
+    wanted: () => listeners().gateway,
+    createServer: async (initial) => {
+      const { gatewayServer } = await import('./gateway-server.ts')
+      const { nameResolver } = await import('../../ipfs/ipns/sources.ts')
+      const resolveName = nameResolver(config().ipfsConnector, publicNode)
+      await tracker.startIndexing()
+      return gatewayServer(
+        { content, links, connector, members, upload, resolveName, clock, log, logger },
+        () => config().gateway ?? initial
+      )
+    },
+    log
+  })
+  const announcing = publicNode?.settings.announce === true
+    ? (await import('./announcing.ts')).openAnnouncing({ peer, content, publicNode, store, logger })
+    : undefined
+  const state: SharingState = {
+    addresses: () => gateway.addresses(),
+    announceInfo: async () => await announcing?.info()
+  }
+  const services = [tracker, links, gateway, announcing].filter((service) => service !== undefined)
+  return {
+    publicBlocks: network && publicBlocks({ content, connector, members, clock }, network),
+    gateway,
+    links,
+    routes: [
+      ...sharingRoutes(async (host) => await sharingInfo(config(), state, host)),
+      ...gatewayRoutes({ gateway, links, exposure, file, config }),
+      ...linkRoutes({ links, exposure, log: consensus.log })
+    ],
+    start: async (options) => await startAll(services, options),
+    stop: async () => await stopAll(services)
+  }
+}

@@ -1,0 +1,135 @@
+/** Requests and describes changes of the member list, in the same way for the command line and the dashboard. */
+import { plural } from '../../base/encoding/counts.ts'
+import { listText } from '../../base/format-list.ts'
+import { machineName } from '../../features/alerts/machines.ts'
+import type { ClientOf } from '../client/client-of.ts'
+import type {
+  ListedPeer,
+  memberListApi,
+  MemberListChange,
+  MemberListStatus,
+  RoleDecisions
+} from '../definitions/member-list.ts'
+
+type Mode = MemberListStatus['mode']
+
+/** A new role for one peer, or a new mode. */
+export type AccessChange =
+  | { readonly peer: string, readonly name: string, readonly role: 'member' | 'reader' | 'revoked' }
+  | { readonly mode: Exclude<Mode, 'open'> }
+
+/** Requests a new role or mode. Both can end open mode, so they take the same decisions. */
+export const requestChange = async (
+  calls: ClientOf<typeof memberListApi>,
+  change: AccessChange,
+  decisions: RoleDecisions
+): Promise<MemberListChange> =>
+  'mode' in change
+    ? await calls.memberMode({ body: { ...decisions, mode: change.mode } })
+    : await calls.memberSet({ peer: change.peer, body: { ...decisions, role: change.role } })
+
+const modeEffects: Readonly<Record<Mode, string>> = {
+  open: 'any machine with the cluster secret can connect, and roles are not enforced',
+  restricted: 'any machine with the cluster secret can read, but only members can change files',
+  closed: 'only listed machines can connect, and only members can change files'
+}
+
+export const adviceWithoutList =
+  'A machine that lacks this member list should be a reader, or stay unlisted until it joins with a new invitation.'
+
+export const nameOf = ({ id, name }: ListedPeer): string => machineName(id, name)
+
+/** Returns the role of a peer, and says so if it does not limit the peer. */
+export const roleText = ({ role, access }: ListedPeer): string =>
+  role === 'reader' && access === 'write' ? 'reader (not enforced)' : role ?? 'unlisted'
+
+export const managerBackupNote = 'Back up identity.json, service.json, manager.key and members-*.json.'
+
+export const unenforcedNote = 'An open cluster does not enforce the role reader. The machine can still change files.'
+
+const namesOf = (peers: readonly ListedPeer[]): string => listText(peers.slice(0, 20).map(nameOf), peers.length)
+
+const modeText = (verb: string, mode: Mode): string => `The cluster ${verb} ${mode}: ${modeEffects[mode]}.`
+
+const sentences = (...all: ReadonlyArray<string | false>): readonly string[] => all.filter((each) => each !== false)
+
+/** Describes the mode, and names the machines that cannot enforce it. */
+export function statusNotes ({ key, mode, peers }: MemberListStatus): readonly string[] {
+  if (key === undefined) return ['This machine has no member list, so any machine with the cluster secret can connect.']
+  const lacking = peers.filter(({ list, access }) => list === 'none' && access !== 'none')
+  return sentences(
+    modeText('is', mode),
+    lacking.length > 0
+      && `Without this member list: ${namesOf(lacking)}. A current pinswarm gets it by joining again.`
+  )
+}
+
+/** Describes what a new key does, before it is created. */
+export const keyNotes = ({ key }: MemberListStatus): readonly string[] =>
+  sentences(
+    key === undefined
+      ? 'This machine will create a member list, and become its manager.'
+      : 'This machine will sign these roles with a new key, and become the only manager. Former managers become members.',
+    'Every other machine must then join again with a new invitation from this one, which keeps its files.',
+    key !== undefined && 'Until it does, it follows the old list, and ignores new revocations.'
+  )
+
+/** Describes a change of the mode before it is made. Returns no sentences if the mode stays the same. */
+export const previewNotes = ({ mode, previousMode, demoted }: MemberListChange): readonly string[] =>
+  mode === previousMode ? [] : sentences(
+    modeText('will be', mode),
+    previousMode === 'open' && 'It cannot be opened again, and only a manager can then invite machines.',
+    mode === 'closed' && 'Unlisted browsers that are offline now will need a new invitation.',
+    demoted.length > 0 && `These members become readers, because trusted_peers excludes them: ${namesOf(demoted)}.`
+  )
+
+function remainingNotes (remaining: NonNullable<MemberListChange['remaining']>): readonly string[] {
+  const { read, write, peers, kubo, links = 0, linksWithoutCreator = 0 } = remaining
+  const isShutOut = peers.some(({ access }) => access === 'none')
+  return sentences(
+    'It keeps the copies that it has, the cluster secret, and any API passwords or tokens.',
+    peers.length > 0 && `These machines lack the member list, and still accept it: ${namesOf(peers)}.`,
+    {
+      no: 'It cannot read new files, even under a new identity.',
+      through_peers: 'It can read new files through them, until you change the cluster secret.',
+      yes: 'It can still read all files under a new identity, because the cluster is not closed.'
+    }[read],
+    {
+      no: 'It cannot change files.',
+      on_peers: 'It can change files on those whose trusted_peers has "*" or its ID. List only the managers there.',
+      everywhere:
+        'It can still change all files, because one of them is a member. Have them join again, or make them readers.'
+    }[write],
+    isShutOut && 'If it changes files on one of them, that one can join again only as a reader.',
+    links > 0 && `It created ${plural(links, 'private link')}, which you may want to revoke.`,
+    linksWithoutCreator > 0
+      && `${plural(linksWithoutCreator, 'private link has', 'private links have')} no known creator.`,
+    links + linksWithoutCreator > 0 && 'To list the links, run `pinswarm share --links`.',
+    kubo && 'A machine uses kubo, which serves its files to anyone on its network who knows the CID.'
+  )
+}
+
+/** Returns why a revocation is not in force: a running member without the list would pass on the machine's changes. */
+export function whyNotInForce ({ remaining }: MemberListChange): string | undefined {
+  const relays = remaining?.peers.filter(({ online, access }) => online && access === 'write') ?? []
+  return relays.length === 0 ? undefined : `the revoked machine can still change files through ${namesOf(relays)}`
+}
+
+/** Describes a change that was made, except for its warnings. */
+export function resultNotes (change: AccessChange, result: MemberListChange): readonly string[] {
+  const { mode, previousMode, remaining, demoted } = result
+  const waiting = result.unconfirmed.filter(({ list }) => list !== 'none')
+  const lacking = result.unconfirmed.filter(({ list }) => list === 'none')
+  return sentences(
+    'role' in change
+      && (change.role === 'revoked'
+        ? `Revoked ${change.name}.`
+        : `${change.name} is now ${change.role === 'reader' && mode === 'open' ? 'listed as ' : ''}a ${change.role}.`),
+    ...remaining === undefined ? [] : remainingNotes(remaining),
+    mode === previousMode ? ('mode' in change || mode === 'open') && modeText('is', mode) : modeText('is now', mode),
+    demoted.length > 0 && `Now readers, because trusted_peers excluded them: ${namesOf(demoted)}.`,
+    waiting.length > 0 && `Not confirmed yet by: ${namesOf(waiting)}. Each applies the change when it reconnects.`,
+    remaining === undefined && lacking.length > 0
+      && `These machines lack the member list, and ignore the change: ${namesOf(lacking)}.`
+  )
+}

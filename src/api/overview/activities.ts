@@ -1,0 +1,65 @@
+/** Describes the copies that the cluster is making, or waiting to make. */
+import { timingFor } from '../../cluster/holders/timing.ts'
+import { machineName } from '../../features/alerts/machines.ts'
+import type { Inventory } from '../../features/repair/inventory/report.ts'
+import type { OfflineHolder, ReplicationReport } from '../../features/repair/reconciler/report.ts'
+import { plural } from './format.ts'
+import { files, type Noun } from './phrases.ts'
+
+/** Describes the time of the first scan after `wait` ms, such as `in 9 to 14 minutes`. */
+function startText (wait: number, scan: number): string {
+  const latest = Math.max(0, wait) + scan
+  const [unit, size] = latest < 120_000
+    ? ['second', 1000]
+    : latest < 7_200_000
+    ? ['minute', 60_000]
+    : ['hour', 3_600_000]
+  const [from, to] = [Math.floor(wait / size), plural(Math.ceil(latest / size), unit)]
+  return from > 0 ? `in ${from} to ${to}` : `within ${to}`
+}
+
+/** Says when the copies of each offline holder are replaced. Files with one copy left wait less than the others. */
+function repairStarts (inventory: Inventory, report: ReplicationReport): readonly string[] {
+  const { peers, states, single_copy: single } = inventory
+  const needed = new Set(peers.filter((peer) => peer.at_risk.files > 0).map(({ id }) => id))
+  for (const { id } of report.draining) needed.delete(id)
+  // Only copies that are allocated to a peer, and that have a source, can be replaced.
+  const awaited = report.offline.filter(({ id, pins }) => pins > 0 && needed.has(id))
+  if (awaited.length === 0 || report.counts.blocked >= report.counts.under_replicated) return []
+  if (report.caveats.includes('isolated')) return ['Repair cannot start until a second machine is online.']
+  const { grace, shortGrace, scan } = timingFor(report.gracePeriod)
+  const urgent = peers.reduce((sum, peer) => sum + peer.only_copy.files, -single)
+  // Earlier releases do not report the downtime.
+  const startOf = (
+    { id, name, lastSeen = report.scannedAt, downtime = report.scannedAt - lastSeen }: OfflineHolder
+  ) => {
+    if (downtime >= (urgent < states.at_risk.files ? grace : shortGrace) && report.transfers.length > 0) return []
+    const [soon, later] = [startText(shortGrace - downtime, scan), startText(grace - downtime, scan)]
+    const when = urgent >= states.at_risk.files
+      ? soon
+      : urgent <= 0 || soon === later
+      ? later
+      : `${soon} for files with one copy left, and ${later} for the others`
+    return `Unless ${machineName(id, name)} returns, repair starts ${when}.`
+  }
+  return awaited.flatMap(startOf)
+}
+
+/** Returns one sentence for each thing that is in progress. */
+export function activitiesOf (
+  inventory: Inventory,
+  report: ReplicationReport | undefined,
+  noun: Noun = 'file'
+): readonly string[] {
+  const fetching = inventory.peers.filter((peer) => peer.fetching > 0)
+    .map(({ id, peername, fetching }) => `${machineName(id, peername)} is fetching ${plural(fetching, noun)}.`)
+  if (report?.reconciler === undefined) return fetching
+  const { queued, draining } = report
+  return [
+    ...fetching,
+    ...queued > 0 ? [`${files(queued, 'is', 'are', noun)} about to be assigned to another machine.`] : [],
+    ...draining.filter(({ pins }) => pins > 0)
+      .map(({ id, name, pins }) => `${files(pins, 'has', 'have', noun)} yet to move off ${machineName(id, name)}.`),
+    ...repairStarts(inventory, report)
+  ]
+}

@@ -1,0 +1,175 @@
+/** Answers "are my files safe?" in one sentence. Only a current inventory without doubts may say "safe". */
+import { errorText } from '../../base/component.ts'
+import { machineName } from '../../features/alerts/machines.ts'
+import type { Inventory, InventoryPeer } from '../../features/repair/inventory/report.ts'
+import { ApiError } from '../errors.ts'
+import { formatCount, plural } from './format.ts'
+import type { Machine } from './machines.ts'
+import { files, filesWithSize, machinesAre, type Noun, offlineText } from './phrases.ts'
+
+export interface Headline {
+  readonly tone: 'good' | 'busy' | 'bad' | 'idle'
+  readonly sentence: string
+  /** The clause that follows the sentence after a colon. */
+  readonly cause?: string | undefined
+  /** The form for the header of the other pages. */
+  readonly short: string
+  readonly notes: readonly string[]
+  /** The filter of the file list that shows the files in question. */
+  readonly filter?: 'at-risk' | 'unavailable' | 'unknown' | 'pending' | 'one-copy' | undefined
+}
+
+/** `outdated`: the peer has not responded recently, so the last inventory proves nothing. */
+export type Knowledge =
+  | { readonly kind: 'loading' | 'unsupported' | 'outdated' }
+  | { readonly kind: 'failed', readonly error: unknown }
+  | { readonly kind: 'loaded', readonly inventory: Inventory }
+
+const unknown = (note: string): Headline => ({
+  tone: 'idle',
+  sentence: 'The state of your files is unknown',
+  short: 'State of files unknown',
+  notes: [note]
+})
+
+/** Returns a phrase such as `Another file has` or `Another 2 files have`. */
+const another = (count: number, one: string, many: string, noun: Noun): string =>
+  `Another ${count === 1 ? `${noun} ${one}` : files(count, one, many, noun)}`
+
+/** Returns a clause such as `a has been offline since 18:49` about the peers that lack copies. */
+function causeOf (peers: readonly InventoryPeer[]): string | undefined {
+  const namesOf = (some: readonly InventoryPeer[]): string =>
+    machinesAre(some.map(({ id, peername }) => machineName(id, peername)))
+  const offline = peers.filter(({ problem }) => problem === 'offline')
+  const [first] = offline
+  if (first !== undefined && offline.length === 1) {
+    const lastSeen = first.last_seen === null ? undefined : Date.parse(first.last_seen)
+    return offlineText({ name: machineName(first.id, first.peername), lastSeen })
+  }
+  if (offline.length > 0) return `${namesOf(offline)} offline`
+  const unresponsive = peers.filter(({ problem }) => problem === 'unresponsive')
+  if (unresponsive.length > 0) return `${namesOf(unresponsive)} not responding`
+  const failing = peers.filter(({ failed }) => failed > 0)
+  return failing.length > 0 ? `${namesOf(failing)} failing to store files` : undefined
+}
+
+function dangerOf ({ states, peers, caveats }: Inventory, noun: Noun): Headline | undefined {
+  const [unavailable, atRisk] = [states.unavailable.files, states.at_risk.files]
+  const notes = caveats.includes('isolated') ? ['No other machine is reachable, so this one may be cut off.'] : []
+  if (unavailable > 0) {
+    const short = `${files(unavailable, 'has', 'have', noun)} no reachable copy`
+    return {
+      tone: 'bad',
+      sentence: short,
+      cause: causeOf(peers.filter((peer) => peer.unavailable.files > 0)),
+      short,
+      notes: [...atRisk > 0 ? [`${another(atRisk, 'has', 'have', noun)} too few copies.`] : [], ...notes],
+      filter: 'unavailable'
+    }
+  }
+  if (atRisk === 0) return undefined
+  const short = `${files(atRisk, 'has', 'have', noun)} too few copies`
+  const cause = causeOf(peers.filter((peer) => peer.at_risk.files > 0))
+  return {
+    tone: 'busy',
+    sentence: short,
+    cause,
+    short,
+    notes: ['Each still has a reachable copy.', ...notes],
+    filter: 'at-risk'
+  }
+}
+
+function doubtOf ({ states, peers, caveats }: Inventory, noun: Noun): Headline | undefined {
+  if (caveats.includes('behind')) {
+    return unknown('This report comes from a machine that lacks recent changes. Check another machine.')
+  }
+  if (caveats.includes('pinset_lost')) {
+    return unknown(
+      'The list of files has lost changes, so it may lack stored files. For the remedy, run “pinswarm health replication”.'
+    )
+  }
+  if (caveats.includes('syncing')) {
+    const note = 'Their state is unknown until the list is complete.'
+    return { tone: 'idle', sentence: 'Receiving the list of files…', short: 'Syncing…', notes: [note] }
+  }
+  if (states.unknown.files > 0) {
+    const short = `${plural(states.unknown.files, noun)} could not be checked`
+    const names = peers.filter(({ problem }) => problem === 'unverified').map((peer) =>
+      machineName(peer.id, peer.peername)
+    )
+    const notes = names.length === 0 ? [] : [`${machinesAre(names)} not reporting to this machine.`]
+    return { tone: 'idle', sentence: short, short, notes, filter: 'unknown' }
+  }
+  if (states.pending.files === 0) return undefined
+  const short = `${files(states.pending.files, 'is', 'are', noun)} being copied`
+  const notes = states.safe.files > 0
+    ? [`The other ${files(states.safe.files, 'has', 'have', noun)} enough copies.`]
+    : []
+  return { tone: 'busy', sentence: short, short, notes, filter: 'pending' }
+}
+
+/** Describes an inventory in which every file has its minimum. A file with one copy is not called safe. */
+function safetyOf (
+  { files: count, bytes, single_copy: single, safe_copies: copies = [], unsized, peers }: Inventory,
+  noun: Noun
+): Headline {
+  if (count === 0) return { tone: 'idle', sentence: 'No files yet', short: 'No files yet', notes: [] }
+  const notes = unsized > 0 && bytes > 0 ? [`The size of ${plural(unsized, noun)} is unknown.`] : []
+  if (single === count) {
+    return {
+      tone: 'busy',
+      sentence: `${filesWithSize({ files: count, bytes }, noun)} ${count === 1 ? 'has' : 'have'} only one copy`,
+      short: `${files(count, 'has', 'have', noun)} one copy`,
+      notes: ['A file with one copy is lost if its disk fails.', ...notes],
+      filter: 'one-copy'
+    }
+  }
+  const safe = { files: count - single, bytes: peers.reduce((left, peer) => left - peer.only_copy.bytes, bytes) }
+  const range = copies.length === 0 ? '' : `, with ${copies.join(' to ')} copies${safe.files === 1 ? '' : ' each'}`
+  return {
+    tone: 'good',
+    sentence: `${filesWithSize(safe, noun)} ${safe.files === 1 ? 'is' : 'are'} safe${range}`,
+    short: single === 0
+      ? `${files(count, 'is', 'are', noun)} safe`
+      : `${formatCount(safe.files)} of ${plural(count, noun)} safe`,
+    notes: [...single > 0 ? [`${another(single, 'is', 'are', noun)} set to keep only one copy.`] : [], ...notes]
+  }
+}
+
+const checking: Headline = { tone: 'idle', sentence: 'Checking your files…', short: 'Checking files…', notes: [] }
+
+/** Returns true if a machine is offline, but the inventory is older and still counts its copies. */
+const isStale = (machines: readonly Machine[]): boolean =>
+  machines.some(({ state, holdings }) => state === 'offline' && holdings?.problem === null && holdings.files > 0)
+
+export interface HeadlineOptions {
+  /** Words the error of a failed check. @default its message */
+  readonly describe?: (error: unknown) => string
+  /** @default 'file' */
+  readonly noun?: Noun
+}
+
+export function headlineOf (
+  knowledge: Knowledge,
+  machines: readonly Machine[] = [],
+  { describe = errorText, noun = 'file' }: HeadlineOptions = {}
+): Headline {
+  switch (knowledge.kind) {
+    case 'loading':
+      return checking
+    case 'unsupported':
+      return unknown('This machine cannot count copies. Use one that runs a newer pinswarm.')
+    case 'outdated':
+      return unknown('No machine has responded recently.')
+    case 'failed':
+      return unknown(
+        knowledge.error instanceof ApiError && knowledge.error.code === 503
+          ? 'No machine that can count copies is reachable.'
+          : `The check failed: ${describe(knowledge.error)}.`
+      )
+    case 'loaded':
+      return dangerOf(knowledge.inventory, noun) ?? doubtOf(knowledge.inventory, noun)
+        ?? (isStale(machines) ? checking : safetyOf(knowledge.inventory, noun))
+  }
+}

@@ -1,0 +1,102 @@
+/** Combines what the member list, the inventory and the storage reports say about each machine. */
+import { storageUseOf } from '../../config/settings/storage-use.ts'
+import type { StorageUse } from '../../config/settings/types.ts'
+import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
+import { isLowOnSpace, lacksSpace, machineName } from '../../features/alerts/machines.ts'
+import type { Inventory, InventoryPeer } from '../../features/repair/inventory/report.ts'
+import type { RepoStat } from '../../model/blocks/connector.ts'
+import type { Identifier } from '../../model/pin/pin.ts'
+
+/** A server's storage in bytes. If the server refuses to report it, only `free` is known, from its metric. */
+export interface Space {
+  /** The space for new files, including the bin. */
+  readonly free: number
+  readonly use?: StorageUse | undefined
+}
+
+export const spaceOf = (stat: RepoStat): Space => ({ free: Number(freeSpaceOf(stat)), use: storageUseOf(stat) })
+
+/** Combines the `freespace` metrics with the storage reports, which are more detailed. */
+export function spacesOf (
+  metrics: ReadonlyArray<{ readonly peer: Identifier, readonly value: string }>,
+  stats: Iterable<readonly [peer: string, stat: RepoStat]> = []
+): ReadonlyMap<string, Space> {
+  const spaces = new Map<string, Space>()
+  for (const { peer, value } of metrics) if (/^\d+$/.test(value)) spaces.set(peer.toString(), { free: Number(value) })
+  for (const [id, stat] of stats) spaces.set(id, spaceOf(stat))
+  return spaces
+}
+
+export interface Member {
+  readonly id: string
+  readonly name: string
+  readonly isTab: boolean
+  readonly state: 'present' | 'awaited' | 'silent'
+  readonly lastSeen?: number | undefined
+}
+
+export interface Machine {
+  readonly id: string
+  /** The peer name, or the end of the peer ID. */
+  readonly name: string
+  readonly isTab: boolean
+  readonly isSelf: boolean
+  /** False for a peer that is no longer in the cluster, but is still allocated files. */
+  readonly isMember: boolean
+  /** An `unresponsive` server sends pings, but it or its IPFS node does not respond to requests. */
+  readonly state: 'online' | 'awaited' | 'unresponsive' | 'offline'
+  /** Unix time in ms. It is kept up to date only while the machine is offline. */
+  readonly lastSeen: number | undefined
+  readonly space: Space | undefined
+  /** Undefined without an inventory, or if the machine should hold no files. */
+  readonly holdings: InventoryPeer | undefined
+}
+
+export interface MachineSources {
+  readonly self: string
+  readonly members: readonly Member[]
+  readonly inventory: Inventory | undefined
+  readonly spaces: ReadonlyMap<string, Space>
+}
+
+/** Returns true if new files will fail on a server. */
+export const isFull = ({ state, space }: Machine): boolean =>
+  state !== 'offline' && space !== undefined && lacksSpace(space.free, space.use?.capacity)
+
+export const isLow = ({ space }: Machine): boolean =>
+  space?.use !== undefined && isLowOnSpace(space.free, space.use.capacity)
+
+const needsAttention = (machine: Machine): boolean =>
+  machine.state === 'offline' || machine.state === 'unresponsive' || isFull(machine)
+
+function stateOf ({ state }: Member, holdings: InventoryPeer | undefined): Machine['state'] {
+  if (state === 'silent' || (state === 'awaited' && holdings?.problem === 'offline')) return 'offline'
+  if (state === 'awaited') return 'awaited'
+  return holdings?.problem === 'unresponsive' ? 'unresponsive' : 'online'
+}
+
+/** Lists the machines, those with a problem first and tabs last. A removed peer is listed while files depend on it. */
+export function machinesOf ({ self, members, inventory, spaces }: MachineSources): readonly Machine[] {
+  const holders = new Map(inventory?.peers.map((peer) => [peer.id, peer]))
+  const known = new Set(members.map(({ id }) => id))
+  const unlisted = [...holders.values()].filter(({ id, problem }) => !known.has(id) && problem === 'offline')
+    .map(({ id }): Member => ({ id, name: '', isTab: false, state: 'silent' }))
+  return [...members, ...unlisted].map((member): Machine => {
+    const { id, name, isTab, lastSeen } = member
+    const holdings = holders.get(id)
+    return {
+      id,
+      name: machineName(id, name === '' ? holdings?.peername ?? '' : name),
+      isTab,
+      isSelf: id === self,
+      isMember: known.has(id),
+      state: stateOf(member, holdings),
+      lastSeen: typeof holdings?.last_seen === 'string' ? Date.parse(holdings.last_seen) : lastSeen,
+      space: isTab ? undefined : spaces.get(id),
+      holdings
+    }
+  }).toSorted((one, other) =>
+    Number(one.isTab) - Number(other.isTab) || Number(needsAttention(other)) - Number(needsAttention(one))
+    || Number(other.isSelf) - Number(one.isSelf) || one.name.localeCompare(other.name) || one.id.localeCompare(other.id)
+  )
+}

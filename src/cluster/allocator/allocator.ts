@@ -1,0 +1,52 @@
+/** The allocator interface: selects the peers that hold a pin, based on their metrics. */
+import type { PeerId } from '@libp2p/interface'
+import type { FitOf } from '../../model/pin/fit.ts'
+import type { Metric } from '../../network/monitor/metric.ts'
+
+export interface AllocationRequest {
+  readonly replicationFactorMin: number
+  readonly replicationFactorMax: number
+  /** Peers that currently hold the pin. */
+  readonly current: readonly PeerId[]
+  /**
+   * The peers in `current` that have no free space, and therefore no disk metric, but still count as holders.
+   * @default none
+   */
+  readonly full?: readonly PeerId[] | undefined
+  /** Peers the user prefers. */
+  readonly priority: readonly PeerId[]
+  readonly blacklist: readonly PeerId[]
+  /** Latest valid metrics by name, for every name in `metricNames`. */
+  readonly metrics: ReadonlyMap<string, readonly Metric[]>
+  /** Returns false for a peer that is draining, or that the trust settings or the rewards ledger exclude. */
+  readonly eligible: (peer: PeerId) => boolean
+  /**
+   * Returns the relative chance of a peer with `free` bytes. If given, peers are drawn at random instead of ranked by
+   * free space, so that pins do not all go to the same peers between two metrics. It is given if repair is enabled.
+   */
+  readonly chance?: ((peer: PeerId, free: number) => number) | undefined
+  /**
+   * Ranks a peer by its space for the pin, from 0 (best) to 3. A peer with 2 or more lacks the free space, and should
+   * be chosen only to reach the minimum. Undefined if the size of the pin is unknown.
+   */
+  readonly fitOf?: FitOf | undefined
+  /** Ranks the peers that failure domains and space leave tied, highest first. It keeps the versions of a name together. */
+  readonly affinity?: ((peer: PeerId) => number) | undefined
+  /** With rewards, returns the payout address of an admitted peer, which is its outermost failure domain. */
+  readonly operatorOf?: ((peer: PeerId) => string | undefined) | undefined
+  /** Returns the ID of a peer's machine, which is its innermost failure domain. A peer without one shares no machine. */
+  readonly hostOf?: ((peer: PeerId) => string | undefined) | undefined
+}
+
+export interface Allocator {
+  /**
+   * The names of the metrics by which peers are grouped, outermost grouping first. A peer must have all of these
+   * metrics to receive allocations.
+   */
+  readonly metricNames: readonly string[]
+  /**
+   * Returns the peers that should hold the pin, best first. An empty list means every peer. Throws
+   * InsufficientAllocationsError if too few peers qualify.
+   */
+  allocate: (request: AllocationRequest) => readonly PeerId[]
+}

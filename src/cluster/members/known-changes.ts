@@ -1,0 +1,65 @@
+/** Makes sure that this peer knows every pin that another peer knows, before it decides what depends on that peer. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../base/component.ts'
+import { maxHeads } from '../../network/rpc/method-schemas.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
+import type { Consensus } from '../../pinset/consensus/consensus.ts'
+import type { CrdtConsensus } from '../../pinset/consensus/crdt/crdt-consensus.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+
+const pollInterval = 250
+const maxPolls = 12
+
+export const isCrdt = (consensus: Consensus): consensus is CrdtConsensus => 'stats' in consensus
+
+/** Serves `Replication.Heads`. The heads include the changes that wait in a batch. */
+export async function currentHeads ({ consensus }: Pick<PeerContext, 'consensus'>): Promise<readonly CID[]> {
+  await consensus.log.settled()
+  return isCrdt(consensus) ? consensus.stats().heads.slice(0, maxHeads).map(({ cid }) => cid) : []
+}
+
+/**
+ * Returns false if a running peer has changes that do not arrive here within seconds. Go peers and earlier releases
+ * cannot tell, and the changes of an untrusted peer never arrive.
+ */
+export async function hasChangesOf (components: PeerContext, peer: PeerId, options: AbortOptions): Promise<boolean> {
+  const { consensus, monitor } = components
+  const ping = monitor.latestPing(peer)
+  if (!isCrdt(consensus) || !consensus.trust.isTrusted(peer)) return true
+  // A peer whose ping has not arrived is the most likely to have unknown pins.
+  if (ping !== undefined && ping.verifies !== true) return true
+  let heads: readonly CID[]
+  try {
+    heads = await timedCall(components, peer, 'Replication.Heads', {}, options)
+  } catch (error) {
+    options.signal?.throwIfAborted()
+    return isAuthorizationError(error)
+  }
+  return await reachesHeads(components, heads, options)
+}
+
+/**
+ * Waits a few seconds for the changes that another peer had when it called `currentHeads`, and returns false if some are
+ * still missing. Raft has no heads, so there the leader confirms that this peer is up to date.
+ */
+export async function reachesHeads (
+  { consensus, clock }: Pick<PeerContext, 'consensus' | 'clock'>,
+  heads: readonly CID[],
+  options: AbortOptions
+): Promise<boolean> {
+  if (!isCrdt(consensus)) return await consensus.log.confirm?.(options) ?? true
+  for (let polls = 0; polls < maxPolls; polls++) {
+    if (await hasHeads(consensus, heads, options) && consensus.progress().wanted === 0) return true
+    await clock.sleep(pollInterval, options)
+  }
+  return false
+}
+
+/** Returns true if the CRDT has merged these heads. Some of their ancestors may still be missing. */
+export async function hasHeads (consensus: Consensus, heads: readonly CID[], options: AbortOptions): Promise<boolean> {
+  if (!isCrdt(consensus)) return false
+  const blocks = await Promise.all(heads.map(async (cid) => await consensus.blocks.get(cid, options)))
+  return !blocks.includes(undefined)
+}

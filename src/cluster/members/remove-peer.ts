@@ -1,0 +1,42 @@
+/** Removes a peer from the cluster permanently. */
+import type { PeerId } from '@libp2p/interface'
+import type { Startable } from '../../base/component.ts'
+import type { RemoveOptions } from '../cluster.ts'
+import type { PeerContext } from '../components.ts'
+import type { Members } from './members.ts'
+
+/** Keeps the removal of a peer from losing content. Each method calls `remove` once the removal is safe. */
+export interface RemovalGuard extends Startable {
+  /** Returns the IDs of the peers that are being drained. */
+  draining: () => ReadonlySet<string>
+  remove: (peer: PeerId, options: RemoveOptions, remove: () => Promise<void>) => Promise<void>
+  /** Guards a removal that a Go peer has requested. */
+  removeForGo: (peer: PeerId, remove: () => Promise<void>) => Promise<void>
+  /** Guards the departure of this peer. */
+  leave: (remove: () => Promise<void>) => Promise<void>
+}
+
+export interface RemovalComponents {
+  readonly context: PeerContext
+  readonly members: Members
+  /** Protects the replicas of the peer. Without this service, only an offline CRDT peer can be removed. */
+  readonly drains: RemovalGuard | undefined
+}
+
+export async function removePeer (
+  { context: { consensus }, members, drains }: RemovalComponents,
+  peer: PeerId,
+  { force = false, ...options }: RemoveOptions = {}
+): Promise<void> {
+  const check = force ? undefined : consensus.peerset.checkRemoval
+  const remove = async (): Promise<void> => {
+    await check?.(peer, options)
+    // With CRDT consensus, first try to delete the peer from the local member list. If the peer is unresponsive,
+    // nothing more is needed.
+    if (consensus.name === 'raft' || !await members.forget(peer, options)) await consensus.peerset.remove(peer, options)
+  }
+  if (drains === undefined) return await remove()
+  // This check brings a Raft pinset up to date. It is repeated, because a voter may fail while replicas are confirmed.
+  await check?.(peer, options)
+  await drains.remove(peer, { ...options, force }, remove)
+}

@@ -1,0 +1,166 @@
+/**
+ * Adds content: imports files as UnixFS (or reads a CAR), streams the blocks to all allocated peers, and then pins the
+ * root.
+ */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../base/component.ts'
+import type { Pin, PinOptions } from '../../model/pin/pin.ts'
+
+/** Reports which peers received the blocks of the content that is about to be pinned. */
+export interface Delivery {
+  readonly delivered: readonly PeerId[]
+  /** Peers that did not receive all blocks. `isAway` is true if the peer could not be dialed. */
+  readonly failed: ReadonlyArray<{ readonly peer: PeerId, readonly reason: string, readonly isAway: boolean }>
+}
+
+/** How an upload is merged into the pin that its content already has. */
+export interface KeepOptions {
+  /** Use the given name only for a new pin, for example because it is derived from a file name. @default false */
+  readonly keepName?: boolean | undefined
+  /** Adjusts the merged pin before it is committed, or throws to refuse the change. */
+  readonly restrict?: ((merged: Pin, existing: Pin) => Pin) | undefined
+}
+
+/** The pin that added content already had, as it was before the add. */
+export interface ExistingPin {
+  readonly cid: string
+  readonly name: string
+  readonly shared: boolean
+  readonly sharded: boolean
+  /** True if the given expiry was not applied, because it would have shortened the life of the pin. */
+  readonly keptExpiry?: boolean | undefined
+}
+
+export interface AddedPinOptions extends AbortOptions {
+  /** If set, an existing pin keeps its holders, and the options that the new pin leaves unset. */
+  readonly keep?: KeepOptions | undefined
+  /** The result of sending the blocks to the allocated peers. Undefined if no blocks were sent. */
+  readonly delivery?: Delivery | undefined
+  /** True for a version that this server has just published. Only such a version may be shared. @internal */
+  readonly isPublished?: boolean | undefined
+  /** Called after the pin has been committed to the pinset. It is called even if too few peers received the blocks. */
+  readonly onCommitted?: ((pin: Pin, replaced?: Pin) => void) | undefined
+}
+
+/** The attributes of an entry. They are stored only with `preserveMode` and `preserveMtime`. */
+export interface EntryAttributes {
+  /** POSIX permission bits. */
+  readonly mode?: number | undefined
+  /** Modification time in Unix nanoseconds. */
+  readonly mtimeNs?: bigint | undefined
+}
+
+/**
+ * A file, directory or symbolic link to add. Entries arrive in depth-first order. A directory needs no entry of its own
+ * if it appears in the path of another entry.
+ */
+export type AddEntry =
+  & EntryAttributes
+  & (
+    /**
+     * `whole` holds the same bytes as `content` in a single buffer. It is set only if the entire file is already in
+     * memory.
+     */
+    | {
+      readonly kind: 'file',
+      readonly path: string,
+      readonly content: AsyncIterable<Uint8Array>,
+      readonly whole?: Uint8Array | undefined
+    }
+    | { readonly kind: 'directory', readonly path: string }
+    | { readonly kind: 'symlink', readonly path: string, readonly target: string }
+  )
+
+/**
+ * The entries to add. Iterate over them one by one, or use `groups` to get them in batches, which is faster for
+ * thousands of small files.
+ */
+export interface AddEntries extends AsyncIterable<AddEntry> {
+  readonly groups?: (() => AsyncIterable<readonly AddEntry[]>) | undefined
+}
+
+export interface AddOptions extends AbortOptions, KeepOptions {
+  readonly pin: PinOptions
+  /**
+   * If the content is already pinned, keep its holders and the options that are not given, except for the mode. Of
+   * two expiries, the later one applies. Metadata is merged by key. If false, the pin is replaced, as in Go.
+   * @default true, but false in the REST API and its client
+   */
+  readonly keepOptions?: boolean | undefined
+  /** Called for each root that was already pinned, once its new pin is committed. */
+  readonly onExisting?: ((existing: ExistingPin) => void) | undefined
+  /** Store the `mode` of the entries. This changes the CIDs, and rules out raw leaves. @default false */
+  readonly preserveMode?: boolean | undefined
+  /** Store the `mtimeNs` of the entries. This changes the CIDs, and rules out raw leaves. @default false */
+  readonly preserveMtime?: boolean | undefined
+  /**
+   * Receives each result. If this callback is set, the iterator yields no results. The add operation waits for the
+   * promise that the callback returns.
+   * @default results are yielded
+   */
+  readonly onAdded?: ((added: Added) => Promise<void> | undefined) | undefined
+  /**
+   * Called with the CIDs that are about to be pinned, before the first pin is made. If it throws, the add operation
+   * fails.
+   */
+  readonly beforePins?: ((cids: readonly CID[]) => void) | undefined
+  /**
+   * The expected size of the content in bytes. Peers with that much free space are preferred. A store whose capacity
+   * is smaller frees no space for the upload. The size is not stored in the pin.
+   * @default unknown
+   */
+  readonly size?: number | undefined
+  /** @default 'unixfs' */
+  readonly format?: 'unixfs' | 'car' | undefined
+  /** @default 'balanced' */
+  readonly layout?: 'balanced' | 'trickle' | undefined
+  /** size-N, rabin[-min-avg-max] or buzhash. @default 'size-262144' */
+  readonly chunker?: string | undefined
+  /** Multihash name. @default 'sha2-256' */
+  readonly hash?: string | undefined
+  /** @default 0 */
+  readonly cidVersion?: 0 | 1 | undefined
+  /** @default cidVersion > 0 */
+  readonly rawLeaves?: boolean | undefined
+  /** Maximum number of links per file node. @default 174 */
+  readonly maxFileLinks?: number | undefined
+  /** @default false */
+  readonly wrapWithDirectory?: boolean | undefined
+  /** Emit progress objects. @default false */
+  readonly progress?: boolean | undefined
+  /** Send blocks only to this peer's IPFS node. @default false */
+  readonly local?: boolean | undefined
+  /** Store the blocks without pinning them. @default false */
+  readonly noPin?: boolean | undefined
+  /** Only compute the CIDs: nothing is stored or pinned. @default false */
+  readonly onlyHash?: boolean | undefined
+  /**
+   * Splits the blocks into groups (shards) that are allocated to peers separately. A shard holds at most
+   * `pin.shardSize` bytes, or 100 MiB if that is 0.
+   * @default false
+   */
+  readonly shard?: boolean | undefined
+}
+
+/**
+ * One result of an add operation: a finished node or a progress update. A progress update has no `cid`. The last result
+ * is the root of the content, or the last of several roots. In a sharded add, the last result is the node that links
+ * all shards.
+ */
+export interface Added {
+  readonly name: string
+  readonly cid?: CID | undefined
+  /**
+   * In a progress update, the number of bytes read so far. In the result of a CAR import, the total size of the blocks.
+   */
+  readonly bytes?: number | undefined
+  /** Cumulative DAG size. */
+  readonly size?: number | undefined
+  /** The peers that were chosen for the upload. Content that was already pinned may keep other holders. */
+  readonly allocations: readonly PeerId[]
+}
+
+export interface Adder {
+  add: (entries: AddEntries, options: AddOptions) => AsyncIterable<Added>
+}

@@ -1,0 +1,46 @@
+/** The dependencies of the adder. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions, Clock, ComponentLogger } from '../../base/component.ts'
+import type { IpfsConnector } from '../../model/blocks/connector.ts'
+import type { FitOf } from '../../model/pin/fit.ts'
+import type { Pin, PinOptions } from '../../model/pin/pin.ts'
+import type { RpcClient } from '../../network/rpc/rpc.ts'
+import type { AddedPinOptions } from './adder.ts'
+
+export type ChoosePeers = (fitOf?: FitOf) => readonly PeerId[] | Promise<readonly PeerId[]>
+
+export interface AdderComponents {
+  readonly self: PeerId
+  readonly rpc: Pick<RpcClient, 'stream'>
+  /**
+   * Returns the peers that should receive the blocks. These are the allocated peers, or all live peers if the content
+   * is pinned everywhere.
+   */
+  readonly allocate: (options: PinOptions, fitOf?: FitOf) => readonly PeerId[] | Promise<readonly PeerId[]>
+  /**
+   * Calls `choose` with a ranking of the peers by their space, and reserves `size` bytes on the peers that it returns.
+   * `upload` aborts when the blocks have been sent.
+   */
+  readonly reserve?:
+    | ((options: PinOptions, size: number, choose: ChoosePeers, upload?: AbortSignal) => Promise<readonly PeerId[]>)
+    | undefined
+  /** The minimum replication factor of pins that set none. @default -1 */
+  readonly replicationFactorMin?: number | undefined
+  /**
+   * Commits a pin whose allocations are already set. If too few of the allocated peers have the blocks, commits the pin
+   * anyway and rejects with FewerCopiesError.
+   */
+  readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<unknown>
+  readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
+  /**
+   * Unpins a leftover of an aborted add operation: a shard, or the node that links the shards. `part` is both a `Pin`
+   * and a `CID`, so the function can treat it as either.
+   */
+  readonly unpinPart: (part: CID & Pin) => Promise<void>
+  readonly connector?: Pick<IpfsConnector, 'expectNoPin'> | undefined
+  /** Tells the other peers that received the blocks of these roots that no pin will follow. Never rejects. */
+  readonly expectNoPin?: ((roots: readonly CID[], peers: readonly PeerId[]) => Promise<void>) | undefined
+  readonly logger: ComponentLogger
+  readonly clock?: Clock | undefined
+}

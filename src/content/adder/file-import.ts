@@ -1,0 +1,122 @@
+/**
+ * Chunks and links a file with any hash function. Helia's importer creates the same nodes, but supports only sha2-256.
+ */
+import * as dagPb from '@ipld/dag-pb'
+import { UnixFS } from 'ipfs-unixfs'
+import type { InProgressImportResult } from 'ipfs-unixfs-importer'
+import type { Chunker } from 'ipfs-unixfs-importer/chunker'
+import type { FileLayout } from 'ipfs-unixfs-importer/layout'
+import * as raw from 'multiformats/codecs/raw'
+import { concat } from '../../base/encoding/bytes.ts'
+import { bytesOfName } from '../../base/encoding/file-names.ts'
+import { InvalidValueError } from '../../base/errors.ts'
+import type { Block } from '../../model/blocks/connector.ts'
+import type { CidMaker } from './cid-maker.ts'
+import type { Linked, PutBlock } from './directory.ts'
+import { encodeFile } from './pb-node.ts'
+
+export interface FileImport {
+  readonly put: PutBlock
+  readonly cidOf: CidMaker
+  readonly chunker: Chunker
+  readonly layout: FileLayout
+  readonly leafType: 'file' | 'raw'
+  readonly rawLeaves: boolean
+  /** If true, a file with only one leaf gets no parent node: the leaf itself is the root. */
+  readonly reduceSingleLeafToSelf: boolean
+}
+
+type Node = InProgressImportResult
+
+/** Maximum length of a symbolic link's target, in characters. */
+const maxTarget = 4096
+
+/** Returns the size in bytes of the file content in a node and its descendants. */
+const bytesBelow = ({ cid, size, unixfs }: Node): bigint =>
+  cid.code === raw.code ? size : unixfs?.data === undefined ? unixfs?.fileSize() ?? 0n : BigInt(unixfs.data.length)
+
+async function store (
+  code: typeof dagPb.code | typeof raw.code,
+  bytes: Uint8Array,
+  unixfs: UnixFS | undefined,
+  { put, cidOf }: FileImport
+): Promise<Node> {
+  const cid = await cidOf(code, bytes)
+  await put({ cid, bytes })
+  return { cid, size: BigInt(bytes.length), ...unixfs === undefined ? {} : { unixfs } }
+}
+
+/** Stores one chunk of a file. Unlike Helia's importer, it copies the chunk at most once. */
+export async function storeLeaf (chunk: Uint8Array, options: FileImport): Promise<Node> {
+  const { rawLeaves, leafType: type } = options
+  return await (rawLeaves
+    ? store(raw.code, chunk, undefined, options)
+    : store(dagPb.code, encodeFile(chunk, type), new UnixFS({ type, data: chunk }), options))
+}
+
+export async function importFile (content: AsyncIterable<Uint8Array>, options: FileImport): Promise<Linked> {
+  const { layout } = options
+  let count = 0
+  const leaves = async function* (): AsyncGenerator<Node> {
+    for await (const chunk of options.chunker(content)) {
+      count++
+      yield await storeLeaf(chunk, options)
+    }
+  }
+  const root = await layout(leaves(), async (nodes) => {
+    const [only] = nodes
+    if (only !== undefined && nodes.length === 1 && count === 1 && options.reduceSingleLeafToSelf) return only
+    const unixfs = new UnixFS({ type: 'file' })
+    const full = nodes.filter((node) => bytesBelow(node) > 0n)
+    for (const node of full) unixfs.addBlockSize(bytesBelow(node))
+    const stored = await store(
+      dagPb.code,
+      dagPb.encode(
+        dagPb.prepare({
+          Data: unixfs.marshal(),
+          Links: full.map(({ cid, size }) => ({ Name: '', Tsize: Number(size), Hash: cid }))
+        })
+      ),
+      unixfs,
+      options
+    )
+    return { ...stored, size: full.reduce((sum, { size }) => sum + size, stored.size) }
+  })
+  return { cid: root.cid, size: Number(root.size) }
+}
+
+/**
+ * Runs the import of a file or symbolic link, and appends `attributes` to the UnixFS data of its root. Each block is
+ * held back until the next one arrives, because only the end of the import shows which block is the root.
+ */
+export async function importWithAttributes (
+  attributes: Uint8Array,
+  { put, cidOf }: Pick<FileImport, 'put' | 'cidOf'>,
+  run: (put: PutBlock) => Promise<Linked>
+): Promise<Linked> {
+  const held: Block[] = []
+  const { size } = await run((block) => {
+    const [previous] = held.splice(0, 1, block)
+    return previous && put(previous)
+  })
+  const [root] = held
+  if (root === undefined) throw new Error('the import of a file stored no block')
+  const { Data = new Uint8Array(), Links } = dagPb.decode(root.bytes)
+  const bytes = dagPb.encode({ Data: concat([Data, attributes]), Links })
+  const cid = await cidOf(dagPb.code, bytes)
+  await put({ cid, bytes })
+  return { cid, size: size + bytes.length - root.bytes.length }
+}
+
+/** Stores a symbolic link. */
+export async function importLink (target: string, { put, cidOf }: Pick<FileImport, 'put' | 'cidOf'>): Promise<Linked> {
+  if (target.length > maxTarget) {
+    throw new InvalidValueError('path', `the symbolic link target exceeds ${maxTarget} characters`, {
+      errorCode: 'invalid_request'
+    })
+  }
+  const bytes = dagPb.encode({ Data: new UnixFS({ type: 'symlink', data: bytesOfName(target) }).marshal(), Links: [] })
+  const cid = await cidOf(dagPb.code, bytes)
+  await put({ cid, bytes })
+  return { cid, size: bytes.length }
+}

@@ -1,0 +1,112 @@
+/** Changes a UnixFS folder. Only the directories along the changed paths are read and built again. */
+import * as dagPb from '@ipld/dag-pb'
+import type { AbortOptions } from '../../base/component.ts'
+import { CodedError } from '../../base/error-codes.ts'
+import { directoryLinks } from '../ipfs/dag/content-reader.ts'
+import type { BlockGet } from '../ipfs/dag/resolve.ts'
+import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
+import { encodeAttributes } from './attributes.ts'
+import type { CidMaker } from './cid-maker.ts'
+import type { Linked, PutBlock } from './directory.ts'
+import { type Folder, invalidPath, putFolder, segmentsOf } from './tree.ts'
+
+export const editRefused = (reason: string): Error => new CodedError(reason, { errorCode: 'edit_refused' })
+
+const quoted = (segments: readonly string[]): string => JSON.stringify(segments.join('/').toWellFormed())
+
+/** The stored folder from which an edit starts. */
+export interface BaseFolder extends Linked, AbortOptions {
+  readonly blockGet: BlockGet
+}
+
+export class FolderEdit {
+  /** Holds the folder under the empty name, so that it is opened like any subfolder. */
+  readonly #top: Folder
+  readonly #base: BaseFolder | undefined
+  /** The files that this edit has added. Their blocks may not be readable yet. */
+  readonly #added = new Set<Linked>()
+
+  /** Without `base`, the folder starts empty. */
+  constructor (base?: BaseFolder) {
+    this.#top = new Map([['', base === undefined ? new Map() : { cid: base.cid, size: base.size }]])
+    this.#base = base
+  }
+
+  /** Removes a file or a folder. Throws if it does not exist. */
+  async remove (path: string): Promise<void> {
+    const segments = segmentsOf(path)
+    const parent = await this.#open(segments.slice(0, -1))
+    if (!parent.delete(segments.at(-1) ?? '')) throw editRefused(`cannot remove ${quoted(segments)}: it does not exist`)
+  }
+
+  /** Adds a folder, or sets the attributes of one that exists. */
+  async addFolder (path: string, attributes: Uint8Array): Promise<void> {
+    const folder = await this.#open(segmentsOf(path))
+    folder.attributes = attributes
+  }
+
+  /** Adds a file, or replaces one that the folder had before the edit. Never replaces a folder. */
+  async addFile (path: string, file: Linked): Promise<void> {
+    const segments = segmentsOf(path)
+    const name = segments.at(-1)
+    if (name === undefined) throw invalidPath('the file name must not be empty')
+    const parent = await this.#open(segments.slice(0, -1))
+    const found = parent.get(name)
+    if (found instanceof Map || (found !== undefined && await this.#read(found) !== undefined)) {
+      throw editRefused(`${quoted(segments)} is a folder. Remove it first`)
+    }
+    if (found !== undefined && this.#added.has(found) && !found.cid.equals(file.cid)) {
+      throw invalidPath(`two different files are named ${quoted(segments)}`)
+    }
+    parent.set(name, file)
+    this.#added.add(file)
+  }
+
+  /** Stores the directories that were opened, and returns the resulting folder. */
+  async finish (put: PutBlock, cidOf: CidMaker): Promise<Linked> {
+    let result = this.#top.get('')
+    if (result instanceof Map) { for await (const folder of putFolder(result, '', put, cidOf)) result = folder }
+    return result as Linked
+  }
+
+  /** Yields the path of each entry that the result takes over from the base without a change. */
+  *untouched (folder = this.#top, parent = ''): Generator<readonly [path: string, entry: Linked]> {
+    for (const [name, entry] of folder) {
+      const path = parent === '' ? name : `${parent}/${name}`
+      if (entry instanceof Map) yield* this.untouched(entry, path)
+      else if (!this.#added.has(entry)) yield [path, entry]
+    }
+  }
+
+  /** Returns the entries of the folder at a path. Creates the folder if it does not exist. */
+  async #open (segments: readonly string[]): Promise<Folder> {
+    let folder = this.#top
+    for (const [depth, name] of ['', ...segments].entries()) {
+      const found: Linked | Folder = folder.get(name) ?? new Map()
+      const opened = found instanceof Map ? found : await this.#read(found)
+      if (opened === undefined) {
+        throw editRefused(`${depth === 0 ? 'the content' : quoted(segments.slice(0, depth))} is not a folder`)
+      }
+      folder.set(name, opened)
+      folder = opened
+    }
+    return folder
+  }
+
+  /** Returns the entries of a stored folder, or undefined for anything else. */
+  async #read (node: Linked): Promise<Folder | undefined> {
+    if (this.#base === undefined || this.#added.has(node) || node.cid.code !== dagPb.code) return undefined
+    const { blockGet, signal } = this.#base
+    const directory = unixFsNode(node.cid, await blockGet(node.cid, { signal }))
+    if (directory.kind !== 'directory' && directory.kind !== 'shard') return undefined
+    const folder: Folder = new Map()
+    // An edited folder keeps its mode. Its modification time is dropped, because it would be wrong after the edit.
+    folder.attributes = encodeAttributes({ kind: 'directory', mode: directory.metadata?.mode }, { preserveMode: true })
+    for await (const { name, cid, size } of directoryLinks(directory, blockGet, { signal })) {
+      // This also ends the walk of a sharded directory that repeats its shards.
+      if (folder.has(name)) throw editRefused(`the folder has two entries named ${quoted([name])}`)
+      folder.set(name, { cid, size: Number(size) })
+    }
+    return folder
+  }
+}

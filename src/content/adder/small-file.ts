@@ -1,0 +1,44 @@
+/** Fast path for single-chunk files. Most files are this small, and need no chunker, layout or importer. */
+import * as dagPb from '@ipld/dag-pb'
+import * as raw from 'multiformats/codecs/raw'
+import { concat } from '../../base/encoding/bytes.ts'
+import type { Linked } from './directory.ts'
+import type { FileImport } from './file-import.ts'
+import { encodeFile } from './pb-node.ts'
+
+/**
+ * Reads `source` into one buffer if it has at most `limit` bytes. Otherwise returns a new stream with the same content.
+ */
+export async function bufferUpTo (
+  limit: number,
+  source: AsyncIterable<Uint8Array>
+): Promise<Uint8Array | AsyncIterable<Uint8Array>> {
+  const rest = source[Symbol.asyncIterator]()
+  const parts: Uint8Array[] = []
+  for (let length = 0; length <= limit;) {
+    const next = await rest.next()
+    if (next.done === true) return concat(parts)
+    parts.push(next.value)
+    length += next.value.length
+  }
+  return (async function* () {
+    yield* parts
+    yield* { [Symbol.asyncIterator]: () => rest }
+  })()
+}
+
+export const smallBlock = (
+  content: Uint8Array,
+  rawLeaves: boolean
+): { readonly code: typeof dagPb.code | typeof raw.code, readonly bytes: Uint8Array } =>
+  rawLeaves ? { code: raw.code, bytes: content } : { code: dagPb.code, bytes: encodeFile(content) }
+
+export async function importSmall (
+  content: Uint8Array,
+  { put, cidOf, rawLeaves }: Pick<FileImport, 'put' | 'cidOf' | 'rawLeaves'>
+): Promise<Linked> {
+  const { code, bytes } = smallBlock(content, rawLeaves)
+  const cid = await cidOf(code, bytes)
+  await put({ cid, bytes })
+  return { cid, size: bytes.length }
+}

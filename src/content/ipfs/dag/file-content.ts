@@ -1,0 +1,86 @@
+/**
+ * Reads a UnixFS file in order, prefetching a limited number of blocks. ipfs-unixfs-exporter is not used, because it
+ * prefetches the whole file, and miscalculates ranges behind a node that has both data and links.
+ */
+import type { CID } from 'multiformats/cid'
+import { abortWith } from '../../../base/async/signals.ts'
+import type { AbortOptions } from '../../../base/component.ts'
+import { DecodeError } from '../../../base/errors.ts'
+import { blockChunks, sourceOf } from './block-source.ts'
+import { packed, PendingSteps } from './pending-steps.ts'
+import type { BlockGet } from './resolve.ts'
+import type { FilePart } from './unixfs-node.ts'
+import { unixFsNode } from './unixfs-node.ts'
+
+/** A byte range from `start` (inclusive) to `end` (exclusive). */
+export interface ByteSpan {
+  readonly start: bigint
+  readonly end: bigint
+}
+
+interface Step extends FilePart {
+  /** Offset of this part in the file. */
+  readonly at: bigint
+}
+
+export async function* fileContent (
+  root: FilePart,
+  span: ByteSpan,
+  blockGet: BlockGet,
+  options: AbortOptions
+): AsyncGenerator<Uint8Array> {
+  const abort = new AbortController()
+  const detach = abortWith(abort, options.signal)
+  const source = sourceOf(blockGet, { signal: abort.signal })
+  const pending = new PendingSteps<Step>()
+  try {
+    for (let next: Step | undefined = { ...root, at: 0n }; next !== undefined; next = pending.take()) {
+      const step = next
+      let below: Iterable<Step> | undefined
+      yield* blockChunks(source, step.cid, (block) => {
+        const { bytes, parts } = contentOf(step, block)
+        if (parts.length > 0) below ??= partsWithin(parts, step.at + BigInt(bytes.length), span)
+        return within(bytes, step.at, span)
+      })
+      if (below !== undefined) pending.prepend(below)
+      for (const { cid } of pending.upcoming()) source.prefetch(cid)
+    }
+  } finally {
+    detach()
+    abort.abort(new Error('the file stream was closed'))
+  }
+}
+
+/** Returns the parts that overlap the span. The first of `parts` is at the offset `at`. */
+const partsWithin = (parts: readonly FilePart[], at: bigint, span: ByteSpan): Iterable<Step> =>
+  overlapping(packed(parts.map(({ cid }) => cid)), BigUint64Array.from(parts, ({ size }) => size), at, span)
+
+function* overlapping (
+  cids: Iterator<CID, undefined>,
+  sizes: BigUint64Array,
+  at: bigint,
+  span: ByteSpan
+): Generator<Step> {
+  for (const size of sizes) {
+    const { value: cid } = cids.next()
+    if (cid === undefined || at >= span.end) return
+    if (size > 0n && at + size > span.start) yield { cid, size, at }
+    at += size
+  }
+}
+
+const within = (bytes: Uint8Array, at: bigint, { start, end }: ByteSpan): Uint8Array =>
+  bytes.subarray(Math.max(0, Number(start - at)), Math.max(0, Number(end - at)))
+
+/** Decodes a part of a file. Its length must match the size that its parent declares, because offsets depend on it. */
+function contentOf (
+  { cid, size }: FilePart,
+  block: Uint8Array
+): { readonly bytes: Uint8Array, readonly parts: readonly FilePart[] } {
+  const node = unixFsNode(cid, block)
+  if (node.kind !== 'raw' && node.kind !== 'file') throw new DecodeError(`block ${cid} is not part of a file`)
+  if (size !== (node.kind === 'raw' ? BigInt(node.bytes.length) : node.size)) {
+    throw new DecodeError(`the size of block ${cid} differs from the size that its parent declares`)
+  }
+  return { bytes: node.bytes, parts: node.kind === 'file' ? node.parts : [] }
+}

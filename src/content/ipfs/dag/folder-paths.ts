@@ -1,0 +1,42 @@
+/** Lists the paths below a stored folder. */
+import * as dagPb from '@ipld/dag-pb'
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../../base/component.ts'
+import { nodeOf } from './dag-walk.ts'
+import type { BlockGet } from './resolve.ts'
+import { type UnixFsNode, unixFsNode } from './unixfs-node.ts'
+
+export interface StoredPath {
+  readonly path: string
+  readonly cid: CID
+}
+
+/** Returns the links of a folder's block with their paths. A link to another shard has the path of the folder. */
+export function linkedPaths (node: UnixFsNode, folder: string): readonly StoredPath[] | undefined {
+  if (node.kind !== 'directory' && node.kind !== 'shard') return undefined
+  return node.links.map(({ name, cid }) => ({
+    cid,
+    path: [folder, name.slice(node.kind === 'shard' ? node.prefixLength : 0)].filter((part) => part !== '').join('/')
+  }))
+}
+
+/**
+ * Yields `root` and everything below it, level by level. The entries of a folder are yielded before any of them is
+ * read, and only once, even if the folder has several paths. `enters` can exclude a path from being read.
+ */
+export async function* pathsBelow (
+  root: StoredPath,
+  blockGet: BlockGet,
+  { signal, enters = () => true }: AbortOptions & { readonly enters?: (path: string) => boolean }
+): AsyncGenerator<StoredPath> {
+  const [queue, visited] = [[root], new Set<string>()]
+  yield root
+  for (const { path, cid } of queue) {
+    if (cid.code !== dagPb.code || visited.has(nodeOf(cid)) || !enters(path)) continue
+    visited.add(nodeOf(cid))
+    for (const entry of linkedPaths(unixFsNode(cid, await blockGet(cid, { signal })), path) ?? []) {
+      if (entry.cid.code === dagPb.code) queue.push(entry)
+      if (entry.path !== path) yield entry
+    }
+  }
+}

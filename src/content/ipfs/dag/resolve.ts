@@ -1,0 +1,96 @@
+/** Resolves paths under a CID block by block: `/ipfs/<cid>/a/b` and `/ipld/<cid>/a/b`. */
+import * as dagPb from '@ipld/dag-pb'
+import { murmur3128 } from '@multiformats/murmur3'
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../../base/component.ts'
+import { plainCid } from '../../../base/encoding/content-name.ts'
+import { bytesOfName } from '../../../base/encoding/file-names.ts'
+import type { ErrorCode } from '../../../base/error-codes.ts'
+import { InvalidValueError } from '../../../base/errors.ts'
+import { followIpldLink } from './ipld-path.ts'
+import type { UnixFsNode } from './unixfs-node.ts'
+import { unixFsNode } from './unixfs-node.ts'
+
+export type BlockGet = (cid: CID, options: AbortOptions) => Promise<Uint8Array>
+
+/** The path does not exist. The REST API responds with 404. */
+export class PathNotFoundError extends Error {
+  /** Use the same error name that ipfs-unixfs-exporter uses for a missing path. */
+  override name = 'NotFoundError'
+  readonly errorCode?: ErrorCode = 'path_not_found'
+  constructor (path: string, options?: ErrorOptions) {
+    super(`${path} was not found`, options)
+  }
+}
+
+/** Splits a path into its root CID and segments. The path starts with `/ipfs/`, `/ipld/` or a bare CID. */
+export function parsePath (path: string): { readonly root: CID, readonly segments: readonly string[] } {
+  const [first = '', ...rest] = path.split('/').filter((segment) => segment !== '')
+  if (first === 'ipns') {
+    throw new InvalidValueError('path', `${path}: a name can only be pinned, through a server peer`, {
+      errorCode: 'invalid_request'
+    })
+  }
+  const [root = '', ...segments] = first === 'ipfs' || first === 'ipld' ? rest : [first, ...rest]
+  try {
+    return { root: plainCid(root), segments }
+  } catch (error) {
+    throw new InvalidValueError('path', `${path} does not begin with a CID`, { cause: error })
+  }
+}
+
+/** Sharded directories use the first 64 bits of a name's hash. */
+const hashBits = 64
+
+/**
+ * Finds an entry in a plain or sharded directory by comparing the exact bytes of its name. `walkPath` from
+ * ipfs-unixfs-exporter is not used, because it cannot compare names this way.
+ */
+async function findEntry (
+  directory: UnixFsNode,
+  name: string,
+  blockGet: BlockGet,
+  options: AbortOptions
+): Promise<CID | undefined> {
+  if (directory.kind === 'directory') return directory.links.find((link) => link.name === name)?.cid
+  const digest = await murmur3128.encode(bytesOfName(name))
+  const hash = new DataView(digest.buffer, digest.byteOffset).getBigUint64(0)
+  for (let node: UnixFsNode = directory, unused = hashBits; node.kind === 'shard' && node.fanout > 1n;) {
+    unused -= (node.fanout - 1n).toString(2).length
+    if (unused < 0) break
+    const prefix = ((hash >> BigInt(unused)) % node.fanout).toString(16).toUpperCase().padStart(node.prefixLength, '0')
+    const link = node.links.find((each) => each.name === prefix || each.name === prefix + name)
+    if (link?.name !== prefix) return link?.cid
+    node = unixFsNode(link.cid, await blockGet(link.cid, options))
+  }
+  return undefined
+}
+
+/**
+ * Follows `segments` inside the block until they reach a link. Returns the link's target and the remaining segments.
+ */
+export async function followLink (
+  cid: CID,
+  segments: readonly string[],
+  blockGet: BlockGet,
+  options: AbortOptions
+): Promise<{ readonly cid: CID, readonly remainder: readonly string[] } | undefined> {
+  if (cid.code === dagPb.code) {
+    const [name = '', ...remainder] = segments
+    const found = await findEntry(unixFsNode(cid, await blockGet(cid, options)), name, blockGet, options)
+    return found === undefined ? undefined : { cid: found, remainder }
+  }
+  return await followIpldLink(cid, segments, blockGet, options)
+}
+
+/** Returns the CID at the end of a path. Throws PathNotFoundError if the path does not end at a block. */
+export async function resolvePath (path: string, blockGet: BlockGet, options: AbortOptions = {}): Promise<CID> {
+  let { root: cid, segments } = parsePath(path)
+  while (segments.length > 0) {
+    const next = await followLink(cid, segments, blockGet, options)
+    if (next === undefined) throw new PathNotFoundError(path)
+    cid = next.cid
+    segments = next.remainder
+  }
+  return cid
+}

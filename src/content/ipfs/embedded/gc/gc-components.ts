@@ -1,0 +1,44 @@
+/** What garbage collection needs from the embedded store. */
+import type { CID } from 'multiformats/cid'
+import type { FingerprintSet } from '../../../../base/collections/fingerprint-set.ts'
+import type { AbortOptions } from '../../../../base/component.ts'
+import type { AppRecords } from '../app-records.ts'
+import type { BlockStorage } from '../block-storage.ts'
+import type { GcGuard, Sweep } from '../gc-guard.ts'
+import type { PinRecord, PinRecords } from '../pins/pin-records.ts'
+
+export interface GcComponents {
+  readonly storage: BlockStorage
+  readonly records: PinRecords
+  readonly app: AppRecords
+  readonly guard: GcGuard
+  /** Returns the block keys, or the root, of each upload that may not have been pinned yet. */
+  readonly uploads: () => Iterable<FingerprintSet | CID>
+  /** Returns the roots that are waiting to be pinned. */
+  readonly awaited: () => Iterable<CID>
+  /** Yields the needed pins that have no record. After a start, the tracker may not have queued them yet. */
+  readonly unrecorded?: ((options: AbortOptions) => AsyncIterable<Root>) | undefined
+  /** Returns the depth of a pin that is waiting. */
+  readonly depthOf: (cid: CID, options: AbortOptions) => Promise<number>
+  /**
+   * Fetches a block that is missing from a pinned DAG, without storing it. Storing it could deadlock, because the write
+   * might wait for this garbage collection to free space. The block is stored later, when the pin is repaired.
+   */
+  readonly fetch: (cid: CID, options: AbortOptions) => Promise<Uint8Array>
+  readonly markIncomplete: (cid: CID, reason: string) => Promise<unknown>
+  /** Only a server has these. */
+  readonly recovery?: GcRecovery | undefined
+}
+
+/** What a collection must know about earlier damage. */
+export interface GcRecovery {
+  /** Returns true if the owner has accepted the loss of this block of a pin. */
+  readonly isAccepted: (root: CID, block: CID) => boolean
+  /** Returns true while a damaged block outside of pins stops collections, because its next read may succeed. */
+  readonly isAwaited: (block: CID) => boolean
+  readonly hasUnclaimed: () => Promise<boolean>
+  /** Keeps the unclaimed blocks, apart from those that pin records have `claimed`. */
+  readonly keepUnclaimed: (sweep: Sweep, claimed: FingerprintSet, options: AbortOptions) => Promise<void>
+}
+
+export type Root = Pick<PinRecord, 'cid' | 'maxDepth'>

@@ -1,0 +1,73 @@
+/** Marks the blocks of a recorded pin, and decides whether its damage stops the collection. */
+import type { CID } from 'multiformats/cid'
+import { type AbortOptions, errorText } from '../../../../base/component.ts'
+import { mayHaveLinks } from '../../../../model/blocks/block.ts'
+import { BlockNotFoundError, UnreadablePinError } from '../../../../model/blocks/errors.ts'
+import { walkDag } from '../../dag/dag-walk.ts'
+import { localBlock } from '../block-storage.ts'
+import type { GcComponents, Root } from './gc-components.ts'
+import { findLosses, type LostBlock, pathsText } from './lost-blocks.ts'
+import { lossRemedy } from './visit-stored.ts'
+
+/** The cluster or the application, which have separate pins. */
+export interface PinOwner extends Partial<Pick<GcComponents, 'markIncomplete'>> {
+  readonly has: (cid: CID) => Promise<boolean>
+  readonly keep: (key: string) => void
+}
+
+interface MarkOptions extends AbortOptions {
+  /** True if the collection is already refused, so that nothing needs to be fetched. */
+  readonly isRefused: boolean
+}
+
+/**
+ * Marks all blocks of a pin to be kept. Reads a block only if its links must be followed. Returns an error if a lost
+ * block may hide further ones.
+ */
+export async function markPin (
+  components: GcComponents,
+  owner: PinOwner,
+  pin: Root,
+  options: MarkOptions
+): Promise<UnreadablePinError | undefined> {
+  const { signal } = options
+  const { storage, recovery } = components
+  const { cid: root, maxDepth } = pin
+  const get = async (cid: CID, _: AbortOptions, followsLinks: boolean): Promise<Uint8Array | undefined> => {
+    if (!followsLinks || !mayHaveLinks(cid)) return undefined
+    const stored = await localBlock(storage, cid)
+    if (stored === undefined) throw new BlockNotFoundError(cid)
+    return stored
+  }
+  try {
+    await walkDag(root, get, { maxDepth, signal, onVisit: owner.keep, concurrency: 8 })
+    return undefined
+  } catch (error) {
+    signal?.throwIfAborted()
+    if (!await owner.has(root)) return undefined
+    // A full disk must not stop the collection that frees it.
+    await owner.markIncomplete?.(root, errorText(error)).catch(() => {})
+  }
+  const [first, ...others] = await markDamagedPin(components, owner, pin, options)
+  if (first === undefined || !await owner.has(root)) return undefined
+  const fault = first.decodeError === undefined ? `block ${first.cid} is lost` : errorText(first.decodeError)
+  const cause = `${fault}, which affects ${pathsText([first, ...others])}`
+  return new UnreadablePinError(root, cause, recovery && lossRemedy(root))
+}
+
+/** Marks what can be reached with the help of other peers. Returns the lost blocks that may hide further ones. */
+async function markDamagedPin (
+  { storage, fetch, recovery }: GcComponents,
+  { keep }: PinOwner,
+  pin: Root,
+  { signal, isRefused }: MarkOptions
+): Promise<readonly LostBlock[]> {
+  const hides = ({ cid, isLeaf }: LostBlock): boolean => !isLeaf && recovery?.isAccepted(pin.cid, cid) !== true
+  const replace = async (block: LostBlock, options: AbortOptions): Promise<Uint8Array | undefined> => {
+    if (isRefused || !hides(block)) return undefined
+    const bytes = await fetch(block.cid, options).catch(() => undefined)
+    isRefused ||= bytes === undefined
+    return bytes
+  }
+  return (await findLosses(storage, pin, { signal, onVisit: keep, replace })).filter(hides)
+}

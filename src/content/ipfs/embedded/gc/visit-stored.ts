@@ -1,0 +1,118 @@
+/** Walks content that has no pin record, and of which any part may be missing. */
+import * as dagPb from '@ipld/dag-pb'
+import type { CID } from 'multiformats/cid'
+import { FingerprintSet } from '../../../../base/collections/fingerprint-set.ts'
+import { replacing } from '../../../../base/collections/override-methods.ts'
+import type { AbortOptions } from '../../../../base/component.ts'
+import { blockKey, inlineBlock, mayHaveLinks } from '../../../../model/blocks/block.ts'
+import { UnreadablePinError } from '../../../../model/blocks/errors.ts'
+import { checkDag } from '../../dag/check-dag.ts'
+import { walkDag } from '../../dag/dag-walk.ts'
+import { type BlockStorage, existenceReader, localBlock, storedSize } from '../block-storage.ts'
+import type { Sweep } from '../gc-guard.ts'
+import type { GcComponents, Root } from './gc-components.ts'
+import { findLosses, pathsText } from './lost-blocks.ts'
+
+const waitRemedy = 'try again in ten minutes, if the block is not readable before'
+
+/** Calls `visit` for each block of a DAG that can be reached through stored blocks. Fetches nothing. */
+export async function visitStored (
+  storage: BlockStorage,
+  { cid: root, maxDepth }: Root,
+  visit: (cid: CID) => unknown,
+  { signal }: AbortOptions
+): Promise<void> {
+  await walkDag(root, async (cid, _, followsLinks) => {
+    await visit(cid)
+    return followsLinks && mayHaveLinks(cid) ? await localBlock(storage, cid) : undefined
+  }, { maxDepth, signal, concurrency: 8, ignoreBroken: true })
+}
+
+/**
+ * Returns a view for a walk below `root` that must not take a failed read for a missing block. Damaged leaves count as
+ * stored. Another damaged block rejects, because its descendants would look like garbage.
+ */
+function withDamaged (
+  { storage, recovery, fetch }: GcComponents,
+  root: CID,
+  isPin: boolean,
+  options: AbortOptions
+): BlockStorage {
+  const get = async (cid: CID, attempts = 3): Promise<Uint8Array | undefined> => {
+    const bytes = await storage.get(cid)
+    if (bytes !== undefined || recovery === undefined || recovery.isAccepted(root, cid)) return bytes
+    const damaged = await storage.peekDamaged?.(cid)
+    if (damaged === undefined) {
+      if (!await storage.has(cid)) return undefined
+      // Another read has found the block intact meanwhile.
+      if (attempts > 1) return await get(cid, attempts - 1)
+    } else if (damaged.isLeaf && cid.code === dagPb.code) return new Uint8Array()
+    else if (!isPin && !recovery.isAwaited(cid)) return undefined
+    return await fetch(cid, options).catch(async () => {
+      options.signal?.throwIfAborted()
+      if (!isPin) throw new UnreadablePinError(root, `block ${cid} is damaged`, waitRemedy)
+      const paths = await pathsBelow(storage, root, cid, options)
+      throw new UnreadablePinError(root, `block ${cid} is damaged${paths}`, lossRemedy(root))
+    })
+  }
+  // The first test is repeated, because the block may have been found intact in between.
+  const has = async (cid: CID): Promise<boolean> =>
+    await storage.has(cid) || await storage.peekDamaged?.(cid) !== undefined || await storage.has(cid)
+  return replacing(storage, { get, has })
+}
+
+/** Returns the clause that names the paths of a damaged block, unless the block has become readable meanwhile. */
+async function pathsBelow (storage: BlockStorage, root: CID, block: CID, { signal }: AbortOptions): Promise<string> {
+  const lost = await findLosses(storage, { cid: root, maxDepth: -1 }, { signal, replace: async () => undefined })
+  const found = lost.filter(({ cid }) => blockKey(cid) === blockKey(block))
+  return found.length === 0 ? '' : `, which affects ${pathsText(found)}`
+}
+
+export const lossRemedy = (root: CID): string =>
+  `add its content again, start a peer that has it, or give up those paths with "pinswarm pin accept-loss ${root}"`
+
+/** Like `visitStored`, for content that is kept without a pin record. `isPin` is true if the pinset lists it. */
+export async function visitKept (
+  components: GcComponents,
+  root: Root & { readonly isPin?: boolean },
+  visit: (cid: CID) => unknown,
+  options: AbortOptions
+): Promise<void> {
+  await visitStored(withDamaged(components, root.cid, root.isPin === true, options), root, visit, options)
+}
+
+/**
+ * Marks a finished upload, which may be the only copy. All of its blocks were stored, so a missing one may be in a part of
+ * the storage that was read wrongly.
+ */
+export async function markUpload (
+  components: GcComponents,
+  cid: CID,
+  sweep: Sweep,
+  options: AbortOptions
+): Promise<void> {
+  const { storage } = components
+  const isInDoubt = storage.isInDoubt?.() === true
+  await visitKept(components, { cid, maxDepth: -1 }, async (block) => {
+    sweep.keep(blockKey(block))
+    if (!isInDoubt || !mayHaveLinks(block) || inlineBlock(block) !== undefined) return
+    if (await storedSize(storage, block) > 0) return
+    throw new UnreadablePinError(cid, `block ${block} may be in a damaged part of a pack`, waitRemedy)
+  }, options)
+}
+
+/**
+ * Marks the blocks of a pin to be kept, but only if all of them are stored. A partial DAG is left over from a failed
+ * fetch and may be removed.
+ */
+export async function markIfWhole (
+  components: GcComponents,
+  root: Root,
+  sweep: Sweep,
+  options: AbortOptions
+): Promise<void> {
+  const keys = new FingerprintSet()
+  const reader = existenceReader(withDamaged(components, root.cid, true, options))
+  const damage = await checkDag(root, reader, { signal: options.signal, onVisit: (key) => keys.add(key) })
+  if (damage === undefined) sweep.keepAll(keys)
+}

@@ -1,0 +1,124 @@
+/**
+ * Keeps the blocks of finished add operations until their pins arrive, which takes long with batching or a partition.
+ * The block stream does not name its root, so an upload is known by each CID that may be its root. These CIDs are
+ * stored, so that a restart does not end the protection.
+ */
+import { CID } from 'multiformats/cid'
+import { forEachConcurrently } from '../../../../base/async/concurrently.ts'
+import type { FingerprintSet } from '../../../../base/collections/fingerprint-set.ts'
+import { type AbortOptions, type Clock, monotonicTime } from '../../../../base/component.ts'
+import { prefixRange, type Store } from '../../../../base/store/store.ts'
+import type { ClusterPins } from '../../../../model/blocks/connector.ts'
+
+interface PendingUpload {
+  readonly roots: readonly string[]
+  /** Undefined after a restart. */
+  readonly keys?: FingerprintSet
+  readonly endedAt: number
+  /** The monotonic time at which the upload becomes garbage, unless its pin has arrived. */
+  deadline: number
+}
+
+const prefix = 'upload/'
+const hour = 3_600_000
+const lifetime = 24 * hour
+/** How long an upload outlasts the removal of its root, in ms. The removal may be older than the upload. */
+const removalGrace = 60_000
+
+export class PendingUploads {
+  readonly #store: Store
+  readonly #clock: Clock
+  readonly #byRoot = new Map<string, readonly PendingUpload[]>()
+  #prunedAt: number
+
+  constructor (store: Store, clock: Clock) {
+    this.#store = store
+    this.#clock = clock
+    this.#prunedAt = monotonicTime(clock)
+  }
+
+  /** True if `prune` has not run for an hour. */
+  get isPruneDue (): boolean {
+    return monotonicTime(this.#clock) - this.#prunedAt >= hour
+  }
+
+  async load (): Promise<void> {
+    const now = monotonicTime(this.#clock)
+    for await (const entries of this.#store.entries(prefixRange(prefix))) {
+      for (const [key, value] of entries) {
+        const root = key.slice(prefix.length)
+        const age = Math.max(0, this.#clock.now() - Number(new TextDecoder().decode(value))) || 0
+        // An hour always remains, because the system clock may be wrong.
+        this.#byRoot.set(root, [{ roots: [root], endedAt: now - age, deadline: now + Math.max(hour, lifetime - age) }])
+      }
+    }
+  }
+
+  async add (roots: readonly string[], keys: FingerprintSet): Promise<void> {
+    const endedAt = monotonicTime(this.#clock)
+    const upload = { roots, keys, endedAt, deadline: endedAt + lifetime }
+    for (const root of new Set(roots)) this.#byRoot.set(root, [...this.#byRoot.get(root) ?? [], upload])
+    const value = new TextEncoder().encode(String(this.#clock.now()))
+    await this.#store.batch(roots.map((root) => ({ type: 'put', key: prefix + root, value })))
+  }
+
+  /** Ends the protection of all uploads of a root that is now pinned. */
+  pinned (root: CID): void {
+    for (const upload of this.#of(root)) this.#drop(upload)
+  }
+
+  /** Ends the protection of the last upload of a root. Other uploads of the same content stay protected. */
+  expectNoPin (root: CID): void {
+    const upload = this.#of(root).at(-1)
+    if (upload !== undefined) this.#drop(upload)
+  }
+
+  unpinned (root: CID): void {
+    for (const upload of this.#of(root)) upload.deadline = upload.endedAt + removalGrace
+  }
+
+  /** Forgets the uploads whose pin never came, and those whose content other peers now hold. */
+  async prune (pins: ClusterPins | undefined, options: AbortOptions): Promise<void> {
+    const now = this.#prunedAt = monotonicTime(this.#clock)
+    await forEachConcurrently(this.#all(), 8, async (upload) => {
+      const found = await Promise.all(cidsOf(upload.roots).map(async (cid) => await pins?.get(cid, options)))
+      const pin = found.find((each) => each !== undefined && each.type !== 'meta-pin')
+      if (pin === undefined ? now >= upload.deadline : await pins?.isElsewhere(pin, options) === true) {
+        this.#drop(upload)
+      }
+    })
+  }
+
+  /** Returns the block keys of the uploads since the start, and the roots of the earlier ones. */
+  content (): ReadonlyArray<FingerprintSet | CID> {
+    return [...this.#all()].flatMap<FingerprintSet | CID>(({ keys, roots }) => keys ?? cidsOf(roots))
+  }
+
+  #all (): ReadonlySet<PendingUpload> {
+    return new Set([...this.#byRoot.values()].flat())
+  }
+
+  #of (root: CID): readonly PendingUpload[] {
+    return this.#byRoot.size === 0 ? [] : this.#byRoot.get(root.toString()) ?? []
+  }
+
+  #drop (upload: PendingUpload): void {
+    const ended = upload.roots.filter((root) => {
+      const others = this.#byRoot.get(root)?.filter((each) => each !== upload) ?? []
+      if (others.length > 0) this.#byRoot.set(root, others)
+      return others.length === 0 && this.#byRoot.delete(root)
+    })
+    // A record that stays only keeps garbage for a while after the next start.
+    this.#store.batch(ended.map((root) => ({ type: 'del', key: prefix + root }))).catch(() => {})
+  }
+}
+
+/** Skips the keys of damaged records. */
+const cidsOf = (roots: readonly string[]): readonly CID[] =>
+  roots.flatMap((root) => {
+    try {
+      return CID.parse(root)
+    } catch {
+      return []
+    }
+  })

@@ -1,0 +1,83 @@
+/** Writes an upload to the embedded store, and protects its blocks until they are pinned. */
+import type { CID } from 'multiformats/cid'
+import { batches } from '../../../../base/async/batches.ts'
+import { pauseFor } from '../../../../base/async/signals.ts'
+import type { FingerprintSet } from '../../../../base/collections/fingerprint-set.ts'
+import type { Clock } from '../../../../base/component.ts'
+import type { Measures } from '../../../../base/observations/measures.ts'
+import { blockKey } from '../../../../model/blocks/block.ts'
+import type { Block, BlockPutOptions } from '../../../../model/blocks/connector.ts'
+import { StorageFullError } from '../../../../model/blocks/errors.ts'
+import { Upload } from '../../upload.ts'
+import { beginWrites, type BlockStorage } from '../block-storage.ts'
+import type { Uploads } from './uploads.ts'
+
+export interface UploadComponents {
+  readonly storage: BlockStorage
+  readonly uploads: Uploads
+  readonly measures: Measures
+  readonly clock: Clock
+  /** Verifies and writes blocks, without a sync. */
+  readonly write: (blocks: readonly Block[]) => Promise<void>
+  /** Protects a complete upload until one of its possible roots is pinned. */
+  readonly awaitPin: (roots: readonly string[], keys: FingerprintSet) => Promise<void>
+  readonly onFull: () => void
+}
+
+/** Maximum bytes of blocks written concurrently. */
+const putBatch = 4 * 1024 * 1024
+/** Maximum bytes that an upload writes while its earlier blocks are being synced. */
+const syncBatch = 256 * 1024 * 1024
+/** The pause in ms between the syncs of a running upload. A fast disk would otherwise sync after every few blocks. */
+const syncPause = 250
+
+/** Yields the CID of each block once it is synced. */
+export async function* writeUpload (
+  { storage, uploads, measures, clock, write, awaitPin, onFull }: UploadComponents,
+  blocks: AsyncIterable<Block>,
+  { signal, caller }: BlockPutOptions = {}
+): AsyncGenerator<CID> {
+  const upload = new Upload(String(caller))
+  const keys = uploads.begin()
+  const sync = beginWrites(storage)
+  const ended = new AbortController()
+
+  async function* written (): AsyncGenerator<{ readonly cid: CID, readonly size: number }> {
+    try {
+      for await (const batch of batches(blocks, ({ bytes }) => bytes.length, putBatch)) {
+        signal?.throwIfAborted()
+        for (const { cid } of batch) keys.add(blockKey(cid))
+        upload.add(batch)
+        await write(batch)
+        for (const block of batch) uploads.stored(block)
+        yield* batch.map(({ cid, bytes }) => ({ cid, size: bytes.length }))
+      }
+    } finally {
+      ended.abort(null)
+    }
+  }
+
+  let roots: readonly string[] = []
+  measures.blockPuts++
+  try {
+    for await (const batch of batches(written(), ({ size }) => size, syncBatch)) {
+      await sync()
+      for (const { cid, size } of batch) {
+        measures.blocksAdded++
+        measures.bytesAdded += size
+        yield cid
+      }
+      // A caller that sends one block at a time may be waiting for each CID.
+      if (batch.length > 1 && storage.sync !== undefined) await pauseFor(clock, syncPause, ended.signal)
+    }
+    roots = upload.roots()
+    if (caller !== undefined) await awaitPin(roots, keys)
+  } catch (error) {
+    measures.blockPutErrors++
+    uploads.discard(keys)
+    if (error instanceof StorageFullError) onFull()
+    throw error
+  } finally {
+    uploads.end(keys, roots)
+  }
+}

@@ -1,0 +1,390 @@
+/**
+ * Controls a kubo daemon over its HTTP API. It does not use kubo-rpc-client, because that package adds 25 MB and does
+ * not report pin progress.
+ */
+import type { PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
+import { batches } from '../../../base/async/batches.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
+import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../../base/component.ts'
+import { systemClock } from '../../../base/component.ts'
+import { InvalidConfigError } from '../../../base/errors.ts'
+import { kuboSays } from '../../../base/foreign-errors.ts'
+import type { Measures } from '../../../base/observations/measures.ts'
+import { newMeasures } from '../../../base/observations/measures.ts'
+import type { Store } from '../../../base/store/store.ts'
+import type { ClusterPins } from '../../../model/blocks/connector.ts'
+import type { IpfsId, RepoGcKey, RepoStat } from '../../../model/blocks/connector.ts'
+import type {
+  Block,
+  BlockPutOptions,
+  GcOptions,
+  IpfsConnector,
+  IpfsPinStatus,
+  PinProgressOptions
+} from '../../../model/blocks/connector.ts'
+import { BlockNotFoundError, UnpinDisabledError } from '../../../model/blocks/errors.ts'
+import type { Pin } from '../../../model/pin/pin.ts'
+import { pinWith } from '../../../model/pin/pin.ts'
+import { kuboProperties, statedProperties } from '../connector-properties.ts'
+import { checkDag, hashingReader } from '../dag/check-dag.ts'
+import { withinDisk } from '../disk-space.ts'
+import { authSecretError, kuboAuthHeader } from './auth.ts'
+import { KuboBlockWriter } from './block-writer.ts'
+import { hasWholeDag } from './dag-check.ts'
+import { DamagedPins, deleteCorruptBlocks } from './damage.ts'
+import type { FreeAt } from './disk.ts'
+import { kuboDiskFree } from './disk.ts'
+import { GcRefusedError, KuboGcGuard } from './gc-guard.ts'
+import type { KuboCall, KuboPost, KuboPostAll } from './http.ts'
+import { IpfsError, KuboHttp, unixProtocol } from './http.ts'
+import { KuboPins } from './pins.ts'
+import { readBlock, storedBlocks } from './read.ts'
+import {
+  decodeGcLine,
+  decodeId,
+  decodePinKey,
+  decodePinLine,
+  decodeRepoStat,
+  decodeResolved,
+  decodeSwarmPeers
+} from './responses.ts'
+
+/** All durations are in milliseconds. */
+export interface KuboOptions {
+  /** How long pinning may go without receiving a new block before it times out. @default 2 minutes */
+  readonly pinTimeout?: number | undefined
+  /** @default 3 hours */
+  readonly unpinTimeout?: number | undefined
+  /** @default 24 hours */
+  readonly repoGcTimeout?: number | undefined
+  /** Timeout for all other requests. @default 5 minutes */
+  readonly requestTimeout?: number | undefined
+  /** Refuse to unpin. @default false */
+  readonly unpinDisable?: boolean | undefined
+  /** Credentials for kubo's API, in the format of `AuthSecret` in `API.Authorizations`. @default no authentication */
+  readonly authorization?: string | undefined
+  /** Sends a POST request. @default fetch */
+  readonly post?: KuboPost | undefined
+  /** Sends batches of small requests. @default a few concurrent calls to `post` */
+  readonly ask?: KuboPostAll | undefined
+  /**
+   * Measures the free disk space of a local folder, in case kubo runs on this machine.
+   * @default only the free space that kubo reports is used
+   */
+  readonly freeAt?: FreeAt | undefined
+}
+
+export interface KuboComponents {
+  readonly logger: ComponentLogger
+  readonly clock?: Clock | undefined
+  /** Counters to update. @default private counters that are not reported */
+  readonly measures?: Measures | undefined
+  /** Persists the list of damaged pins. @default the list is kept only in memory */
+  readonly store?: Store | undefined
+}
+
+const minute = 60_000
+const maxOrigins = 10
+/** Maximum bytes of blocks per `block/put` request. */
+const putBatch = 4 * 1024 * 1024
+const unknownFreeSpace: FreeAt = async () => undefined
+
+const addressKey = 'ipfs_connector.ipfshttp.node_multiaddress'
+
+/**
+ * Returns the HTTP origin for a `node_multiaddress`: either `/ip4/…`, `/ip6/…` or `/dns*` with `/tcp` and optionally
+ * `/http` or `/https`, or `/unix/…`.
+ */
+export function originOf (address: Multiaddr): string {
+  const parts = address.getComponents()
+  const host = parts[0]?.value
+  if (parts[0]?.name === 'unix' && host !== undefined) return `${unixProtocol}//${encodeURIComponent(host)}`
+  const port = parts.find(({ name }) => name === 'tcp')?.value
+  if (host === undefined || port === undefined) {
+    throw new InvalidConfigError(addressKey, `${address} is neither a host with a TCP port nor a Unix socket`)
+  }
+  const scheme = parts.some(({ name }) => name === 'https' || name === 'tls') ? 'https' : 'http'
+  return `${scheme}://${parts[0]?.name === 'ip6' ? `[${host}]` : host}:${port}`
+}
+
+function authHeaderOf (secret = ''): string | undefined {
+  const refused = authSecretError(secret)
+  if (refused !== undefined) throw new InvalidConfigError('ipfs_connector.ipfshttp.node_authorization', refused)
+  return kuboAuthHeader(secret)
+}
+
+export class KuboConnector implements IpfsConnector {
+  /** @internal */
+  readonly [statedProperties] = kuboProperties
+  readonly #http: KuboHttp
+  readonly #options: KuboOptions
+  readonly #log: Logger
+  readonly #measures: Measures
+  readonly #pins: KuboPins
+  readonly #writer: KuboBlockWriter
+  readonly #guard: KuboGcGuard
+  readonly #damaged: DamagedPins
+  readonly #isLoopback: boolean
+  readonly #requestTimeout: number
+  readonly #tasks = new TaskGroup()
+  /** Number of pins in progress. */
+  #pinning = 0
+  #clusterPins: ClusterPins | undefined
+
+  constructor (node: Multiaddr, components: KuboComponents, options: KuboOptions = {}) {
+    const clock = components.clock ?? systemClock
+    const origin = originOf(node)
+    if (options.post === undefined && origin.startsWith(unixProtocol)) {
+      throw new InvalidConfigError(
+        addressKey,
+        '`fetch` does not support Unix sockets: pass a custom `post` to the connector'
+      )
+    }
+    this.#http = new KuboHttp(origin, {
+      post: options.post,
+      ask: options.ask,
+      authorization: authHeaderOf(options.authorization),
+      clock
+    })
+    this.#options = options
+    this.#log = components.logger.forComponent('ipfshttp')
+    this.#measures = components.measures ?? newMeasures()
+    this.#requestTimeout = options.requestTimeout ?? 5 * minute
+    this.#damaged = new DamagedPins({
+      read: async (cid, abort) => await this.blockGetLocal(cid, abort),
+      store: components.store,
+      log: this.#log
+    })
+    this.#pins = new KuboPins(
+      {
+        http: this.#http,
+        clock,
+        log: this.#log,
+        measures: this.#measures,
+        onMissing: (pin) => {
+          this.#connectOrigins(pin.origins)
+        }
+      },
+      {
+        pinTimeout: options.pinTimeout ?? 2 * minute,
+        unpinTimeout: options.unpinTimeout ?? 180 * minute,
+        requestTimeout: this.#requestTimeout
+      }
+    )
+    this.#writer = new KuboBlockWriter({
+      http: this.#http,
+      log: this.#log,
+      measures: this.#measures,
+      call: (abort) => this.#call(abort),
+      isPinning: () => this.#pinning > 0
+    })
+    this.#isLoopback = /^http\+unix:|\/\/(127\.[\d.]+|\[::1\]|localhost):/.test(origin)
+    this.#guard = new KuboGcGuard({
+      clock,
+      stored: async (cids, abort) => await storedBlocks(this.#http, cids, this.#call(abort)),
+      isPinned: async (cid, abort) => await this.#pins.status(pinWith(cid), abort) !== 'unpinned',
+      isWhole: async (cid, abort) =>
+        await this.isWhole(await this.#clusterPins?.get(cid, abort) ?? pinWith(cid), { ...abort, onBytes: () => {} })
+    })
+  }
+
+  async start (): Promise<void> {
+    await this.#damaged.load()
+  }
+
+  async stop (): Promise<void> {
+    this.#tasks.abort(new Error('the IPFS connector has stopped'))
+    await Promise.all([this.#tasks.idle(), this.#damaged.save()])
+  }
+
+  #call ({ signal }: AbortOptions = {}, timeout = this.#requestTimeout): KuboCall {
+    return { signal, timeout }
+  }
+
+  async id (options?: AbortOptions): Promise<IpfsId> {
+    return decodeId(await this.#http.value('id', this.#call(options)))
+  }
+
+  async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
+    this.#pinning++
+    try {
+      await this.#pins.pin(pin, options)
+    } finally {
+      this.#pinning--
+    }
+    this.#guard.pinned(pin.cid)
+    await this.#damaged.check(pin, options)
+  }
+
+  async pinLocal (cids: readonly CID[], options: AbortOptions = {}): Promise<void> {
+    if (cids.some((cid) => this.#damaged.has(cid))) throw new Error('damaged pins cannot be pinned in a batch')
+    await this.#pins.pinLocal(cids, options)
+    for (const cid of cids) this.#guard.pinned(cid)
+  }
+
+  awaits (roots: () => Iterable<CID>, pins?: ClusterPins): void {
+    this.#clusterPins = pins
+    this.#guard.awaits(roots)
+  }
+
+  expectNoPin (root: CID): void {
+    this.#guard.expectNoPin(root)
+  }
+
+  markDamaged (root: CID, block: CID | undefined): void {
+    this.#damaged.mark(root, block)
+  }
+
+  #connectOrigins (origins: readonly Multiaddr[]): void {
+    for (const origin of origins.slice(0, maxOrigins)) {
+      const connecting = this.swarmConnect([origin], this.#tasks)
+        .catch((error: unknown) => {
+          this.#log.debug('failed to connect to origin %s: %s', origin, error)
+        })
+      void this.#tasks.track(connecting)
+    }
+  }
+
+  async unpin (cid: CID, options: AbortOptions = {}): Promise<void> {
+    if (this.#options.unpinDisable === true) throw new UnpinDisabledError()
+    await this.#pins.unpin(cid, options)
+    this.#damaged.mark(cid, undefined)
+  }
+
+  async isWhole (
+    { cid, maxDepth }: Pin,
+    { onBytes, ...options }: AbortOptions & { readonly onBytes: (bytes: number) => void }
+  ): Promise<boolean> {
+    if (maxDepth < 0) return await hasWholeDag(this.#http, cid, this.#call(options), onBytes)
+    const onBlock = (_: number, { length }: Uint8Array): void => onBytes(length)
+    return await checkDag({ cid, maxDepth }, hashingReader(this), { ...options, onBlock }) === undefined
+  }
+
+  async pinStatus (pin: Pin, options: AbortOptions = {}): Promise<IpfsPinStatus> {
+    return this.#damaged.statusOf(pin.cid, await this.#pins.status(pin, options))
+  }
+
+  async *pins (options?: AbortOptions): AsyncGenerator<{ readonly cid: CID, readonly status: IpfsPinStatus }> {
+    for await (const { lines, status } of this.#pinLines(options)) {
+      for (const line of lines) {
+        const { cid } = decodePinLine(line)
+        yield { cid, status: this.#damaged.statusOf(cid, status) }
+      }
+    }
+  }
+
+  async *pinnedKeys (
+    options?: AbortOptions
+  ): AsyncGenerator<ReadonlyArray<readonly [key: string, status: IpfsPinStatus]>> {
+    for await (const { lines, status } of this.#pinLines(options)) {
+      yield lines.map(decodePinKey).map((key) => [key, this.#damaged.statusOf(key, status)])
+    }
+  }
+
+  /**
+   * Lists all pins with `pin/ls`, and yields the response lines in batches. Updates the pin count when the listing
+   * ends.
+   */
+  async *#pinLines (
+    options?: AbortOptions
+  ): AsyncGenerator<{ readonly lines: readonly unknown[], readonly status: IpfsPinStatus }> {
+    let total = 0
+    for (const status of ['recursive', 'direct'] as const) {
+      for await (const lines of this.#http.valueChunks(`pin/ls?stream=true&type=${status}`, this.#call(options))) {
+        total += lines.length
+        yield { lines, status }
+      }
+    }
+    this.#measures.ipfsPins = total
+  }
+
+  async repoStat (options?: AbortOptions): Promise<RepoStat> {
+    const getJson = async (path: string): Promise<unknown> => await this.#http.value(path, this.#call(options))
+    const [stat, free] = await Promise.all([
+      getJson('repo/stat?size-only=true'),
+      kuboDiskFree(getJson, this.#options.freeAt ?? unknownFreeSpace, {
+        signal: options?.signal,
+        isLoopback: this.#isLoopback
+      })
+    ])
+    return withinDisk(decodeRepoStat(stat), free)
+  }
+
+  async *repoGc (options: GcOptions = {}): AsyncGenerator<RepoGcKey> {
+    const damaged: CID[] = []
+    for (const root of options.force === true ? [] : this.#damaged.withBadLinks()) {
+      // A mark outlives a pin that was removed directly in kubo.
+      if (await this.#pins.status(pinWith(root), options) !== 'unpinned' && damaged.push(root) === 10) break
+    }
+    if (damaged.length > 0) {
+      throw new GcRefusedError(
+        `it could delete intact blocks of damaged pins (${damaged.join(', ')})`,
+        'Run ipfs-cluster-ctl ipfs verify --repair, or remove these pins'
+      )
+    }
+    yield* this.#guard.collect(() => this.#collect(options), options)
+  }
+
+  async *#collect (options: AbortOptions): AsyncGenerator<RepoGcKey> {
+    try {
+      for await (const line of this.#http.values(
+        'repo/gc?stream-errors=true',
+        this.#call(options, this.#options.repoGcTimeout ?? 24 * 60 * minute)
+      )) yield decodeGcLine(line)
+    } catch (error) {
+      // Ignore kubo's final summary error, because the individual errors have already been yielded.
+      if (!(error instanceof IpfsError && kuboSays('gcSummary', error.reason))) throw error
+    }
+  }
+
+  async swarmConnect (addresses: readonly Multiaddr[], options?: AbortOptions): Promise<void> {
+    await Promise.all(
+      addresses.map((address) =>
+        this.#http.value(`swarm/connect?arg=${encodeURIComponent(address.toString())}`, this.#call(options))
+      )
+    )
+  }
+
+  async swarmDisconnect (node: PeerId, options?: AbortOptions): Promise<void> {
+    await this.#http.value(`swarm/disconnect?arg=/p2p/${node.toString()}`, this.#call(options))
+  }
+
+  async swarmPeers (options?: AbortOptions): Promise<readonly PeerId[]> {
+    return decodeSwarmPeers(await this.#http.value('swarm/peers', this.#call(options)))
+  }
+
+  async resolve (path: string, options?: AbortOptions): Promise<CID> {
+    return decodeResolved(await this.#http.value(`resolve?arg=${encodeURIComponent(path)}`, this.#call(options)))
+  }
+
+  async *blockPutStream (blocks: AsyncIterable<Block>, options: BlockPutOptions = {}): AsyncGenerator<CID> {
+    const source = batches(blocks, ({ bytes }) => bytes.length, putBatch)
+    // If the blocks were fetched for a pin, write them without waiting for garbage collection to finish. Waiting would
+    // deadlock, because kubo's garbage collection waits for that pin.
+    if (options.caller === undefined) { for await (const batch of source) yield* this.#writer.write(batch, options) }
+    else yield* this.#guard.upload(source, (batch) => this.#writer.write(batch, options), options)
+  }
+
+  async replaceBlocks (blocks: readonly Block[], options: AbortOptions = {}): Promise<void> {
+    await deleteCorruptBlocks(this.#http, this.#call(options), this.#log)
+    for (const block of blocks) {
+      // Try to read the block before writing it. kubo caches that it has a block even after the block is deleted, and
+      // then ignores writes of that block. A failed read clears this cache entry.
+      if (await this.blockGetLocal(block.cid, options) !== undefined) continue
+      for await (const _ of this.#writer.write([block], options));
+      if (await this.blockGetLocal(block.cid, options) === undefined) throw new BlockNotFoundError(block.cid)
+    }
+  }
+
+  async blockGetLocal (cid: CID, options?: AbortOptions): Promise<Uint8Array | undefined> {
+    return await readBlock(this.#http, cid, 'local', this.#call(options))
+  }
+
+  async blockGet (cid: CID, options?: AbortOptions): Promise<Uint8Array> {
+    const bytes = await readBlock(this.#http, cid, 'network', this.#call(options))
+    if (bytes === undefined) throw new BlockNotFoundError(cid)
+    return bytes
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Converts a public `IpfsConnector` to the interface that the peer's components use. This file has all defaults for
+ * missing methods, so no other code tests whether a method exists.
+ */
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../base/component.ts'
+import type { IpfsConnector } from '../../model/blocks/connector.ts'
+import type { UnclaimedRoot } from '../../model/pin/editing.ts'
+import { cidKey } from '../../model/pin/keys.ts'
+import { cautiousProperties, type StatedProperties, statedProperties } from './connector-properties.ts'
+import { checkDag, hashingReader } from './dag/check-dag.ts'
+import type { IncompletePinSource } from './embedded/pins/pin-check.ts'
+
+/** The stated properties, and those that `IpfsConnector` documents as the meaning of an optional method. @internal */
+export interface ConnectorProperties extends StatedProperties {
+  /** The store frees space by itself, so the tracker must not collect garbage when it is full. */
+  readonly freesSpace: boolean
+  readonly hasBin: boolean
+  readonly canErase: boolean
+  /** Other IPFS nodes find the content only after `feed`. */
+  readonly needsFeed: boolean
+  /** The method that pins several CIDs in one call. */
+  readonly batchMethod: 'pinLocal' | 'pinSingleBlocks' | 'none'
+  /** The effect of `reportDamage`: the node fetches the pin again, or `pin` rejects until the content is intact. */
+  readonly damageEffect: 'refetch' | 'reject' | 'none'
+}
+
+/**
+ * The methods that are not part of the public interface. They are called only on built-in connectors, because a method
+ * of a custom connector can have the same name by chance.
+ */
+interface BuiltInMethods {
+  readonly onIncomplete: IncompletePinSource['onIncomplete']
+  /** Looks for blocks that have returned unnoticed. */
+  readonly findBlocks: (options: AbortOptions) => Promise<void>
+  readonly unclaimedBytes: () => number
+  readonly unclaimed: (options: AbortOptions) => AsyncIterable<UnclaimedRoot>
+  /** Turns the unclaimed blocks into garbage. */
+  readonly releaseUnclaimed: (options: AbortOptions) => Promise<void>
+  /** Gives up the blocks of a pin that no peer has, and returns their paths. */
+  readonly acceptLoss: (root: CID, options: AbortOptions) => Promise<readonly string[]>
+}
+
+type Method<Name extends keyof IpfsConnector> = NonNullable<IpfsConnector[Name]>
+
+// The published types have only this declaration, so programs see a plain `IpfsConnector`.
+export interface PeerConnector extends IpfsConnector {}
+/** The connector of a running peer. @internal */
+export interface PeerConnector extends BuiltInMethods {
+  checkStorage: Method<'checkStorage'>
+  syncUnpins: Method<'syncUnpins'>
+  pinLocal: Method<'pinLocal'>
+  pinSingleBlocks: Method<'pinSingleBlocks'>
+  erase: Method<'erase'>
+  keepForRestore: Method<'keepForRestore'>
+  emptyBin: Method<'emptyBin'>
+  mayHold: Method<'mayHold'>
+  isWhole: Method<'isWhole'>
+  pinnedKeys: Method<'pinnedKeys'>
+  onSpace: Method<'onSpace'>
+  awaits: Method<'awaits'>
+  expectNoPin: Method<'expectNoPin'>
+  swarmDisconnect: Method<'swarmDisconnect'>
+  feed: Method<'feed'>
+  replaceBlocks: Method<'replaceBlocks'>
+  readonly properties: ConnectorProperties
+  /** Records that `block` of the pin `root` is corrupt or missing. See `damageEffect`. */
+  readonly reportDamage: (root: CID, block: CID) => Promise<void>
+  /** Lets `pin` succeed again after the content was repaired. */
+  readonly clearDamage: (root: CID) => void
+}
+
+type Candidate = IpfsConnector & Partial<BuiltInMethods> & {
+  readonly [statedProperties]?: StatedProperties | undefined
+}
+
+const propertiesOf = (ipfs: Candidate): ConnectorProperties => ({
+  ...ipfs[statedProperties] ?? cautiousProperties,
+  freesSpace: ipfs.onSpace !== undefined,
+  hasBin: ipfs.emptyBin !== undefined,
+  canErase: ipfs.erase !== undefined,
+  needsFeed: ipfs.feed !== undefined,
+  batchMethod: ipfs.pinLocal ? 'pinLocal' : ipfs.pinSingleBlocks ? 'pinSingleBlocks' : 'none',
+  damageEffect: ipfs.markDamaged ? 'reject' : ipfs.markLost ? 'refetch' : 'none'
+})
+
+function unsupported (action: string): never {
+  throw new Error(`this IPFS node cannot ${action}`)
+}
+
+/** @internal */
+export function peerConnector (ipfs: Candidate): PeerConnector {
+  const builtIn: Partial<BuiltInMethods> = ipfs[statedProperties] === undefined ? {} : ipfs
+  return {
+    properties: propertiesOf(ipfs),
+
+    start: (...args) => ipfs.start(...args),
+    stop: (...args) => ipfs.stop(...args),
+    id: (...args) => ipfs.id(...args),
+    pin: (...args) => ipfs.pin(...args),
+    unpin: (...args) => ipfs.unpin(...args),
+    pinStatus: (...args) => ipfs.pinStatus(...args),
+    pins: (...args) => ipfs.pins(...args),
+    repoStat: (...args) => ipfs.repoStat(...args),
+    repoGc: (...args) => ipfs.repoGc(...args),
+    swarmConnect: (...args) => ipfs.swarmConnect(...args),
+    swarmPeers: (...args) => ipfs.swarmPeers(...args),
+    resolve: (...args) => ipfs.resolve(...args),
+    blockPutStream: (...args) => ipfs.blockPutStream(...args),
+    blockGetLocal: (...args) => ipfs.blockGetLocal(...args),
+    blockGet: (...args) => ipfs.blockGet(...args),
+
+    checkStorage: async () => await ipfs.checkStorage?.(),
+    syncUnpins: async () => await ipfs.syncUnpins?.(),
+    keepForRestore: async (...args) => await ipfs.keepForRestore?.(...args),
+    swarmDisconnect: async (...args) => await ipfs.swarmDisconnect?.(...args),
+    onSpace: (listener) => ipfs.onSpace?.(listener),
+    awaits: (...args) => ipfs.awaits?.(...args),
+    expectNoPin: (root) => ipfs.expectNoPin?.(root),
+    feed: (nodes) => ipfs.feed?.(nodes),
+    mayHold: (cid) => ipfs.mayHold?.(cid) ?? true,
+    pinLocal: async (...args) => await (ipfs.pinLocal?.(...args) ?? unsupported('pin in batches')),
+    pinSingleBlocks: async (...args) => await (ipfs.pinSingleBlocks?.(...args) ?? unsupported('pin in batches')),
+    erase: async (...args) => await (ipfs.erase?.(...args) ?? unsupported('erase content')),
+    emptyBin: async (...args) => await (ipfs.emptyBin?.(...args) ?? unsupported('empty a bin')),
+    replaceBlocks: async (...args) => await (ipfs.replaceBlocks?.(...args) ?? unsupported('replace corrupt blocks')),
+    isWhole: async (pin, options) => {
+      if (ipfs.isWhole !== undefined) return await ipfs.isWhole(pin, options)
+      const onBlock = (_: number, { length }: Uint8Array): void => options.onBytes(length)
+      return await checkDag(pin, hashingReader(ipfs), { signal: options.signal, onBlock }) === undefined
+    },
+    async *pinnedKeys (options) {
+      if (ipfs.pinnedKeys !== undefined) return yield* ipfs.pinnedKeys(options)
+      for await (const { cid, status } of ipfs.pins(options)) yield [[cidKey(cid), status]]
+    },
+    reportDamage: async (root, block) => {
+      await ipfs.markLost?.(root, block)
+      ipfs.markDamaged?.(root, block)
+    },
+    clearDamage: (root) => ipfs.markDamaged?.(root, undefined),
+
+    onIncomplete: (listener) => builtIn.onIncomplete?.(listener),
+    findBlocks: async (options) => await builtIn.findBlocks?.(options),
+    unclaimedBytes: () => builtIn.unclaimedBytes?.() ?? 0,
+    async *unclaimed (options) {
+      yield* builtIn.unclaimed?.(options) ?? []
+    },
+    releaseUnclaimed: async (options) => await builtIn.releaseUnclaimed?.(options),
+    acceptLoss: async (...args) => await (builtIn.acceptLoss?.(...args) ?? unsupported('keep a part of a pin')),
+
+    // Programs receive this object as an `IpfsConnector`, in `PeerContext`.
+    markLost: ipfs.markLost?.bind(ipfs),
+    markDamaged: ipfs.markDamaged?.bind(ipfs)
+  }
+}

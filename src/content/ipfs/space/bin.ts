@@ -1,0 +1,121 @@
+/**
+ * Records the removed pins whose content the embedded store still keeps.
+ *
+ * bin/removed/<time>/<depth>/<cid>   a removed pin
+ * bin/time                           the running time, and its checksum
+ *
+ * Times are the ms for which the store has run. They do not depend on the system clock, so a wrong clock can neither
+ * empty the bin nor reorder it.
+ */
+import { CID } from 'multiformats/cid'
+import { type Clock, monotonicTime } from '../../../base/component.ts'
+import { checksum } from '../../../base/encoding/checksum.ts'
+import { prefixRange, type Store, type StoreOperation } from '../../../base/store/store.ts'
+import type { Root } from '../embedded/gc/gc-components.ts'
+
+export const day = 86_400_000
+/** How long removed content stays in the bin, in ms. */
+export const binLifetime = 30 * day
+
+export interface BinEntry extends Root {
+  readonly time: number
+}
+
+const prefix = 'bin/removed/'
+const timeKey = 'bin/time'
+const saveInterval = 600_000
+
+const keyAt = (time: number): string => prefix + String(Math.max(0, time)).padStart(15, '0')
+
+/** Returns undefined for a damaged key. */
+export function decodeBinKey (key: string): BinEntry | undefined {
+  const [, time, depth, cid = ''] = /^bin\/removed\/(\d{15})\/(-?\d{1,9})\/(\w{1,1000})$/.exec(key) ?? []
+  try {
+    return { cid: CID.parse(cid), maxDepth: Number(depth), time: Number(time) }
+  } catch {
+    return undefined
+  }
+}
+
+const entryKey = ({ time, maxDepth, cid }: BinEntry): string => `${keyAt(time)}/${maxDepth}/${cid}`
+const putEntry = (entry: BinEntry): StoreOperation => ({ type: 'put', key: entryKey(entry), value: new Uint8Array() })
+
+const timeText = (time: number): string => `${time} #${checksum(String(time))}`
+const putTime = (time: number): StoreOperation => ({
+  type: 'put',
+  key: timeKey,
+  value: new TextEncoder().encode(timeText(time))
+})
+
+/** Returns undefined for a damaged value. Up to 0.4.0, it had no checksum, and could be older than a removal. */
+export function decodeBinTime (text: string): { readonly time: number, readonly isChecked: boolean } | undefined {
+  const time = Number(/^\d{1,14}/.exec(text)?.[0])
+  return Number.isNaN(time) || ![timeText(time), String(time)].includes(text)
+    ? undefined
+    : { time, isChecked: text !== String(time) }
+}
+
+export class Bin {
+  readonly #store: Store
+  readonly #clock: Clock
+  #offset: number
+  #savedAt = 0
+  #lastRemoval = 0
+
+  constructor (store: Store, clock: Clock) {
+    this.#store = store
+    this.#clock = clock
+    this.#offset = -monotonicTime(clock)
+  }
+
+  /** The running time. It is later than every removal. */
+  get now (): number {
+    return Math.max(Math.floor(monotonicTime(this.#clock) + this.#offset), this.#lastRemoval + 1)
+  }
+
+  async load (): Promise<void> {
+    const { time: saved = 0, isChecked = false } =
+      decodeBinTime(new TextDecoder().decode(await this.#store.get(timeKey))) ?? {}
+    const repairs: StoreOperation[] = []
+    for await (const entry of this.entries()) {
+      this.#lastRemoval = isChecked ? Math.min(entry.time, saved) : entry.time
+      if (this.#lastRemoval === entry.time) break
+      // The key is damaged. Its time would make all other removals expire.
+      repairs.push({ type: 'del', key: entryKey(entry) }, putEntry({ ...entry, time: saved }))
+    }
+    if (repairs.length > 0) this.#lastRemoval = saved
+    this.#savedAt = Math.max(saved, this.#lastRemoval)
+    this.#offset = this.#savedAt - monotonicTime(this.#clock)
+    if (!isChecked && this.#savedAt > 0) repairs.push(putTime(this.#savedAt))
+    // The store must also open on a full disk.
+    await this.#store.batch(repairs).catch(() => {})
+  }
+
+  /** Saves the running time, if that is due. */
+  async saveTime (): Promise<void> {
+    if (this.now - this.#savedAt >= saveInterval) await this.#store.batch([putTime(this.#savedAt = this.now)])
+  }
+
+  async add ({ cid, maxDepth }: Root): Promise<void> {
+    const time = this.#lastRemoval = this.now
+    await this.#store.batch([putEntry({ cid, maxDepth, time }), putTime(time)])
+  }
+
+  /** Yields the removals at or after `since`, latest first. A CID that was removed twice is listed twice. */
+  async *entries (since = 0): AsyncGenerator<BinEntry, void> {
+    for await (const keys of this.#store.keys({ ...prefixRange(prefix), gte: keyAt(since), reverse: true })) {
+      yield* keys.flatMap((key) => decodeBinKey(key) ?? [])
+    }
+  }
+
+  /** Forgets the removals from before the time `end` that match. */
+  async forget (end: number, matches: (entry: BinEntry) => boolean = () => true): Promise<void> {
+    for await (const keys of this.#store.keys({ gte: prefix, lt: keyAt(end) })) {
+      const ended = keys.filter((key) => {
+        const entry = decodeBinKey(key)
+        return entry === undefined || matches(entry)
+      })
+      await this.#store.batch(ended.map((key) => ({ type: 'del', key })))
+    }
+  }
+}

@@ -1,0 +1,218 @@
+/** Measures and deletes what no pin needs: first garbage, then the oldest removals in the bin. */
+import type { CID } from 'multiformats/cid'
+import { forEachConcurrently } from '../../../base/async/concurrently.ts'
+import { FingerprintSet } from '../../../base/collections/fingerprint-set.ts'
+import { replacing } from '../../../base/collections/override-methods.ts'
+import { type AbortOptions, errorText } from '../../../base/component.ts'
+import { blockKey, inlineBlock } from '../../../model/blocks/block.ts'
+import type { ErasedContent } from '../../../model/blocks/connector.ts'
+import { type BlockStorage, type ErasedBlock, storedSize } from '../embedded/block-storage.ts'
+import type { Sweep } from '../embedded/gc-guard.ts'
+import type { GcComponents, Root } from '../embedded/gc/gc-components.ts'
+import { mark } from '../embedded/gc/gc.ts'
+import { visitKept, visitStored } from '../embedded/gc/visit-stored.ts'
+import { type Bin, binLifetime } from './bin.ts'
+
+export interface CollectionComponents extends GcComponents {
+  readonly bin: Bin
+  /** Yields the roots that have no pin record, but whose stored blocks are not garbage. */
+  readonly inUse: (options: AbortOptions) => AsyncIterable<Root & { readonly isPin?: boolean }>
+}
+
+/** What a collection must free, in bytes. It always deletes all garbage. */
+export interface Goal {
+  readonly bytes: number
+  /** Further removals are deleted while the total stays below this, which saves collections. @default 0 */
+  readonly upTo?: number | undefined
+  /** Removals that are younger than this, in ms, are kept. @default 0 */
+  readonly minAge?: number | undefined
+  /** Keeps the bin if it cannot supply `bytes`. @default false */
+  readonly isAllOrNothing?: boolean | undefined
+}
+
+/** The bytes that remain after a collection, and what it deleted. */
+export interface Outcome {
+  readonly garbage: number
+  readonly bin: number
+  readonly freed: number
+  /** The number of removed pins that lost content. */
+  readonly evicted: number
+  /** Set if a block could not be deleted. */
+  readonly failure: Error | undefined
+}
+
+/** A removal, with the bytes that no pin and no later removal shares. */
+interface Removal {
+  readonly time: number
+  readonly bytes: number
+}
+
+const concurrency = 8
+
+/** Runs `work` once the blocks that are in use have been marked. */
+async function withSweep<T> (
+  components: CollectionComponents,
+  options: AbortOptions,
+  work: (sweep: Sweep, keep: (root: Root) => Promise<void>) => Promise<T>
+): Promise<T> {
+  const { app, guard, inUse } = components
+  const sweep = guard.beginSweep()
+  const keep = async (root: Root): Promise<void> =>
+    await visitKept(components, root, (cid) => sweep.keep(blockKey(cid)), options)
+  try {
+    for await (const key of app.protectedBlocks(options)) sweep.keep(key)
+    await mark(components, sweep, options)
+    await forEachConcurrently(inUse(options), concurrency, keep)
+    return await work(sweep, keep)
+  } finally {
+    sweep.end()
+  }
+}
+
+/** Without a goal, only measures. Throws UnreadablePinError, before it deletes anything, as `collectGarbage` does. */
+export async function collect (
+  components: CollectionComponents,
+  goal: Goal | undefined,
+  options: AbortOptions
+): Promise<Outcome> {
+  const { storage, bin } = components
+  if (goal !== undefined) await storage.audit?.(options)
+  return await withSweep(components, options, async (sweep, keep) => {
+    let failure: Error | undefined
+    /** A block that cannot be deleted, such as one in the database of a full disk, must not keep the others. */
+    const skip = (cause: unknown): false => {
+      failure ??= new Error(`failed to delete a block: ${errorText(cause)}`, { cause })
+      return false
+    }
+    /** Returns the bytes of the blocks that are neither kept nor spared. With a goal, deletes them. */
+    const sweepAll = async (spared?: FingerprintSet): Promise<number> => {
+      let total = 0
+      await forEachConcurrently(storage.all(), concurrency, async (cid) => {
+        options.signal?.throwIfAborted()
+        const key = blockKey(cid)
+        if (sweep.has(key) || spared?.has(key) === true) return
+        const size = await storedSize(storage, cid)
+        if (goal === undefined || await sweep.remove(key, () => storage.delete(cid)).catch(skip)) total += size
+      })
+      return total
+    }
+    let since = bin.now - binLifetime
+    const { removals, blocks } = await measureBin(components, sweep, since, options)
+    const garbage = await sweepAll(blocks)
+    let freed = goal === undefined ? 0 : garbage
+    const evicted = goal === undefined ? 0 : countEvictions(removals, goal, freed, bin.now)
+    const last = removals[evicted - 1]
+    if (last !== undefined) {
+      since = last.time + 1
+      await forEachConcurrently(bin.entries(since), concurrency, keep)
+      freed += await sweepAll()
+    }
+    // A record that a full disk leaves behind protects nothing.
+    await bin.forget(since).catch(() => {})
+    return { garbage: goal === undefined ? garbage : 0, bin: bytesOf(removals.slice(evicted)), freed, evicted, failure }
+  })
+}
+
+const bytesOf = (removals: readonly Removal[]): number => removals.reduce((sum, { bytes }) => sum + bytes, 0)
+
+/** Returns the removals that have blocks of their own, oldest first, and the keys of those blocks. */
+async function measureBin (
+  components: CollectionComponents,
+  sweep: Sweep,
+  since: number,
+  options: AbortOptions
+): Promise<{ readonly removals: readonly Removal[], readonly blocks: FingerprintSet }> {
+  const { storage, bin } = components
+  const removals: Removal[] = []
+  const blocks = new FingerprintSet()
+  for await (const entry of bin.entries(since)) {
+    let bytes = 0
+    await visitKept(components, entry, async (cid) => {
+      const key = blockKey(cid)
+      if (sweep.has(key) || blocks.has(key)) return
+      blocks.add(key)
+      const size = await storedSize(storage, cid)
+      bytes += size
+    }, options)
+    if (bytes > 0) removals.push({ time: entry.time, bytes })
+  }
+  return { removals: removals.toReversed(), blocks }
+}
+
+/** Returns how many of the oldest removals a goal needs, after garbage has supplied `freed` bytes. */
+function countEvictions (removals: readonly Removal[], goal: Goal, freed: number, now: number): number {
+  const { bytes: needed, upTo = 0, minAge = 0, isAllOrNothing = false } = goal
+  if (freed >= needed || (isAllOrNothing && freed + bytesOf(removals) < needed)) return 0
+  let count = 0
+  for (const { time, bytes } of removals) {
+    if (now - time < minAge || (freed >= needed && freed + bytes > upTo)) break
+    freed += bytes
+    count++
+  }
+  return count
+}
+
+/** Deletes the blocks that only these roots use, and takes the roots out of the bin. Call it after an audit. */
+export async function erase (
+  components: CollectionComponents,
+  roots: readonly Root[],
+  options: AbortOptions
+): Promise<readonly ErasedContent[]> {
+  const { storage, bin } = components
+  const keys = new Set(roots.map(({ cid }) => blockKey(cid)))
+  const isErased = ({ cid }: Root): boolean => keys.has(blockKey(cid))
+  return await withSweep(components, options, async (sweep, keep) => {
+    for await (const entry of bin.entries()) if (!isErased(entry)) await keep(entry)
+    const results: ErasedContent[] = []
+    const dags: Erasable[] = []
+    const remove = async (cid: CID): Promise<boolean> => await sweep.remove(blockKey(cid), () => storage.delete(cid))
+    for (const root of roots) dags.push(await erasableOf(storage, root, options))
+    for (const { root, blocks } of dags) {
+      let [deleted, shared] = [0, 0]
+      // Parents go last, so that another attempt still finds the rest after a crash.
+      for (const { cid } of blocks.toReversed()) {
+        options.signal?.throwIfAborted()
+        if (await remove(cid)) deleted++
+        else if (await storage.has(cid) || await storage.peekDamaged?.(cid) !== undefined) shared++
+      }
+      results.push({ deleted, shared, isStored: await storage.has(root.cid) })
+    }
+    // The descendants of a lost block cannot be told from other garbage.
+    if (dags.some(({ hidesBlocks }) => hidesBlocks)) { for await (const cid of storage.all()) await remove(cid) }
+    await bin.forget(bin.now, isErased)
+    const erased = dags.flatMap(({ blocks }) => blocks).filter(({ cid }) => !sweep.has(blockKey(cid)))
+    const isKnown = dags.every(({ isWhole }) => isWhole)
+    // A purge can find an older copy of a deleted block, which is then stored again.
+    for (let isPurged = storage.purge === undefined; !isPurged;) {
+      await (isKnown && storage.purgeOnly !== undefined ? storage.purgeOnly(erased) : storage.purge?.())
+      isPurged = true
+      for (const { cid } of erased) if (await remove(cid)) isPurged = false
+    }
+    return results
+  })
+}
+
+interface Erasable {
+  readonly root: Root
+  readonly blocks: ErasedBlock[]
+  /** False if a block with links is missing or damaged, so that `blocks` lacks its descendants. */
+  isWhole: boolean
+  /** True if such descendants may be stored. Without its root, the content has usually never been here. */
+  hidesBlocks: boolean
+}
+
+async function erasableOf (storage: BlockStorage, root: Root, options: AbortOptions): Promise<Erasable> {
+  const dag: Erasable = { root, blocks: [], isWhole: true, hidesBlocks: false }
+  const get = async (cid: CID): Promise<Uint8Array | undefined> => {
+    const bytes = await storage.get(cid)
+    const damaged = bytes === undefined ? await storage.peekDamaged?.(cid) : undefined
+    if (bytes !== undefined || damaged?.isLeaf === true) return bytes
+    dag.isWhole = false
+    dag.hidesBlocks ||= damaged !== undefined || !cid.equals(root.cid)
+    return undefined
+  }
+  await visitStored(replacing(storage, { get }), root, async (cid) => {
+    if (inlineBlock(cid) === undefined) dag.blocks.push({ cid, size: await storedSize(storage, cid) || undefined })
+  }, options)
+  return dag
+}

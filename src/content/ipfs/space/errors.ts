@@ -1,0 +1,50 @@
+/** The errors of a full store on a server, where a command can raise the limit. */
+import { formatBytes } from '../../../base/encoding/format-number.ts'
+import type { RepoStat } from '../../../model/blocks/connector.ts'
+import { StorageFullError } from '../../../model/blocks/errors.ts'
+import { freeSpaceOf } from '../disk-space.ts'
+
+const limitRemedy = 'Remove pins, or run `pinswarm settings set storage-limit=SIZE` on that peer'
+export const diskRemedy = 'Remove pins, or free space on its disk'
+
+export class LimitReachedError extends StorageFullError {
+  constructor (used: bigint, limit: bigint) {
+    super(used, limit)
+    this.message += `. ${limitRemedy}`
+  }
+}
+
+/** A pin was not fetched, because its missing blocks exceed the free space. Sizes are in bytes. */
+export class PinTooLargeError extends StorageFullError {
+  readonly needed: number
+  readonly free: number
+
+  constructor (needed: number, stat: RepoStat, limit: bigint) {
+    super(stat.repoSize, stat.storageMax)
+    this.needed = needed
+    this.free = Number(freeSpaceOf(stat))
+    const cause = needed > this.free
+      ? `this pin needs at least ${needed} bytes, and ${this.free} are free`
+      : 'the disk rejected the last attempts to store this pin'
+    const isLimit = needed > this.free && stat.storageMax === limit
+    this.message = `the IPFS store is full: ${cause}. ${isLimit ? limitRemedy : diskRemedy}`
+  }
+}
+
+/** Returns the text of the alert `unclaimed`, or undefined if there is no such content. */
+export const unclaimedProblem = (machine: string, bytes: number): string | undefined =>
+  bytes === 0
+    ? undefined
+    : `${machine} has ${
+      formatBytes(bytes)
+    } of unclaimed content. A disk is newer than the pin database, as after a restore. The content is never `
+      + 'deleted automatically. On that machine, list it with "pinswarm ipfs unclaimed", pin what you need, and delete '
+      + 'the rest with "pinswarm ipfs gc --local --unclaimed"'
+
+const noted = new WeakSet<Error>()
+
+/** Appends a note to the message only once, because the writes of one batch share their error. */
+export function addNote (error: StorageFullError, note: string): void {
+  if (!noted.has(error)) error.message += `. Note: ${note}`
+  noted.add(error)
+}

@@ -1,0 +1,210 @@
+/** Keeps the embedded store from fetching pins that cannot fit, and reports when they can. */
+import { CID } from 'multiformats/cid'
+import { backoffTime } from '../../../base/async/backoff.ts'
+import { raceSignal } from '../../../base/async/signals.ts'
+import { type AbortOptions, type Clock, monotonicTime } from '../../../base/component.ts'
+import type { Store } from '../../../base/store/store.ts'
+import { maxBlockSize } from '../../../model/blocks/block.ts'
+import type { PinProgressOptions } from '../../../model/blocks/connector.ts'
+import { isStorageFull } from '../../../model/blocks/errors.ts'
+import type { Pin } from '../../../model/pin/pin.ts'
+import { checkDag } from '../dag/check-dag.ts'
+import { dagSize } from '../dag/dag-size.ts'
+import { freeSpaceOf } from '../disk-space.ts'
+import { type BlockStorage, existenceReader } from '../embedded/block-storage.ts'
+import type { FetchHooks } from '../embedded/pins/pinner.ts'
+import { day } from './bin.ts'
+import type { Collector } from './collector.ts'
+import { PinTooLargeError } from './errors.ts'
+import { missingBytes } from './missing-bytes.ts'
+import { RootValues } from './root-values.ts'
+
+export interface FitCheckComponents {
+  readonly storage: BlockStorage
+  readonly store: Store
+  readonly collector: Collector
+  readonly isRecorded: (cid: CID) => Promise<boolean>
+  /** Fetches a block of a pin without storing it. */
+  readonly fetch: (pin: Pin, cid: CID, options: AbortOptions) => Promise<Uint8Array>
+  readonly clock: Clock
+}
+
+interface Refusal {
+  /** The free bytes from which the pin may fit. */
+  readonly needed: number
+  /** The number of attempts that failed in a write. */
+  readonly overflows: number
+  /** The monotonic time of the refusal, and the least free bytes since then. */
+  readonly at: number
+  leastFree: number
+  /** True while the tracker has been told to try again. */
+  isOffered: boolean
+}
+
+/** One attempt to pin. Sizes are in bytes. */
+interface Attempt {
+  /** What the attempt expects to fetch, as far as the DAG declares it. */
+  expected: number
+  fetched: number
+  lastBlock: number
+  readonly ended: PromiseWithResolvers<void>
+}
+
+/** Writes can fail although space seems to be free, for example under a disk quota. Such attempts back off. */
+const backoffOf = ({ overflows }: Refusal): number => overflows < 2 ? 0 : backoffTime(overflows - 1, 60_000, day)
+
+export class FitCheck {
+  readonly #components: FitCheckComponents
+  readonly #refusals = new Map<string, Refusal>()
+  /** The pins that were larger than they declare, each with `Refusal.needed`. A restart must not fetch them again. */
+  readonly #undeclared: RootValues
+  readonly #admitted = new Set<Attempt>()
+
+  constructor (components: FitCheckComponents) {
+    this.#components = components
+    this.#undeclared = new RootValues(components.store, 'oversized/')
+  }
+
+  async load (): Promise<void> {
+    this.#refusals.clear()
+    await this.#undeclared.load()
+    for (const [cid, needed] of this.#undeclared.entries()) this.#refuse(cid, needed, 1)
+  }
+
+  isRefused (cid: CID): boolean {
+    return this.#refusals.size > 0 && this.#refusals.has(cid.toString())
+  }
+
+  forget (cid: CID): void {
+    if (this.#refusals.size > 0) this.#refusals.delete(cid.toString())
+    this.#undeclared.delete(cid)
+  }
+
+  /** Returns refused pins that together may fit in `free` bytes. Each refusal is returned once. */
+  takeFitting (free: number): readonly CID[] {
+    const cids: CID[] = []
+    let left = free
+    for (const [key, refusal] of this.#refusals) {
+      refusal.leastFree = Math.min(refusal.leastFree, free)
+      if (refusal.isOffered || !this.#mayFit(refusal, left)) continue
+      refusal.isOffered = true
+      left -= refusal.needed
+      cids.push(CID.parse(key))
+    }
+    return cids
+  }
+
+  /** Runs `fetchPin` if the pin can fit. Otherwise throws an error named StorageFullError. */
+  async run (pin: Pin, options: PinProgressOptions, fetchPin: (hooks: FetchHooks) => Promise<void>): Promise<void> {
+    const { collector, isRecorded } = this.#components
+    const refusal = this.#refusals.get(pin.cid.toString())
+    const freeBefore = refusal === undefined ? 0 : await this.#requireGrowth(pin, refusal, options)
+    const attempt: Attempt = { expected: 0, fetched: 0, lastBlock: 0, ended: Promise.withResolvers() }
+    this.#refusals.delete(pin.cid.toString())
+    try {
+      await fetchPin({
+        onRoot: async (root, onVisit) => await this.#admit(pin, attempt, root, onVisit, options),
+        onFetched: (bytes) => void (attempt.fetched += attempt.lastBlock = bytes)
+      })
+      this.forget(pin.cid)
+    } catch (error) {
+      const overflows = refusal?.overflows ?? 0
+      if (error instanceof PinTooLargeError) {
+        // The stored blocks of a refused pin count as free, so it needs more than its missing bytes.
+        this.#refuse(pin.cid, error.needed + Math.max(0, freeBefore - error.free), overflows)
+        collector.measureSoon()
+      } else if (isStorageFull(error)) {
+        const { expected, fetched, lastBlock } = attempt
+        if (this.#admitted.has(attempt) && fetched > expected) this.#undeclared.set(pin.cid, fetched)
+        // A pin record keeps the fetched blocks. Without one, they are garbage.
+        this.#refuse(pin.cid, await isRecorded(pin.cid) ? lastBlock : Math.max(expected, fetched), overflows + 1)
+        if (this.#admitted.has(attempt)) collector.released()
+      }
+      throw error
+    } finally {
+      this.#admitted.delete(attempt)
+      attempt.ended.resolve()
+    }
+  }
+
+  #refuse (cid: CID, needed: number, overflows: number): void {
+    const at = monotonicTime(this.#components.clock)
+    this.#refusals.set(cid.toString(), { needed, overflows, at, leastFree: Infinity, isOffered: false })
+    if ((this.#undeclared.get(cid) ?? needed) !== needed) this.#undeclared.set(cid, needed)
+  }
+
+  #mayFit (refusal: Refusal, free: number): boolean {
+    return free >= refusal.needed && monotonicTime(this.#components.clock) - refusal.at >= backoffOf(refusal)
+  }
+
+  /** Throws unless a refused pin deserves another attempt. Returns the free bytes. */
+  async #requireGrowth (pin: Pin, refusal: Refusal, { signal }: AbortOptions): Promise<number> {
+    const { storage, collector, clock } = this.#components
+    refusal.isOffered = false
+    const stat = await collector.stat()
+    const free = Number(freeSpaceOf(stat))
+    // Other pins may have brought some of its blocks. Measuring again is cheap if the links can be believed.
+    const isOutdated = free > refusal.leastFree && monotonicTime(clock) - refusal.at >= day
+      && this.#undeclared.get(pin.cid) === undefined
+    if (this.#mayFit(refusal, free) || isOutdated) return free
+    if (await checkDag(pin, existenceReader(storage), { signal }) === undefined) return free
+    throw new PinTooLargeError(refusal.needed, stat, storage.storageMax)
+  }
+
+  /** Reserves the space for the blocks below `root`. Waits for other fetches that have reserved it. */
+  async #admit (
+    pin: Pin,
+    attempt: Attempt,
+    root: Uint8Array,
+    onVisit: (key: string) => void,
+    options: PinProgressOptions
+  ): Promise<void> {
+    const { collector } = this.#components
+    const trustsLinks = this.#undeclared.get(pin.cid) === undefined
+    const declared = pin.maxDepth === 0 ? root.length : dagSize(pin.cid, root)
+    let missing = trustsLinks ? (declared ?? root.length) - root.length : Infinity
+    for (let isMeasured = false; missing > 0; isMeasured = true) {
+      const free = Number(freeSpaceOf(await collector.stat()))
+      const others = [...this.#admitted].filter(({ expected, fetched }) => expected > fetched)
+      if (missing + others.reduce((sum, { expected, fetched }) => sum + expected - fetched, 0) <= free) break
+      if (isMeasured) {
+        if (others.length === 0) break
+        await raceSignal(Promise.race(others.map(async ({ ended }) => await ended.promise)), options.signal)
+      }
+      missing = await this.#measure(pin, trustsLinks, onVisit, options)
+    }
+    attempt.expected = attempt.fetched + missing
+    this.#admitted.add(attempt)
+  }
+
+  /** Returns the missing bytes of a pin, or throws if they exceed the free space. */
+  async #measure (
+    pin: Pin,
+    trustsLinks: boolean,
+    onVisit: (key: string) => void,
+    { signal, onBytes }: PinProgressOptions
+  ): Promise<number> {
+    const { storage, collector, fetch, isRecorded } = this.#components
+    await raceSignal(collector.measure(), signal)
+    let stat = await collector.stat()
+    const missing = await missingBytes(storage, pin, {
+      fetch: async (cid, abort) => await fetch(pin, cid, abort),
+      trustsLinks,
+      // The space must double before the next measurement, which bounds their total.
+      limit: 2 * Number(freeSpaceOf(stat)) + (trustsLinks ? 2 ** 30 : 0),
+      signal,
+      onVisit: (key) => {
+        onVisit(key)
+        onBytes?.()
+      }
+    })
+    if (missing === 0) return 0
+    // The stored blocks of this pin may have counted as reclaimable.
+    const needsReclaiming = missing > stat.storageMax - stat.repoSize && missing <= freeSpaceOf(stat)
+    await raceSignal(collector.measure(needsReclaiming), signal)
+    stat = await collector.stat()
+    // A nearly full disk counts as full, but may still take the block that repairs a pin.
+    if (missing <= freeSpaceOf(stat) || (missing <= maxBlockSize && await isRecorded(pin.cid))) return missing
+    throw new PinTooLargeError(missing, stat, storage.storageMax)
+  }
+}

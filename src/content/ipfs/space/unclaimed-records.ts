@@ -1,0 +1,14 @@
+/**
+ * Records the unclaimed blocks: those of a disk that was newer than the pin database, until a pin claims them.
+ *
+ * unclaimed/<block key>   empty, or the block's codec once it has been read
+ */
+import type { Store } from '../../../base/store/store.ts'
+
+export const unclaimedPrefix = 'unclaimed/'
+
+/** The records survive a power loss when this resolves. */
+export async function addUnclaimed (records: Store, blockKeys: readonly string[]): Promise<void> {
+  const value = new Uint8Array()
+  await records.batch(blockKeys.map((key) => ({ type: 'put', key: unclaimedPrefix + key, value })), { sync: true })
+}

@@ -1,0 +1,175 @@
+/** Keeps the unclaimed blocks out of garbage collection, and lists their roots. See docs/storage.md. */
+import * as dagCbor from '@ipld/dag-cbor'
+import * as dagPb from '@ipld/dag-pb'
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { FingerprintSet } from '../../../base/collections/fingerprint-set.ts'
+import type { AbortOptions } from '../../../base/component.ts'
+import { prefixRange, type Store, type StoreOperation } from '../../../base/store/store.ts'
+import { cidOfKey, isBlockKey } from '../../../model/blocks/block-key.ts'
+import { blockKey, inlineBlock, linksOf, versionsOf } from '../../../model/blocks/block.ts'
+import type { UnclaimedRoot } from '../../../model/pin/editing.ts'
+import { unixFsNode } from '../dag/unixfs-node.ts'
+import { type BlockStorage, linksOnly, storedSize } from '../embedded/block-storage.ts'
+import type { Sweep } from '../embedded/gc-guard.ts'
+import type { Root } from '../embedded/gc/gc-components.ts'
+import { visitStored } from '../embedded/gc/visit-stored.ts'
+import { unclaimedPrefix } from './unclaimed-records.ts'
+
+interface Unclaimed {
+  readonly key: string
+  /** The codec under which the block has links, `raw` if there is none, or undefined until it has been read. */
+  readonly codec: number | undefined
+}
+
+const codecsWithLinks = [dagPb.code, dagCbor.code, 0x0129]
+const withCodec = (key: string, codec: number): CID => CID.createV1(codec, cidOfKey(key).multihash)
+const deletion = (key: string): StoreOperation => ({ type: 'del', key: unclaimedPrefix + key })
+
+function orElse<T> (decode: () => T, otherwise: T): T {
+  try {
+    return decode()
+  } catch {
+    return otherwise
+  }
+}
+
+export class UnclaimedBlocks {
+  /** Their size, as of the last pass. */
+  bytes = 0
+  /** The last result of `exist`. */
+  mayExist = true
+  /** Counts the passes that have let the pins claim their blocks. */
+  passes = 0
+  readonly #store: Store
+  readonly #storage: BlockStorage
+
+  constructor (store: Store, storage: BlockStorage) {
+    this.#store = store
+    this.#storage = storage
+  }
+
+  async has (cid: CID): Promise<boolean> {
+    return await this.#store.get(unclaimedPrefix + blockKey(cid)) !== undefined
+  }
+
+  async exist (): Promise<boolean> {
+    let count = 0
+    for await (const keys of this.#store.keys({ ...prefixRange(unclaimedPrefix), limit: 1 })) count += keys.length
+    if (count === 0) this.bytes = 0
+    return this.mayExist = count > 0
+  }
+
+  /** Makes the `claimed` blocks ordinary. Keeps the others, and the blocks to which they link. */
+  async keep (sweep: Sweep, claimed: FingerprintSet, options: AbortOptions): Promise<void> {
+    let bytes = 0
+    for await (const chunk of this.#all(options)) {
+      const left = chunk.filter(({ key }) => !claimed.has(key))
+      // A record that a full disk leaves behind only keeps a block.
+      await this.#store.batch(chunk.flatMap(({ key }) => claimed.has(key) ? deletion(key) : [])).catch(() => {})
+      for (const { key } of left) bytes += await storedSize(this.#storage, cidOfKey(key))
+    }
+    this.bytes = bytes
+    this.passes++
+    // A pin may have claimed a block that an unclaimed file shares. That block must outlast the pin.
+    for await (const chunk of this.#all(options)) {
+      for (const block of chunk.filter(({ key }) => !claimed.has(key))) {
+        sweep.keep(block.key)
+        for (const cid of await this.#linksOf(block, options)) {
+          if (await this.has(cid)) continue
+          await visitStored(
+            linksOnly(this.#storage),
+            { cid, maxDepth: -1 },
+            (each) => sweep.keep(blockKey(each)),
+            options
+          )
+        }
+      }
+    }
+  }
+
+  /** Makes the stored blocks of a DAG ordinary. */
+  async claim (root: Root, options: AbortOptions): Promise<void> {
+    const keys: string[] = []
+    await visitStored(linksOnly(this.#storage), root, (cid) => keys.push(blockKey(cid)), options)
+    while (keys.length > 0) await this.#store.batch(keys.splice(0, 10_000).map(deletion))
+  }
+
+  /** Makes all of them ordinary, so that the next collection deletes those that no pin needs. */
+  async release (options: AbortOptions): Promise<void> {
+    for await (const keys of this.#store.keys({ ...prefixRange(unclaimedPrefix), signal: options.signal })) {
+      await this.#store.batch(keys.map((key) => ({ type: 'del', key })))
+    }
+    this.bytes = 0
+  }
+
+  /** Yields the unclaimed blocks to which no other one links. */
+  async *roots (options: AbortOptions): AsyncGenerator<UnclaimedRoot> {
+    const linked = new FingerprintSet()
+    for await (const chunk of this.#all(options)) {
+      for (const block of chunk) for (const cid of await this.#linksOf(block, options)) linked.add(blockKey(cid))
+    }
+    for await (const chunk of this.#all(options)) {
+      for (const block of chunk) {
+        const cid = linked.has(block.key) ? undefined : await this.#cidOf(block)
+        if (cid !== undefined) yield await this.#describe(cid, options)
+      }
+    }
+  }
+
+  /** The store knows only multihashes. CIDv0 is the default of `add`, and always links to CIDv0. */
+  async #cidOf ({ key, codec = raw.code }: Unclaimed): Promise<CID | undefined> {
+    const [cid, asPb] = [withCodec(key, codec), withCodec(key, dagPb.code)]
+    const bytes = await this.#storage.get(cid)
+    if (bytes === undefined) return await this.#storage.peekDamaged?.(cid) && cid
+    const isPb = codec === dagPb.code
+      || (codec === raw.code && orElse(() => unixFsNode(asPb, bytes).kind, 'raw') !== 'raw')
+    if (!isPb) return cid
+    return linksOf(asPb, bytes).every(({ version }) => version === 0) ? versionsOf(asPb).at(-1) : asPb
+  }
+
+  async #describe (cid: CID, options: AbortOptions): Promise<UnclaimedRoot> {
+    const root = { cid, size: 0, isComplete: true }
+    await visitStored(linksOnly(this.#storage), { cid, maxDepth: -1 }, async (block) => {
+      const [size, isStored] = [await storedSize(this.#storage, block), await this.#storage.has(block)]
+      root.size += size
+      root.isComplete &&= isStored || inlineBlock(block) !== undefined
+    }, options)
+    return root
+  }
+
+  /** Reads a block without links only once, and records that result. */
+  async #linksOf ({ key, codec }: Unclaimed, { signal }: AbortOptions): Promise<readonly CID[]> {
+    signal?.throwIfAborted()
+    if (codec === raw.code) return []
+    const bytes = await linksOnly(this.#storage).get(withCodec(key, dagPb.code))
+    if (bytes === undefined) return []
+    let found = { codec: raw.code as number, links: [] as readonly CID[] }
+    for (const candidate of codec === undefined ? codecsWithLinks : [codec]) {
+      const links = orElse(() => linksOf(withCodec(key, candidate), bytes), [])
+      // A file can also be CBOR or JSON that mentions a CID.
+      if (links.length === 0 || (candidate !== dagPb.code && !await this.#hasAny(links))) continue
+      found = { codec: candidate, links }
+      break
+    }
+    if (codec === undefined && await this.has(cidOfKey(key))) {
+      const value = new TextEncoder().encode(String(found.codec))
+      await this.#store.batch([{ type: 'put', key: unclaimedPrefix + key, value }]).catch(() => {})
+    }
+    return found.links
+  }
+
+  async #hasAny (cids: readonly CID[]): Promise<boolean> {
+    for (const cid of cids) if (await this.#storage.has(cid)) return true
+    return false
+  }
+
+  async *#all ({ signal }: AbortOptions): AsyncGenerator<readonly Unclaimed[]> {
+    for await (const chunk of this.#store.entries({ ...prefixRange(unclaimedPrefix), signal })) {
+      yield chunk.flatMap(([name, value]) => {
+        const [key, codec] = [name.slice(unclaimedPrefix.length), Number(new TextDecoder().decode(value))]
+        return isBlockKey(key) ? { key, codec: [raw.code, ...codecsWithLinks].includes(codec) ? codec : undefined } : []
+      })
+    }
+  }
+}

@@ -1,0 +1,24 @@
+/** The file `_headers`, in which sites for Netlify and Cloudflare Pages list their response headers. */
+import { PinRefusedError } from '../../base/errors.ts'
+
+export const headersFile = '_headers'
+
+/** The number of characters that are kept of a line that continues in the next chunk. */
+const maxLineStart = 1024
+
+/** Yields the content of the file, and throws if it asks for a password, which the gateway would not check. */
+export async function* withoutPassword (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const decoder = new TextDecoder()
+  let lineStart = ''
+  for await (const chunk of content) {
+    // Without its NUL bytes, the ASCII text of a UTF-16 file is valid UTF-8.
+    const lines = (lineStart + decoder.decode(chunk).replaceAll('\0', '')).split(/[\r\n]/)
+    if (lines.some((line) => /^\s*basic-auth\s*:/i.test(line))) {
+      throw new PinRefusedError(
+        `${headersFile} asks for a password, which the gateway does not check, so these pages would be public. Remove them or the line with Basic-Auth, or use a private link`
+      )
+    }
+    lineStart = lines.at(-1)?.slice(0, maxLineStart) ?? ''
+    yield chunk
+  }
+}

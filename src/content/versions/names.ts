@@ -1,0 +1,157 @@
+/** The interface of names. A name is a stable address for changing content, and each publish creates a version of it. */
+import type { AbortOptions } from '../../base/component.ts'
+import { CodedError } from '../../base/error-codes.ts'
+import type { AddEntry } from '../adder/adder.ts'
+
+/** The settings of a name. Each version inherits those that its request omits. */
+export interface NameSettings {
+  /** The number of distinct contents to keep. @default 10 */
+  readonly keep: number
+  /** How long to keep a version after it was replaced, in ms, even if that exceeds `keep`. @default 0 */
+  readonly keepFor: number
+  /** The names of the dotfiles and dot folders that a shared version may contain. @default ['.well-known'] */
+  readonly hidden: readonly string[]
+}
+
+/** The immutable description of a version. */
+export interface VersionRecord extends NameSettings {
+  readonly name: string
+  /** The CID of the content. */
+  readonly content: string
+  /** The size of the content's blocks in bytes. */
+  readonly size: number
+  /** The ID of the server that wrote the version. */
+  readonly author: string
+  /** Orders the versions. It is the Unix time in ms, unless an earlier version already has a higher number. */
+  readonly number: number
+  /** The Unix time in ms according to the author. It is omitted if it equals `number`. */
+  readonly time?: number | undefined
+  /** For each author, the highest number among the versions that this one replaces, directly or indirectly. */
+  readonly seen: Readonly<Record<string, number>>
+  /** The ID of the request that created the version. */
+  readonly request: string
+}
+
+export interface NameVersion extends VersionRecord {
+  /** Identifies the version. It is the CID of its pin. */
+  readonly cid: string
+  /** True if the version has the share mark. Its content is public only while it is also the current version. */
+  readonly shared: boolean
+}
+
+/** The versions that no other version replaces, which are called heads. */
+export interface NameHeads {
+  readonly name: string
+  readonly current: NameVersion
+  /** The versions that were published concurrently with the current one, newest first. */
+  readonly conflicts: readonly NameVersion[]
+}
+
+export interface NameState extends NameHeads {
+  /** All versions, newest first. */
+  readonly versions: readonly NameVersion[]
+}
+
+export interface NameSummary extends NameHeads {
+  readonly versionCount: number
+}
+
+/**
+ * The content of a new version.
+ *
+ * - `folder`: the entries of a folder, with paths that are relative to it.
+ * - `file`: exactly one entry, whose path is ignored.
+ * - `edit`: the current folder without the paths in `remove`, and then with the entries added. A file replaces a file.
+ * - `path`: a CID or an `/ipfs/` path in the cluster, or an `/ipns/` path, which requires `maxSize`.
+ */
+export type NameSource<Entries = AsyncIterable<AddEntry> | Iterable<AddEntry>> =
+  | { readonly kind: 'folder' | 'file', readonly entries: Entries }
+  | { readonly kind: 'edit', readonly entries: Entries, readonly remove?: readonly string[] | undefined }
+  | { readonly kind: 'path', readonly path: string }
+
+export interface PublishOptions extends AbortOptions {
+  /** @default inherited */
+  readonly keep?: number | undefined
+  /** In ms. @default inherited */
+  readonly keepFor?: number | undefined
+  /** Replaces the inherited list. `.well-known` is always included. @default inherited */
+  readonly hidden?: readonly string[] | undefined
+  /** Makes the version public. Sharing is never inherited, so this is required if the name is shared. @default false */
+  readonly share?: boolean | undefined
+  /** The CIDs of the expected heads, or an empty list for a new name. Other heads cause a `HeadsChangedError`. */
+  readonly replaces?: readonly string[] | undefined
+  /** A random ID. If a version already has it, that version is returned, so a retry is harmless. @default a new ID */
+  readonly request?: string | undefined
+  /**
+   * Counts the attempts of one `request`, from 1. Requests with this option take turns. After a `HeadsChangedError`,
+   * the others wait a few seconds for the next attempt.
+   * @default the request does not wait for others
+   */
+  readonly attempt?: number | undefined
+  /** Refuses content that is smaller than half of the current version. @default false */
+  readonly refuseShrink?: boolean | undefined
+  /** Stores the `mode` of the uploaded entries. This changes their CIDs. @default false */
+  readonly preserveMode?: boolean | undefined
+  /** Stores the `mtimeNs` of the uploaded entries. This changes their CIDs. @default false */
+  readonly preserveMtime?: boolean | undefined
+  /** The most bytes to read from a `path` source. @default unlimited */
+  readonly maxSize?: number | undefined
+  /** The expected size of the upload in bytes. Peers with that much free space are preferred. @default unknown */
+  readonly size?: number | undefined
+  /** @default inherited */
+  readonly replicationFactorMin?: number | undefined
+  /** @default inherited */
+  readonly replicationFactorMax?: number | undefined
+}
+
+/** A quota counts each version as at least this many bytes, because every peer stores its pin. */
+export const minVersionBytes = 65_536
+
+/** The options through which an API restricts a publish to what a token allows. */
+export interface PublishRestrictions {
+  /** Additional metadata for the pin. */
+  readonly metadata?: Readonly<Record<string, string>> | undefined
+  /** Called if the request lowers `keep` or `keepFor`. It throws to refuse that. */
+  readonly onLowerRetention?: (() => void) | undefined
+  /** Limits the total size of the versions of all names with this prefix, and the uploads per day. */
+  readonly quota?: { readonly prefix: string, readonly maxBytes: number } | undefined
+}
+
+export interface PublishResult {
+  readonly version: NameVersion
+  /** False if the name already had this content and these settings, so that no version was created. */
+  readonly changed: boolean
+}
+
+export interface RemoveNameOptions extends AbortOptions {
+  /** The CID of the only version to remove. @default all versions */
+  readonly version?: string | undefined
+}
+
+export interface Names {
+  /** Lists the names in alphabetical order. */
+  list: (options?: AbortOptions & { readonly prefix?: string | undefined }) => AsyncIterable<NameSummary>
+  /** Returns undefined if the name has no version. */
+  get: (name: string, options?: AbortOptions) => Promise<NameState | undefined>
+  publish: (name: string, source: NameSource, options?: PublishOptions & PublishRestrictions) => Promise<PublishResult>
+  /** Unpins the versions, oldest first, and returns them. */
+  remove: (name: string, options?: RemoveNameOptions) => Promise<readonly NameVersion[]>
+  /** Removes the share mark from all versions, and returns those that had it. */
+  unshare: (name: string, options?: AbortOptions) => Promise<readonly NameVersion[]>
+}
+
+/** The name does not have the heads that the request expected. */
+export class HeadsChangedError extends CodedError {
+  override name = 'HeadsChangedError'
+  /** The actual heads, with the current version first. */
+  readonly heads: readonly NameVersion[]
+  constructor (heads: readonly NameVersion[]) {
+    super('the name was changed in the meantime, so nothing was published. Try again', { errorCode: 'heads_changed' })
+    this.heads = heads
+  }
+}
+
+export function nameNotFound (name: string, version?: string): Error {
+  const problem = version === undefined ? 'does not exist' : `has no version ${JSON.stringify(version)}`
+  return new CodedError(`the name ${JSON.stringify(name)} ${problem}`, { errorCode: 'name_not_found' })
+}

@@ -1,0 +1,76 @@
+/** Reads names from the pinset, through its index of pin names. */
+import { type AbortOptions, systemClock } from '../../base/component.ts'
+import { PinRefusedError } from '../../base/errors.ts'
+import type { PinsetReader } from '../../pinset/reader/pinset.ts'
+import { stateOf } from './history.ts'
+import type { Names, NameState, NameVersion } from './names.ts'
+import { hasUnknownFormat, versionOf, type VersionPin } from './record.ts'
+import { parseName, versionPrefix } from './syntax.ts'
+
+type Pinset = Pick<PinsetReader, 'listed'>
+
+export type ListedPin = VersionPin & { readonly max_depth: number }
+
+/** Returns the state of a name as `readName` does, given all pins that have its pin name. */
+export function stateOfPins (pins: Iterable<ListedPin>): NameState | 'unknown' | undefined {
+  const versions: NameVersion[] = []
+  for (const pin of pins) {
+    const version = versionOf(pin)
+    if (version === undefined && hasUnknownFormat(pin)) return 'unknown'
+    // A direct pin does not keep the content.
+    if (version !== undefined && pin.max_depth < 0) versions.push(version)
+  }
+  return stateOf(versions)
+}
+
+/** Returns the state of a name, or undefined if it has no version. Returns `unknown` if a later release wrote it. */
+export async function readName (
+  pinset: Pinset,
+  name: string,
+  { signal }: AbortOptions = {}
+): Promise<NameState | 'unknown' | undefined> {
+  const pins: ListedPin[] = []
+  for await (const chunk of pinset.listed({ name: versionPrefix + name, signal })) pins.push(...chunk)
+  return stateOfPins(pins)
+}
+
+/**
+ * Yields the state of each name in alphabetical order, except for the names that a later release wrote. The pinset
+ * lists pins by CID, so they are collected first. To bound memory, names with pins beyond `maxHeld` are read again.
+ */
+export async function* readNames (
+  pinset: Pinset,
+  { prefix = '', signal }: AbortOptions & { readonly prefix?: string | undefined } = {},
+  maxHeld = 50_000
+): AsyncGenerator<NameState> {
+  const names = new Map<string, ListedPin[] | undefined>()
+  let count = 0
+  for await (const pins of pinset.listed({ namePrefix: versionPrefix + prefix, signal })) {
+    for (const pin of pins) {
+      const name = pin.name.slice(versionPrefix.length).normalize()
+      const held = ++count > maxHeld ? undefined : names.get(name) ?? []
+      held?.push(pin)
+      names.set(name, held)
+    }
+  }
+  for (const [index, name] of [...names.keys()].sort().entries()) {
+    // Checking the records takes CPU time without any I/O, so other work must be given a turn.
+    if (index % 200 === 199) await systemClock.sleep(0, { signal })
+    const held = names.get(name)
+    const state = held === undefined ? await readName(pinset, name, { signal }) : stateOfPins(held)
+    if (typeof state === 'object') yield state
+  }
+}
+
+export const nameReader = (pinset: Pinset): Pick<Names, 'get' | 'list'> => ({
+  get: async (name, options) => {
+    const state = await readName(pinset, parseName(name), options)
+    if (state !== 'unknown') return state
+    throw new PinRefusedError(`a later release of pinswarm has written ${JSON.stringify(name)}. Upgrade this peer`)
+  },
+  async *list (options) {
+    for await (const { versions, ...heads } of readNames(pinset, options)) {
+      yield { ...heads, versionCount: versions.length }
+    }
+  }
+})

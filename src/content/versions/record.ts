@@ -1,0 +1,96 @@
+/** The stored form of a version: a pin whose root links to the content and to the record that describes it. */
+import * as dagPb from '@ipld/dag-pb'
+import { sha256 } from '@noble/hashes/sha2.js'
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { create } from 'multiformats/hashes/digest'
+import type { Block } from '../../model/blocks/connector.ts'
+import type { Identifier } from '../../model/pin/pin.ts'
+import { isShared } from '../../model/pin/sharing.ts'
+import type { NameVersion, VersionRecord } from './names.ts'
+import { isValidName, recordKey, versionPrefix } from './syntax.ts'
+
+const format = 1
+/** In characters. This is enough for about 900 authors. */
+const maxRecordLength = 65_536
+/** The last time that a `Date` can represent. */
+const maxNumber = 8.64e15
+const sha256Code = 0x12
+const unixFsDirectory = Uint8Array.of(0x08, 1)
+
+/** The fields that identify a version. A pin, its status and the JSON of either all have them. */
+export interface VersionPin {
+  readonly cid: Identifier
+  readonly name: string
+  readonly metadata: Readonly<Record<string, string>> | null
+}
+
+export const encodeRecord = (
+  { name, content, size, author, number, time, seen, request, keep, keepFor, hidden }: VersionRecord
+): string => JSON.stringify({ format, name, content, size, author, number, time, seen, request, keep, keepFor, hidden })
+
+const blockOf = (codec: number, bytes: Uint8Array): Block => ({
+  cid: CID.createV1(codec, create(sha256Code, sha256(bytes))),
+  bytes
+})
+
+/** Returns the blocks that a version adds to its content. `text` is the encoded record. */
+export function versionBlocks (
+  text: string,
+  { content, size }: VersionRecord
+): { readonly record: Block, readonly root: Block } {
+  const record = blockOf(raw.code, new TextEncoder().encode(text))
+  const links = [
+    { Name: 'content', Hash: CID.parse(content), Tsize: size },
+    { Name: 'record.json', Hash: record.cid, Tsize: record.bytes.length }
+  ]
+  return { record, root: blockOf(dagPb.code, dagPb.encode({ Data: unixFsDirectory, Links: links })) }
+}
+
+const isCount = (value: unknown, limit = maxNumber): value is number =>
+  typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < limit
+const isText = (value: unknown): value is string => typeof value === 'string' && value.length <= 512
+
+function fieldsOf ({ name, metadata }: VersionPin): Readonly<Record<string, unknown>> | undefined {
+  const text = metadata?.[recordKey]
+  if (text === undefined || text.length > maxRecordLength || !name.startsWith(versionPrefix)) return undefined
+  try {
+    return { ...JSON.parse(text) as object }
+  } catch {
+    return undefined
+  }
+}
+
+/** Returns true if the pin has a record from a later release. Its name must be neither served, changed nor pruned. */
+export function hasUnknownFormat (pin: VersionPin): boolean {
+  const found = fieldsOf(pin)?.['format']
+  return isCount(found) && found > format
+}
+
+/**
+ * Returns the version that a pin stores, or undefined for any other pin. The record counts only if it yields the pin's
+ * CID and name, because `pin update` on a Go peer copies the metadata to another CID.
+ */
+export function versionOf (pin: VersionPin): NameVersion | undefined {
+  const fields = fieldsOf(pin)
+  if (fields?.['format'] !== format) return undefined
+  const { name, content, size, author, number, time, seen, request, keep, keepFor, hidden } = fields
+  const isValid = isText(name) && isValidName(name) && pin.name === versionPrefix + name
+    && isText(content) && isText(author) && isText(request)
+    && isCount(size) && isCount(number) && (time === undefined || isCount(time)) && isCount(keep) && keep > 0
+    && isCount(keepFor)
+    && Array.isArray(hidden) && hidden.every(isText)
+    // A version can replace only lower numbers, so the current version is always a head.
+    && typeof seen === 'object' && seen !== null && Object.values(seen).every((each) => isCount(each, number))
+  if (!isValid) return undefined
+  const record = { name, content, size, author, number, time, seen: { ...seen }, request, keep, keepFor, hidden }
+  try {
+    const cid = versionBlocks(pin.metadata?.[recordKey] ?? '', record).root.cid.toString()
+    return cid === pin.cid.toString() ? { cid, ...record, shared: isShared(pin) } : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Returns true if the pin stores a version, in this format or a later one. */
+export const isVersion = (pin: VersionPin): boolean => versionOf(pin) !== undefined || hasUnknownFormat(pin)

@@ -1,0 +1,26 @@
+/** The syntax of names, and the names of their pins. */
+import { InvalidValueError } from '../../base/errors.ts'
+
+export { versionPrefix } from '../../model/pin/versions.ts'
+
+/** The name of a website is this prefix, followed by its host. */
+export const sitePrefix = 'site:'
+/** The metadata entry that repeats the record of a version. */
+export const recordKey = 'pinswarm.record'
+
+export const isValidName = (name: string): boolean =>
+  !/^\.{0,2}$|[\p{Cc}\p{Cs}]/u.test(name) && name === name.normalize() && new TextEncoder().encode(name).length <= 255
+
+/** Returns a name in Unicode form NFC, with the host of a site in lowercase. Throws if the name is invalid. */
+export function parseName (text: string): string {
+  const isSite = text.startsWith(sitePrefix)
+  const name = isSite ? text.toLowerCase() : text.normalize()
+  if (isValidName(name) && (!isSite || /^site:[\w-]{1,63}(?:\.[\w-]{1,63})*$/.test(name))) return name
+  throw new InvalidValueError(
+    'name',
+    isSite
+      ? 'a site needs a host name in ASCII, without a scheme, port or path, such as blog.example.com'
+      : 'must have 1 to 255 bytes without control characters, and must not be "." or ".."',
+    { errorCode: 'invalid_request' }
+  )
+}

@@ -1,0 +1,28 @@
+/** Keeps the pin routes from changing or sharing the version of a name. */
+import { PinRefusedError } from '../../base/errors.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import { isShared, shareKey, unshared } from '../../model/pin/sharing.ts'
+import { isVersion } from './record.ts'
+
+export const versionRefusal = (): Error =>
+  new PinRefusedError(
+    'this is a version of a name, so only its number of copies can change. Use "pinswarm publish" or "pinswarm name"'
+  )
+
+/**
+ * Returns the pin to write in place of `existing`. A pin that becomes a version, as in an import, is not shared. Throws
+ * if the pin changes more of a version than its factors, its holders and the removal of its share mark.
+ */
+export function guardVersion (pin: Pin, existing: Pin | undefined): Pin {
+  if (existing === undefined || !isVersion(existing)) {
+    // Go's repinning would apply `pinUpdate` again, and overwrite the record.
+    return isVersion(pin) ? { ...pin, metadata: unshared(pin.metadata), pinUpdate: undefined } : pin
+  }
+  const isSame = pin.name === existing.name && pin.pinUpdate === undefined
+    && (pin.expireAt === undefined || pin.expireAt === existing.expireAt)
+    && (isShared(existing) || !isShared(pin))
+    && Object.keys({ ...existing.metadata, ...pin.metadata })
+      .every((key) => key === shareKey || pin.metadata[key] === existing.metadata[key])
+  if (isSame) return pin
+  throw versionRefusal()
+}

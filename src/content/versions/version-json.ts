@@ -1,0 +1,30 @@
+/** The JSON form of a version in the REST API and in RPC replies. */
+import {
+  boolean,
+  cid,
+  type Codec,
+  int64,
+  integer,
+  listOf,
+  mapOf,
+  optional,
+  struct,
+  text
+} from '../../base/encoding/json-codec.ts'
+import type { NameVersion } from './names.ts'
+
+export const versionJson: Codec<NameVersion> = struct({
+  cid: cid.about('identifies the version, and is the CID of its pin'),
+  name: text,
+  content: cid,
+  size: int64.about("the size of the content's blocks in bytes"),
+  author: text.about('the ID of the server that wrote the version'),
+  number: int64.about('orders the versions. It is usually the Unix time in ms'),
+  time: optional(int64).about('the Unix time in ms according to the author, if it differs from `number`'),
+  seen: mapOf(int64).about('for each author, the highest number that this version replaces'),
+  request: text,
+  keep: integer,
+  keepFor: int64.about('in ms'),
+  hidden: listOf(text),
+  shared: boolean
+}).about({ title: 'NameVersion' })

@@ -1,0 +1,138 @@
+/**
+ * Holds back the changes of other peers while this peer may have missed a revocation: after it has started, slept, or
+ * lost its last connection to a server. One accepted change of a revoked peer would spread to the whole cluster.
+ */
+import type { PeerId } from '@libp2p/interface'
+import { onAbort } from '../../base/async/signals.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
+import type { Startable } from '../../base/component.ts'
+import { peerIdFromText } from '../../base/encoding/peer-ids.ts'
+import type { PeerContext } from '../../cluster/components.ts'
+import type { MemberList } from './member-list.ts'
+
+/** A hold is reviewed at this interval in ms, and ends after `maxSteps` of them. */
+const step = 5000
+const maxSteps = 6
+/** A longer time in ms between two timers means that the process has slept. A hidden tab runs one each minute. */
+const sleepTime = 90_000
+
+export interface HoldComponents {
+  /** Returns true if a listed peer is known to be a browser tab. */
+  readonly isTab: (id: string) => boolean
+  /** Must try to get a current list. */
+  readonly onWaiting: () => void
+  readonly onReleased: () => void
+}
+
+interface Hold {
+  /** The tabs that were accepted before the hold began. */
+  readonly exempt: ReadonlySet<string>
+  /** The listed peers whose records have arrived. */
+  readonly heard: Set<string>
+  isTimed?: boolean
+}
+
+export class ChangeHold implements Startable {
+  readonly #context: PeerContext
+  readonly #list: MemberList
+  readonly #components: HoldComponents
+  readonly #tasks: TaskGroup
+  #hold: Hold | undefined
+  #awakeAt: number
+
+  constructor (context: PeerContext, list: MemberList, components: HoldComponents) {
+    this.#context = context
+    this.#list = list
+    this.#components = components
+    this.#tasks = new TaskGroup(context)
+    this.#awakeAt = context.clock.now()
+  }
+
+  async start (): Promise<void> {
+    const { transport } = this.#context
+    this.#begin([], true)
+    onAbort(this.#tasks.signal, transport.onConnect((peer) => void this.holds(peer)))
+    onAbort(this.#tasks.signal, transport.onDisconnect(() => this.#beginIfCutOff()))
+    this.#tasks.repeat('watching for sleep', sleepTime / 3, () => this.#beginIfSlept())
+  }
+
+  async stop (): Promise<void> {
+    await this.#tasks.stop()
+  }
+
+  /** Returns true if the peer's changes must wait. The time limit of a hold runs from the first such peer. */
+  holds (peer: PeerId): boolean {
+    this.#beginIfSlept()
+    const hold = this.#hold
+    if (hold === undefined || peer.equals(this.#context.self) || hold.exempt.has(peer.toString())) return false
+    if (hold.isTimed !== true) this.#tasks.spawn('waiting for the member list', async () => await this.#limit(hold))
+    return true
+  }
+
+  /** Records that this peer has all records of a peer, which may be itself. */
+  exchanged (peer: PeerId): void {
+    const role = this.#list.roleOf(peer.toString())
+    if (this.#hold === undefined || role === undefined || role === 'revoked') return
+    const isSelf = peer.equals(this.#context.self)
+    if (!isSelf) this.#hold.heard.add(peer.toString())
+    if (this.#isOnlyManager() ? this.#hasHeardAll(this.#hold) : role === 'manager' && !isSelf) this.#release()
+  }
+
+  /** Two listed peers count only after the first step, so that two outdated peers cannot outrun a current one. */
+  async #limit (hold: Hold): Promise<void> {
+    hold.isTimed = true
+    for (let steps = 1;; steps++) {
+      await this.#context.clock.sleep(step, this.#tasks)
+      this.#beginIfSlept()
+      if (this.#hold !== hold) return
+      const hasHeardEnough = this.#isOnlyManager() ? this.#hasHeardAll(hold) : hold.heard.size >= 2
+      if (hasHeardEnough || steps === maxSteps) return this.#release()
+      this.#components.onWaiting()
+    }
+  }
+
+  #release (): void {
+    this.#hold = undefined
+    this.#components.onReleased()
+    this.#beginIfCutOff()
+  }
+
+  /** Returns true if every other server that may have the list has sent it. */
+  #hasHeardAll ({ heard }: Hold): boolean {
+    return this.#list.peers().every(({ id, value }) => {
+      if (value === 'manager' || value === 'revoked' || heard.has(id) || this.#components.isTab(id)) return true
+      const ping = this.#context.monitor.latestPing(peerIdFromText(id))
+      return ping !== undefined && !this.#list.sharesKeyWith(ping.memberList)
+    })
+  }
+
+  /**
+   * The only manager has signed every record itself, so it can lack one only if its folder was restored. It therefore
+   * waits only after a start. It waits for all servers, because the first to respond may be the revoked one.
+   */
+  #isOnlyManager (): boolean {
+    const managers = this.#list.managers()
+    return managers.length === 1 && managers[0]?.id === this.#context.self.toString()
+  }
+
+  #begin (exempt: readonly PeerId[], isStart = false): void {
+    if (this.#list.key === undefined || (this.#isOnlyManager() && !isStart)) return
+    this.#hold = { exempt: new Set(exempt.map(String)), heard: new Set() }
+  }
+
+  #beginIfCutOff (): void {
+    const { transport, monitor } = this.#context
+    const connected = transport.connectedPeers()
+    if (this.#hold !== undefined && connected.length > 0) return
+    if (connected.every((peer) => monitor.latestPing(peer)?.light === true)) this.#begin(connected)
+  }
+
+  /** After a sleep, dead connections still look open for a while. */
+  #beginIfSlept (): void {
+    const before = this.#awakeAt
+    this.#awakeAt = this.#context.clock.now()
+    if (this.#awakeAt - before < sleepTime) return
+    this.#begin([])
+    this.#components.onWaiting()
+  }
+}

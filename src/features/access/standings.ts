@@ -1,0 +1,67 @@
+/** Describes the rights of the known and the listed peers, and whether they enforce the member list. */
+import type { PeerId } from '@libp2p/interface'
+import { peerIdFromText } from '../../base/encoding/peer-ids.ts'
+import type { PeerContext } from '../../cluster/components.ts'
+import type { Member } from '../../cluster/types.ts'
+import type { ListSync } from './list-sync.ts'
+import type { MemberList } from './member-list.ts'
+import type { PeerStanding, RemainingAccess } from './types.ts'
+
+/** Returns true if this peer accepts the changes that a peer sends. */
+export const mayWrite = (trust: PeerContext['consensus']['trust'], peer: PeerId): boolean =>
+  trust.policy?.isMember(peer) ?? trust.isTrusted(peer)
+
+export function standingsOf (
+  { self, monitor, consensus: { trust } }: PeerContext,
+  members: readonly Member[],
+  list: MemberList,
+  sync: ListSync
+): readonly PeerStanding[] {
+  const known = new Map(members.map((member) => [member.id.toString(), member]))
+  // A peer that has just joined has a ping before it is among the members.
+  const pinging = new Set(monitor.latestValid('ping').map(({ peer }) => peer.toString()))
+  return Array.from(new Set([...known.keys(), ...pinging, ...list.peers().map(({ id }) => id)]), (id) => {
+    const member = known.get(id)
+    const peer = member?.id ?? peerIdFromText(id)
+    const ping = monitor.latestPing(peer)
+    const version = peer.equals(self) ? list.version : sync.versionOf(peer)
+    const withKey = version === list.version ? 'current' : 'outdated'
+    return {
+      id,
+      name: member?.name || list.get(id)?.name || (ping?.peerName ?? ''),
+      role: list.roleOf(id),
+      access: list.refuses(id) ? 'none' : mayWrite(trust, peer) ? 'write' : 'read',
+      kind: member?.kind ?? (ping && (ping.light === true ? 'tab' : 'server')),
+      online: member === undefined ? pinging.has(id) : member.state === 'present',
+      list: list.sharesKeyWith(version) ? withKey : (version ?? ping) === undefined ? 'unknown' : 'none'
+    }
+  })
+}
+
+/** `before` are the standings from before the revocation, because the pings of refused peers are hidden. */
+export function remainingAccess (
+  { monitor, connector }: PeerContext,
+  list: MemberList,
+  standings: readonly PeerStanding[],
+  before: readonly PeerStanding[]
+): Omit<RemainingAccess, 'links' | 'linksWithoutCreator'> {
+  const admitted = standings.filter(({ access }) => access !== 'none')
+  const inside = admitted.filter((peer) => peer.list === 'none')
+  // A server that is shut out without the list still stores files, and accepts the revoked peer.
+  const outside = before.filter(({ id, kind, list: state }) =>
+    list.refuses(id) && list.roleOf(id) === undefined
+    && (state === 'none' || (state === 'unknown' && kind === 'server'))
+  )
+  const peers = [...inside, ...outside.map((peer) => ({ ...peer, access: 'none' as const }))]
+  // The ping of a Go peer has no instance ID, and that of a private embedded store has no IPFS addresses.
+  const kubo = !connector.properties.restrictsReaders || admitted.some(({ id }) => {
+    const ping = monitor.latestPing(peerIdFromText(id))
+    return ping !== undefined && (ping.instance === undefined || ping.ipfsAddresses.length > 0)
+  })
+  return {
+    read: list.mode !== 'closed' ? 'yes' : inside.length > 0 ? 'through_peers' : 'no',
+    write: peers.some(({ access }) => access === 'write') ? 'everywhere' : peers.length > 0 ? 'on_peers' : 'no',
+    peers,
+    kubo
+  }
+}

@@ -1,0 +1,61 @@
+/** The request bodies that the receivers of alerts accept. */
+import { escapeMarkup } from '../../base/encoding/html.ts'
+
+export interface WebhookMessage {
+  /** The text for people. Other members choose the names in it, so it must not be able to mention anyone. */
+  readonly lines: readonly string[]
+  /** The fields for programs, which only the default format includes. */
+  readonly details: object
+}
+
+export interface WebhookBody {
+  readonly type: string
+  readonly body: string
+}
+
+const json = (value: object): WebhookBody => ({ type: 'application/json', body: JSON.stringify(value) })
+
+/** Joins lines. If they exceed `maxBytes` of UTF-8, shortens the long ones, so that every event still appears. */
+function fitted (lines: readonly string[], maxBytes: number): string {
+  const [encoder, whole] = [new TextEncoder(), lines.join('\n')]
+  if (encoder.encode(whole).length <= maxBytes) return whole
+  const space = new Uint8Array(Math.floor(maxBytes / lines.length) - encoder.encode('…\n').length)
+  return lines.map((line) => {
+    const { read } = encoder.encodeInto(line, space)
+    return read < line.length ? `${line.slice(0, read)}…` : line
+  }).join('\n')
+}
+
+/** Escapes Slack's markup and broadcast mentions. */
+const forSlack = (line: string): string =>
+  escapeMarkup(line).replaceAll(/@(?=(?:channel|here|all|everyone)\b)/gi, '@\u200b')
+/** Escapes the Markdown that could disguise a link or hide text. */
+const forDiscord = (line: string): string => line.replaceAll(/[\\[\]*_~`|<]/g, '\\$&')
+/** Google Chat writes mentions and links in angle brackets. */
+const forGoogleChat = (line: string): string => line.replaceAll('<', '‹').replaceAll('>', '›')
+
+/** Recognizes the services that reject the default format. Others may be self-hosted, and need a URL fragment. */
+function serviceOf ({ hostname, pathname, hash }: URL): string {
+  if (hostname === 'chat.googleapis.com') return 'google-chat'
+  // With `/slack` after the token, Discord accepts the default format.
+  const isDiscord = /(?:^|\.)discord(?:app)?\.com$/.test(hostname) && !/\/slack\/?$/.test(pathname)
+  return isDiscord ? 'discord' : hash.slice(1)
+}
+
+/** Encodes a message for the receiver at a URL. */
+export function webhookBody (url: URL, { lines, details }: WebhookMessage): WebhookBody {
+  switch (serviceOf(url)) {
+    case 'discord':
+      return json({ content: fitted(lines.map(forDiscord), 2000), allowed_mentions: { parse: [] } })
+    case 'google-chat':
+      // It rejects unknown fields.
+      return json({ text: fitted(lines.map(forGoogleChat), 4000) })
+    case 'gotify':
+      return json({ message: lines.join('\n') })
+    case 'ntfy':
+      // It turns a message of 4,096 bytes into an attachment.
+      return { type: 'text/plain; charset=utf-8', body: fitted(lines, 4000) }
+    default:
+      return json({ text: lines.map(forSlack).join('\n'), ...details })
+  }
+}

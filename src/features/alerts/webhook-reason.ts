@@ -1,0 +1,49 @@
+/** Extracts the reason from a webhook's error response. The response may repeat the URL, which is a secret. */
+import { printable } from '../../base/encoding/printable.ts'
+
+/** The number of characters of a response that are read, and that are shown. */
+export const maxResponseLength = 16_384
+const maxReasonLength = 200
+
+const word = /[\p{L}\p{N}]+/gu
+/** The words that services have in all of their URLs, and need in their explanations. */
+const publicWord = /^(?:https?|api|auth|key|token|(?:web)?hooks?|messages?|services|spaces)$/
+
+const member = (value: unknown, name: string): unknown =>
+  typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
+
+/** Returns the message in the JSON of Gotify, Google Chat, Discord or ntfy. Other text is kept, except for HTML. */
+function messageIn (body: string): string {
+  try {
+    const json: unknown = JSON.parse(body)
+    const error = member(json, 'error')
+    const messages = [member(json, 'errorDescription'), member(error, 'message'), member(json, 'message'), error]
+    return messages.find((message) => typeof message === 'string') ?? JSON.stringify(json)
+  } catch {
+    return body.trimStart().startsWith('<') ? '' : body
+  }
+}
+
+const percentDecoded = (text: string): string =>
+  text.replaceAll(/(?:%[\da-f]{2})+/gi, (escapes) => new URLSearchParams(`text=${escapes}`).get('text') ?? '')
+
+const wordsOf = (text: string): readonly string[] => percentDecoded(text).toLowerCase().match(word) ?? []
+
+/**
+ * Returns one short line, which may be empty, without any word of the URL or the `Authorization` header. Comparing
+ * words also finds a secret that the receiver has escaped or cut off.
+ */
+export function webhookReason (body: string, url: URL, authorization = ''): string {
+  const secrets = [
+    ...wordsOf(url.host + url.pathname + url.search).filter((each) => !publicWord.test(each)),
+    ...wordsOf(`${url.username} ${url.password} ${authorization}`)
+  ]
+  const isSecret = (shown: string): boolean =>
+    secrets.some((secret) =>
+      shown === secret || (secret.length >= 4 && shown.includes(secret))
+      || (shown.length >= 4 && secret.includes(shown))
+    )
+  const reason = percentDecoded(messageIn(body.slice(0, maxResponseLength)))
+    .replaceAll(word, (shown) => isSecret(shown.toLowerCase()) ? '…' : shown).replaceAll(/\s+/g, ' ').trim()
+  return printable(reason.length > maxReasonLength ? `${reason.slice(0, maxReasonLength)}…` : reason)
+}

@@ -1,0 +1,83 @@
+/** What a backup consists of: a list of files, and an archive of their blocks. */
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../base/component.ts'
+import { asList, asObject, encodeJson, parseJson } from '../../base/encoding/go/json.ts'
+import { DecodeError } from '../../base/errors.ts'
+import { walkDag } from '../../content/ipfs/dag/dag-walk.ts'
+import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
+import { inlineBlock, isSupportedCodec } from '../../model/blocks/block.ts'
+import type { Block } from '../../model/blocks/connector.ts'
+import { UnsupportedCodecError } from '../../model/blocks/errors.ts'
+import { pinFromJson, pinToJson } from '../../model/pin/pin-json.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+
+export interface BackupFile {
+  readonly pin: Pin
+  /** The shards and the cluster DAG of sharded content. Empty for other pins, and if they could not be listed. */
+  readonly parts: readonly Pin[]
+}
+
+export interface BlockArchive {
+  /** Describes a block without reading it. Returns undefined if it is missing or known to be damaged. */
+  readonly stat: (cid: CID) => { readonly size: number, readonly hasLinks: boolean } | undefined
+  /** Returns the verified bytes, or undefined if the block is missing or damaged. */
+  readonly get: (cid: CID) => Promise<Uint8Array | undefined>
+  /** Stores a verified block, unless `stat` finds it. */
+  readonly put: (block: Block) => Promise<void>
+}
+
+/** One file cannot be backed up or restored. Any other error ends the whole run. */
+export class IncompleteFileError extends Error {
+  override name = 'IncompleteFileError'
+}
+
+const missingFromBackup = (cid: CID): IncompleteFileError =>
+  new IncompleteFileError(`block ${cid.toString()} is missing or damaged in the backup`)
+
+/** Returns a reader that rejects with IncompleteFileError if a block is missing or damaged. */
+export const blocksIn = (archive: BlockArchive): BlockGet => async (cid, { signal }) => {
+  signal?.throwIfAborted()
+  return inlineBlock(cid) ?? await archive.get(cid) ?? await Promise.reject(missingFromBackup(cid))
+}
+
+/** Allocations are left out, because they mean nothing to another cluster, and change without the file changing. */
+const portable = (pin: Pin) => ({ ...pinToJson({ ...pin, allocations: [] }) })
+
+/** Encodes a file as one line of JSON, without the newline. */
+export const encodeFile = ({ pin, parts }: BackupFile): string =>
+  encodeJson({ ...portable(pin), ...parts.length > 0 && { parts: parts.map(portable) } })
+
+export function decodeFile (line: string): BackupFile {
+  const { parts, ...pin } = asObject(parseJson(line), 'pin')
+  return { pin: pinFromJson(pin), parts: asList(parts, 'parts').map((part) => pinFromJson(part)) }
+}
+
+/** Returns the pins that have the blocks of a file. */
+export function contentPins ({ pin, parts }: BackupFile): readonly Pin[] {
+  if (pin.type !== 'meta-pin') return [pin]
+  if (parts.length === 0) throw new IncompleteFileError('its list of shards could not be read from the cluster')
+  return parts
+}
+
+/**
+ * Walks a pin through the archive, reading only the blocks with links, and returns the size of the blocks that it
+ * found. `onMissing` supplies any other block, or skips it by returning undefined.
+ */
+export async function walkArchived (
+  { cid: root, maxDepth }: Pin,
+  archive: BlockArchive,
+  { signal }: AbortOptions,
+  onMissing = async (cid: CID): Promise<Uint8Array | undefined> => await Promise.reject(missingFromBackup(cid))
+): Promise<number> {
+  let size = 0
+  await walkDag(root, async (cid, _, followsLinks) => {
+    if (followsLinks && !isSupportedCodec(cid)) throw new IncompleteFileError(new UnsupportedCodecError(cid).message)
+    const known = archive.stat(cid)
+    size += known?.size ?? 0
+    if (known !== undefined && !(known.hasLinks && followsLinks)) return undefined
+    return inlineBlock(cid) ?? await archive.get(cid) ?? await onMissing(cid)
+  }, { maxDepth, concurrency: 8, signal }).catch((cause: unknown) => {
+    throw cause instanceof DecodeError ? new IncompleteFileError(cause.message, { cause }) : cause
+  })
+  return size
+}

@@ -1,0 +1,163 @@
+/** Restores the versions of a published name, without changing a name that the cluster has. */
+import { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../base/component.ts'
+import { headsOf, newestFirst, stateOf } from '../../content/versions/history.ts'
+import type { NameState, NameVersion } from '../../content/versions/names.ts'
+import { hasUnknownFormat, versionOf } from '../../content/versions/record.ts'
+import { expendableVersions, type RetentionTimes } from '../../content/versions/retention.ts'
+import { versionId } from '../../content/versions/version-ids.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import { type BackupFile, type BlockArchive, IncompleteFileError } from './archive.ts'
+import { restoreFile, type RestoreOutcome, type RestoreTarget } from './restore.ts'
+
+export interface NameTarget extends RestoreTarget {
+  /** Lists the pins with this name. Rejects if the peer may not have received all of them yet. */
+  readonly pinsNamed: (name: string) => Promise<readonly Pin[]>
+}
+
+/** A direct pin does not keep the content, so it is not a version. */
+const storedVersion = (pin: Pin): NameVersion | undefined => pin.maxDepth < 0 ? versionOf(pin) : undefined
+const versionsIn = (pins: readonly Pin[]): NameVersion[] => pins.flatMap((pin) => storedVersion(pin) ?? [])
+
+export const isNameVersion = (pin: Pin): boolean => storedVersion(pin) !== undefined || hasUnknownFormat(pin)
+
+/** Sorts the versions of one name from newest to oldest, so that an interrupted restore has the right current one. */
+export const inRestoreOrder = (files: readonly BackupFile[]): readonly BackupFile[] =>
+  files.map((file) => ({ file, version: storedVersion(file.pin) }))
+    .sort(({ version: one }, { version: other }) =>
+      one && other ? newestFirst(one, other) : Number(!other) - Number(!one)
+    )
+    .map(({ file }) => file)
+
+/** Returns the versions that retention would remove at the given times, if it had no delay. */
+const expendableAt = (state: NameState, times: Omit<RetentionTimes, 'delay'>): ReadonlySet<NameVersion> =>
+  new Set(expendableVersions(state, { ...times, delay: 0 }).map(({ version }) => version))
+
+/** Returns the versions that retention will remove at some time, once `keepFor` no longer protects them. */
+const removedEventually = (state: NameState): ReadonlySet<NameVersion> =>
+  expendableAt(state, { now: Infinity, replacedFor: () => Infinity })
+
+/** Returns the versions that only the delay of retention still protects at the time `now`. */
+const removedSoon = (state: NameState, now: number): ReadonlySet<NameVersion> =>
+  expendableAt(state, { now, replacedFor: () => 0 })
+
+/**
+ * Returns true if an added version replaces the current version or a conflict, or lets retention remove a version that
+ * it would otherwise keep.
+ */
+function displaces (before: NameState, after: NameState): boolean {
+  const [heads, doomed] = [headsOf(after), removedEventually(before)]
+  return after.current !== before.current || before.conflicts.some((conflict) => !heads.includes(conflict))
+    || [...removedEventually(after)].some((version) => before.versions.includes(version) && !doomed.has(version))
+}
+
+/** A version whose content was restored as an ordinary file, because the version would have changed its name. */
+export interface SeparateFile {
+  readonly version: NameVersion
+  /** True if the name is shared in the cluster. Publishing the file to that name then needs `--share`. */
+  readonly isNameShared: boolean
+}
+
+/** The results of restoring a name that must be reported to the user. */
+export interface RestoredName {
+  /** The versions that were not restored, because they would have changed the name. */
+  readonly skipped: readonly Pin[]
+  /** The versions that the user requested, but that could be restored only as ordinary files. */
+  readonly separate: readonly SeparateFile[]
+  /** The versions that were added to the history of an existing name. The user may have removed them on purpose. */
+  readonly returned: readonly NameVersion[]
+  /** The restored versions that are conflicts. */
+  readonly conflicts: readonly NameVersion[]
+  /** The restored versions that retention will remove again. */
+  readonly expiring: readonly NameVersion[]
+  /** True if the name is new, and was shared in the snapshot. */
+  readonly wasShared: boolean
+}
+
+export class NameRestore {
+  readonly #skipped: Pin[] = []
+  readonly #separate: NameVersion[] = []
+  readonly #archive: BlockArchive
+  readonly #target: NameTarget
+  readonly #saved: NameState | undefined
+  readonly #restored: NameVersion[] = []
+  #existing: { readonly pins: readonly Pin[], readonly versions: readonly NameVersion[] } | undefined
+  #hasFailed = false
+
+  /** `saved` lists all versions that the snapshot has of the name. */
+  constructor (saved: readonly BackupFile[], archive: BlockArchive, target: NameTarget) {
+    this.#saved = stateOf(versionsIn(saved.map(({ pin }) => pin)))
+    this.#archive = archive
+    this.#target = target
+  }
+
+  /** Restores one version. Calls must not overlap, and must follow the order of `inRestoreOrder`. */
+  async restore (
+    file: BackupFile,
+    isRequested: boolean,
+    options: AbortOptions = {}
+  ): Promise<RestoreOutcome | 'skipped'> {
+    const [{ pin }, version] = [file, storedVersion(file.pin)]
+    const pins = this.#existing?.pins ?? await this.#target.pinsNamed(pin.name)
+    this.#existing ??= { pins, versions: versionsIn(pins) }
+    const restore = async (what = file) => await restoreFile(what, this.#archive, this.#target, options)
+    if (pins.some(({ cid }) => cid.equals(pin.cid))) return await restore()
+    if (this.#hasFailed && !isRequested && this.#state() === undefined) {
+      throw new IncompleteFileError(
+        'it would become current in place of a newer version. To accept that, restore it as NAME@VERSION'
+      )
+    }
+    if (this.#fits(version, isRequested)) {
+      const outcome = await restore().catch((error: unknown) => {
+        this.#hasFailed = true
+        throw error
+      })
+      if (version !== undefined && (outcome === 'restored' || outcome === 'too_few_copies')) {
+        this.#restored.push(version)
+      }
+      return outcome
+    }
+    if (!isRequested || version === undefined) {
+      this.#skipped.push(pin)
+      return 'skipped'
+    }
+    const name = `${version.name}@${versionId(version)}`
+    const outcome = await restore({ pin: { ...pin, cid: CID.parse(version.content), name, metadata: {} }, parts: [] })
+    this.#separate.push(version)
+    return outcome
+  }
+
+  summary (now: number): RestoredName {
+    const state = this.#state()
+    const expendable = state && removedSoon(state, now)
+    const conflicts = this.#restored.filter((version) => state?.conflicts.includes(version) === true)
+    const isNew = this.#existing?.versions.length === 0
+    return {
+      skipped: this.#skipped,
+      separate: this.#separate.map((version) => ({ version, isNameShared: state?.current.shared === true })),
+      returned: isNew ? [] : this.#restored.filter((version) => !conflicts.includes(version)),
+      expiring: this.#restored.filter((version) => expendable?.has(version) === true),
+      conflicts,
+      wasShared: this.#restored.some((version) => version.shared && version === state?.current)
+    }
+  }
+
+  #state (...more: readonly NameVersion[]): NameState | undefined {
+    return stateOf([...this.#existing?.versions ?? [], ...this.#restored, ...more])
+  }
+
+  /** Returns true if a version can be restored without changing the name. */
+  #fits (version: NameVersion | undefined, isRequested: boolean): boolean {
+    const pins = this.#existing?.pins ?? []
+    // A record from a later release cannot be decoded, so it is never combined with other versions.
+    if (version === undefined || pins.some(hasUnknownFormat)) return !pins.some(isNameVersion)
+    const [before, after] = [this.#state(), this.#state(version)]
+    if (before === undefined || after === undefined) return true
+    if (displaces(before, after)) return false
+    // A withdrawn version would return as a conflict. Unless the user requested it, a conflict is restored only if the
+    // snapshot has it as a conflict of the same current version.
+    const isSavedConflict = this.#saved?.current.cid === before.current.cid
+      && this.#saved.conflicts.some(({ cid }) => cid === version.cid)
+    return !after.conflicts.includes(version) || isRequested || isSavedConflict
+  }
+}

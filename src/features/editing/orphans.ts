@@ -1,0 +1,49 @@
+/**
+ * Finds orphans: pins of the embedded store that are not in the pinset. They are dropped only on request, because all
+ * pins are orphans after the loss of the pinset.
+ */
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../base/component.ts'
+import { PinRefusedError } from '../../base/errors.ts'
+import type { PinEditorComponents } from '../../cluster/components.ts'
+import { isOrphan } from '../../cluster/is-orphan.ts'
+import { hasAllChanges, inChunks } from '../../cluster/pins/bulk.ts'
+import { isSynchronized, progressOfPeer } from '../../model/log-progress.ts'
+import type { OrphanOptions } from '../../model/pin/editing.ts'
+import { unpinNow } from './local-unpin.ts'
+
+/** Returns the reason why the pinset may be incomplete, if there is one. */
+export async function doubtOf (components: PinEditorComponents, abort: AbortOptions): Promise<string | undefined> {
+  const { self, consensus, members } = components
+  const isCurrent = await hasAllChanges(components, abort)
+  const progress = progressOfPeer(components)
+  if (progress.height === 0) return 'it has no history. Connect this peer to its cluster, or run "state import"'
+  if (!isCurrent || !isSynchronized(progress)) return 'changes are missing. Follow the progress with "health sync"'
+  const hasOthers = members?.().some(({ id, kind }) =>
+    kind === 'server' && !id.equals(self) && consensus.trust.isTrusted(id)
+  )
+  return consensus.name === 'crdt' && hasOthers === true && consensus.heardAt() === -Infinity
+    ? 'no other server has announced its state yet. Start one, and try again in a minute'
+    : undefined
+}
+
+export async function* orphanedPins (
+  components: PinEditorComponents,
+  { drop = false, signal }: OrphanOptions = {}
+): AsyncGenerator<CID> {
+  const { connector } = components
+  const abort = { signal }
+  if (!connector.properties.ownsPins) {
+    if (!drop) return
+    throw new PinRefusedError(
+      connector.properties.kind === 'kubo'
+        ? 'this peer uses kubo, whose other pins may be yours. Remove them with "ipfs pin rm"'
+        : 'the other pins of this IPFS node may be yours. Remove them on that node'
+    )
+  }
+  const doubt = drop ? await doubtOf(components, abort) : undefined
+  if (doubt !== undefined) throw new PinRefusedError(`nothing was dropped. The pinset is not synchronized: ${doubt}`)
+  const handle = async ({ cid }: { readonly cid: CID }): Promise<CID | []> =>
+    await isOrphan(components, cid, abort) && (!drop || await unpinNow(components, cid, abort)) ? cid : []
+  yield* inChunks(connector.pins(abort), async (pins) => (await Promise.all(pins.map(handle))).flat(), abort)
+}

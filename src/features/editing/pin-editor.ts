@@ -1,0 +1,84 @@
+/** Edits pins, publishes names, and restores or erases removed pins. Browser tabs do not include this service. */
+import { TaskGroup } from '../../base/async/task-group.ts'
+import { errorText } from '../../base/component.ts'
+import type { PinEditorFactory } from '../../cluster/components.ts'
+import { timingFor } from '../../cluster/holders/timing.ts'
+import { clockLead } from '../../cluster/members/clock-skew.ts'
+import { maxLostPaths } from '../../network/rpc/method-schemas.ts'
+import { ImportPlacement } from '../publishing/import-placement.ts'
+import { VersionPruner } from '../publishing/pruner.ts'
+import { nameHandlers } from '../publishing/rpc-handlers.ts'
+import { nameService } from '../publishing/service.ts'
+import { eraseHere } from './erase-here.ts'
+import { erasePins } from './erase.ts'
+import { InitialSync } from './initial-sync.ts'
+import { orphanedPins } from './orphans.ts'
+import { importPin } from './pin-import.ts'
+import { setPins } from './pin-set.ts'
+import { recovery } from './recovery.ts'
+import { RemovalLog, type RemovalLogOptions } from './removal-log.ts'
+import { removedPins, restorePins } from './restore.ts'
+import { localContent } from './stored-content.ts'
+import { unpinJournal } from './unpin-journal.ts'
+
+const expiryInterval = 3_600_000
+
+export interface PinEditorOptions extends RemovalLogOptions {
+  /** Returns true for the CID of a version of a name that retention must keep. @default keeps no further versions */
+  readonly keepsVersion?: ((cid: string) => boolean) | undefined
+}
+
+/** Returns the `pinEditor` component of a peer. */
+export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): PinEditorFactory => (peer) => {
+  const { clock, connector, log, upload } = peer
+  const removals = new RemovalLog(peer, options)
+  const initialSync = new InitialSync(peer)
+  const components = { ...peer, removals }
+  const journal = unpinJournal({ ...components, initialSync })
+  const pruner = new VersionPruner(peer, keepsVersion)
+  const names = upload && nameService({ ...peer, upload })
+  const placement = new ImportPlacement(peer)
+  const tasks = new TaskGroup(peer, 'warn')
+
+  return {
+    start: async () => {
+      await initialSync.load().catch((error: unknown) =>
+        log.warn('failed to read the state of the first sync:', errorText(error))
+      )
+      tasks.spawn('recording the first sync', async (abort) => await initialSync.finish(abort))
+      tasks.repeat('expiring the records of removed pins', expiryInterval, async () => {
+        // Subtract this clock's lead over the other peers, so that records do not expire early.
+        const ahead = clockLead(peer)
+        if (ahead !== undefined) await removals.expire(clock.now() - ahead)
+      })
+      const { scan } = timingFor(peer.options.replicationGracePeriod)
+      tasks.repeat('removing old versions', scan, async (abort) => await pruner.run(abort))
+      await journal.start()
+    },
+    stop: async () => {
+      await Promise.all([tasks.stop(), journal.stop()])
+      await removals.flush()
+    },
+    unpinned: (pin) => {
+      pruner.unpinned(pin.cid)
+      if (!initialSync.isReplayed(pin)) removals.add(pin)
+    },
+    hasContent: async (roots, abort) => await localContent(peer, roots, abort),
+    handlers: {
+      ...names && nameHandlers(peer, names),
+      'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call),
+      'IPFSConnector.AcceptLoss': async (cid, call) => (await connector.acceptLoss(cid, call)).slice(0, maxLostPaths)
+    },
+    backup: upload && {
+      block: async (root, cid, abort) => await connector.blockGet(cid, { ...abort, root }),
+      pinImport: async (request, abort) => await importPin({ ...peer, upload, placement }, request, abort)
+    },
+    names,
+    recovery: recovery(components),
+    pinErase: (cids, abort) => erasePins(components, cids, abort),
+    orphanedPins: (orphanOptions) => orphanedPins(components, orphanOptions),
+    pinSet: (pins, edit, editOptions) => setPins(components, pins, edit, editOptions),
+    removedPins: (selection) => removedPins(components, selection),
+    pinRestore: (pins, restoreOptions) => restorePins(components, pins, restoreOptions)
+  }
+}

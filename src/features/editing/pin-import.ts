@@ -1,0 +1,115 @@
+/** Adds a pin from a backup. Its blocks travel like those of an upload, which protects them from garbage collection. */
+import type { PeerId } from '@libp2p/interface'
+import { abortWith } from '../../base/async/signals.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { FollowerModeError, InsufficientAllocationsError, PinRefusedError } from '../../base/errors.ts'
+import type { PinEditorComponents } from '../../cluster/components.ts'
+import { requireSynced } from '../../cluster/pins/bulk.ts'
+import { preparePin } from '../../cluster/pins/pin-rules.ts'
+import { partsOf } from '../../cluster/pins/shards.ts'
+import type { AdderComponents, ChoosePeers } from '../../content/adder/components.ts'
+import { streamTo } from '../../content/adder/sinks/sink.ts'
+import { hasPbLinks } from '../../model/blocks/block.ts'
+import type { Block } from '../../model/blocks/connector.ts'
+import type { ImportResult, PinImport } from '../../model/pin/editing.ts'
+import { withoutExternalEntry } from '../../model/pin/external.ts'
+import { isEverywhere, type Pin } from '../../model/pin/pin.ts'
+import { unshared } from '../../model/pin/sharing.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
+import type { AllocatePin, ImportPlacement } from '../publishing/import-placement.ts'
+
+type Components = PinEditorComponents & { readonly upload: () => AdderComponents, readonly placement: ImportPlacement }
+
+export async function importPin (
+  components: Components,
+  request: PinImport,
+  abort: AbortOptions = {}
+): Promise<ImportResult> {
+  const { consensus, options, clock, requireTrust } = components
+  if (options.followerMode) throw new FollowerModeError()
+  await requireTrust?.(abort)
+  // A pin that this peer has yet to receive could otherwise be overwritten.
+  await requireSynced(components, abort)
+  const given = withoutExternalEntry(request.pin)
+  const wanted: Pin = { ...given, external: false, metadata: unshared(given.metadata), allocations: [] }
+  // Validating the pin as its own replacement also checks the fields of its type.
+  const pin = preparePin(wanted, wanted, options, clock.now())
+  const existing = await consensus.log.pinset.get(pin.cid, abort)
+  if (pin.type === 'meta-pin') {
+    for await (const _ of request.blocks) {
+      throw new PinRefusedError('the blocks of sharded content belong to its shards')
+    }
+    await requireParts(components, pin, abort)
+  }
+  const holders = pin.type === 'meta-pin' ? [] : await deliver(components, { ...request, pin }, existing, abort)
+  if (existing === undefined) {
+    await consensus.log.put({ ...pin, allocations: isEverywhere(pin) ? [] : holders }, { ...abort, unlessExists: true })
+  } else {
+    // A holder that misses this request retries the pin by itself later.
+    await Promise.allSettled(
+      holders.map(async (peer) => await timedCall(components, peer, 'PinTracker.Recover', pin.cid, abort))
+    )
+  }
+  return { copies: holders.length }
+}
+
+async function requireParts (components: Components, root: Pin, abort: AbortOptions): Promise<void> {
+  const { log } = components.consensus
+  await log.confirm?.(abort)
+  await log.settled()
+  for (const part of await partsOf(components, root, abort)) {
+    if (!await log.pinset.has(part, abort)) throw new PinRefusedError(`the part ${part.toString()} is not pinned`)
+  }
+}
+
+/** Allocates a new pin. With too few peers, it settles for those that exist, because one copy is better than none. */
+const chooser = (allocate: AllocatePin, pin: Pin): ChoosePeers => (fitOf) => {
+  try {
+    return allocate(pin, fitOf)
+  } catch (error) {
+    if (!(error instanceof InsufficientAllocationsError)) throw error
+    return allocate({ ...pin, replicationFactorMin: 1 }, fitOf)
+  }
+}
+
+/** Sends the blocks to the holders of the existing pin, or else to new ones. Returns the peers that stored them. */
+async function deliver (
+  components: Components,
+  { pin, size, blocks }: PinImport,
+  existing: Pin | undefined,
+  { signal }: AbortOptions
+): Promise<readonly PeerId[]> {
+  const upload: AdderComponents = components.upload()
+  const transfer = new AbortController()
+  const unlink = abortWith(transfer, signal)
+  try {
+    const allocate = await components.placement.allocatorFor(existing ?? pin, { signal }) ?? upload.allocate
+    const choose = chooser(allocate, existing ?? pin)
+    const peers = existing === undefined || isEverywhere(existing)
+      ? await (upload.reserve?.(existing ?? pin, size, choose, transfer.signal) ?? choose())
+      : existing.allocations
+    const streamer = streamTo(peers, upload, transfer.signal)
+    try {
+      let [root, count] = [undefined as Block | undefined, 0]
+      for await (const block of blocks) {
+        if (count++ === 0) root = block
+        await streamer.put({ ...block, uploadSize: size || undefined })
+      }
+      // Until the pin arrives, a holder knows an upload by its first block only if that is DAG-PB, or else by its last.
+      if (root !== undefined && count > 1 && !hasPbLinks(root)) await streamer.put(root)
+      await streamer.finish()
+      return streamer.delivery.delivered
+    } catch (cause) {
+      const { failed } = streamer.delivery
+      await streamer.abort(cause)
+      if (existing === undefined || failed.filter(({ isAway }) => isAway).length < peers.length) throw cause
+      throw new PinRefusedError(
+        'all of its holders are offline. If they are gone for good, remove the pin, and restore it again',
+        { cause }
+      )
+    }
+  } finally {
+    unlink()
+    transfer.abort(null)
+  }
+}

@@ -1,0 +1,209 @@
+/**
+ * Keeps pending unpins across restarts. An entry is written in the batch that changes the pinset, so a crash cannot
+ * separate the two. It is deleted as soon as the unpin is done, and together with a pinset that is reset or rebuilt, so
+ * it never applies to a later pin of the CID. The records of the removal log have neither property.
+ *
+ * <ns>/x/u/<sequence number><key>  the record for the removal log; empty if the pin moved to other peers
+ * <ns>/x/u<key>                    empty; a removal that a tab of 0.4.0 has recorded
+ */
+import type { CID } from 'multiformats/cid'
+import { forEachConcurrently } from '../../base/async/concurrently.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
+import { Wakeable } from '../../base/async/wakeable-sleep.ts'
+import type { AbortOptions, Startable } from '../../base/component.ts'
+import { errorText, timeSince } from '../../base/component.ts'
+import type { StoreOperation } from '../../base/store/store.ts'
+import { prefixRange } from '../../base/store/store.ts'
+import type { PeerContext } from '../../cluster/components.ts'
+import type { RemovedPin } from '../../model/pin/editing.ts'
+import { keyToCid } from '../../model/pin/keys.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import { isAllocatedTo, pinWith } from '../../model/pin/pin.ts'
+import { keyOfEntry } from '../../pinset/reader/pin-view.ts'
+import { StoredPinset } from '../../pinset/reader/stored-pinset.ts'
+import type { ItemChange } from '../../pinset/records/effects.ts'
+import type { Records } from '../../pinset/records/records.ts'
+import type { InitialSync } from './initial-sync.ts'
+import { trackAgain } from './local-unpin.ts'
+import { decodeRemoval, encodeRemoval, type RemovalLog } from './removal-log.ts'
+
+export interface UnpinJournalComponents extends PeerContext {
+  /** The log of removed pins, which the journal completes after a crash. Tabs have none. */
+  readonly removals?: RemovalLog | undefined
+  /** Recognizes the old removals that a new peer replays, which must not be logged. */
+  readonly initialSync?: InitialSync | undefined
+}
+
+interface Components extends UnpinJournalComponents {
+  readonly records: Records<Pin>
+}
+
+interface Entry {
+  readonly name: string
+  readonly cid: CID
+  /** Undefined if the pin moved to other peers. */
+  readonly removed: RemovedPin | undefined
+}
+
+type State = 'done' | 'queued' | 'failed' | 'moving'
+
+/** Time in ms between sweeps. It doubles while nothing happens. */
+const firstDelay = 100
+const longestDelay = 720_000
+/** The longest delay while the tracker has queued unpins. */
+const busyDelay = 1000
+const concurrency = 32
+const batchSize = 250
+
+/**
+ * Creates the journal. Call this before the consensus starts, and start the result after it. A custom consensus has no
+ * journal, because the batches of its pinset are not accessible.
+ */
+export function unpinJournal (components: UnpinJournalComponents): Startable {
+  const { pinset } = components.consensus.log
+  const journal = pinset instanceof StoredPinset
+    ? new UnpinJournal({ ...components, records: pinset.records })
+    : undefined
+  const tasks = new TaskGroup(components, 'warn')
+  return {
+    start: async () => tasks.spawn('resuming unpins', async (abort) => await journal?.run(abort)),
+    stop: async () => await tasks.stop()
+  }
+}
+
+class UnpinJournal {
+  readonly #components: Components
+  readonly #prefix: string
+  readonly #sleeper: Wakeable
+  #sequence = 0
+  #delay = firstDelay
+  #isReplayed = false
+  /** Sweeps continue after this key. Entries before it are checked again every `pinRecoverInterval`. */
+  #cursor: string
+
+  constructor (components: Components) {
+    this.#components = components
+    this.#cursor = this.#prefix = `${components.records.layout.indexes}u/`
+    this.#sleeper = new Wakeable(components.clock)
+    components.records.journal = (changes, batch) => {
+      for (const change of changes) this.#record(change, batch)
+    }
+  }
+
+  /** Queues the unpins of the previous run, and then deletes the entries of finished unpins until the signal aborts. */
+  async run ({ signal }: { readonly signal: AbortSignal }): Promise<void> {
+    const { consensus, clock, options, log } = this.#components
+    await consensus.ready({ signal })
+    for (let retriedAt = clock.now(); !signal.aborted;) {
+      this.#delay = Math.min(2 * this.#delay, longestDelay)
+      const isRetry = timeSince(clock, retriedAt) >= options.pinRecoverInterval
+      if (isRetry) [this.#cursor, retriedAt] = [this.#prefix, clock.now()]
+      try {
+        if (!this.#isReplayed) await this.#replay({ signal })
+        await this.#sweep(isRetry, { signal })
+      } catch (error) {
+        signal.throwIfAborted()
+        log.warn('failed to check the pending unpins:', errorText(error))
+      }
+      await this.#sleeper.sleep(this.#delay, signal)
+    }
+  }
+
+  #record ({ key, item, removed, replaced }: Omit<ItemChange<Pin>, 'isChanged'>, batch: StoreOperation[]): void {
+    const { self, clock, connector, initialSync, removals } = this.#components
+    const before = removed ?? replaced
+    if (before === undefined || initialSync?.isReplayed(before) === true) return
+    // Without a removal log, only stored content needs an entry.
+    if (removals === undefined && !connector.mayHold(before.cid)) return
+    if (item !== undefined && (!isAllocatedTo(before, self) || isAllocatedTo(item, self))) return
+    const removedAt = Math.floor(clock.now())
+    this.#sequence = Math.max(this.#sequence + 1, removedAt * 1000)
+    const name = this.#prefix + String(this.#sequence).padStart(17, '0') + key
+    const value = item === undefined ? encodeRemoval({ pin: before, removedAt }) : new Uint8Array(0)
+    batch.push({ type: 'put', key: name, value })
+    // The clock has been set back since the previous run.
+    if (name <= this.#cursor) this.#cursor = this.#prefix
+    if (this.#delay > 2 * firstDelay) this.#sleeper.wake()
+    this.#delay = firstDelay / 2
+  }
+
+  async *#entries ({ signal }: AbortOptions): AsyncGenerator<readonly Entry[]> {
+    const range = { gt: this.#cursor, lt: prefixRange(this.#prefix).lt, signal }
+    for await (const chunk of this.#components.records.store.entries(range)) {
+      for (let at = 0; at < chunk.length; at += batchSize) {
+        signal?.throwIfAborted()
+        yield chunk.slice(at, at + batchSize).map(([name, value]) => {
+          const key = keyOfEntry(name)
+          const cid = keyToCid(key)
+          const isOfOldTab = name === this.#prefix + key.slice(1)
+          return { name, cid, removed: isOfOldTab ? { pin: pinWith(cid), removedAt: 0 } : decodeRemoval(key, value) }
+        })
+      }
+    }
+  }
+
+  /** Queues all entries, oldest first. */
+  async #replay (abort: AbortOptions): Promise<void> {
+    const { removals } = this.#components
+    for await (const entries of this.#entries(abort)) {
+      if (removals !== undefined) await completeLog(removals, entries, abort)
+      await this.#queue(entries, abort)
+    }
+    this.#isReplayed = true
+  }
+
+  async #queue (entries: readonly Entry[], abort: AbortOptions): Promise<void> {
+    const { consensus: { log: { pinset } }, tracker } = this.#components
+    const isPinned = await Promise.all(entries.map(async ({ cid }) => await pinset.has(cid, abort)))
+    for (const [at, { cid, removed }] of entries.entries()) {
+      if (removed !== undefined && isPinned[at] === false) tracker.untrack(cid)
+    }
+    await forEachConcurrently(entries, concurrency, async ({ cid }) => await trackAgain(this.#components, cid))
+  }
+
+  /** Ends at the first unpin that is still queued, because the tracker works in the same order. */
+  async #sweep (isRetry: boolean, abort: AbortOptions): Promise<void> {
+    const { records, removals, connector } = this.#components
+    for await (const entries of this.#entries(abort)) {
+      const states = new Map<Entry, State>()
+      await forEachConcurrently(entries, concurrency, async (entry) => {
+        states.set(entry, await this.#stateOf(entry, abort))
+      })
+      const { done, failed, queued } = Object.groupBy(entries, (entry) => states.get(entry) ?? 'queued')
+      if (done !== undefined) {
+        await removals?.flush()
+        await connector.syncUnpins()
+        await records.store.batch(done.map(({ name }) => ({ type: 'del', key: name })))
+      }
+      if (isRetry && failed !== undefined) await this.#queue(failed, abort)
+      this.#delay = Math.min(this.#delay, done === undefined ? busyDelay : firstDelay)
+      if (queued !== undefined) return
+      // Stay before the unpins that were just queued again, so that the next sweep sees their result.
+      if (!isRetry) this.#cursor = entries.at(-1)?.name ?? this.#cursor
+    }
+  }
+
+  async #stateOf ({ cid, removed }: Entry, abort: AbortOptions): Promise<State> {
+    const { self, consensus, connector, tracker } = this.#components
+    if (removed !== undefined) {
+      const { status, errorCode } = await tracker.status(cid, abort)
+      if (status === 'unpinned' || errorCode === 'unpin_disabled') return 'done'
+      if (status === 'unpin_error') return 'failed'
+      if (status === 'unpin_queued' || status === 'unpinning') return 'queued'
+    }
+    // A later removal has its own entry.
+    const pin = await consensus.log.pinset.get(cid, abort)
+    if (pin === undefined || pin.type === 'meta-pin' || isAllocatedTo(pin, self)) return 'done'
+    // The tracker retries this unpin until the new holders have the content.
+    return await connector.pinStatus(pin, abort).catch(() => undefined) === 'unpinned' ? 'done' : 'moving'
+  }
+}
+
+/** Adds the removals that are missing from the log because of a crash. */
+async function completeLog (removals: RemovalLog, entries: readonly Entry[], abort: AbortOptions): Promise<void> {
+  await removals.flush()
+  const known = await Promise.all(entries.map(async ({ cid }) => await removals.get(cid, abort)))
+  for (const [at, { removed }] of entries.entries()) {
+    if (removed && removed.removedAt > (known[at]?.removedAt ?? -1)) removals.add(removed.pin, removed.removedAt)
+  }
+}

@@ -1,0 +1,52 @@
+/** Asks the holders of the current version whether a new version can build on their copies. */
+import type { PeerId } from '@libp2p/interface'
+import { backoffTime } from '../../base/async/backoff.ts'
+import { abortWith, within } from '../../base/async/signals.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { monotonicTime } from '../../base/component.ts'
+import type { PeerContext } from '../../cluster/components.ts'
+import { Holders } from '../../cluster/holders/holders.ts'
+import { isAllocatedTo, type Pin } from '../../model/pin/pin.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
+
+/** How long to wait for a holder that is still pinning, in ms. Proxies close a request that is idle for a minute. */
+const maxWait = 30_000
+/** In ms. */
+const connectTimeout = 10_000
+
+/** Returns true as soon as one online server reports the pin as pinned. */
+export async function isHeld (components: PeerContext, pin: Pin, { signal }: AbortOptions): Promise<boolean> {
+  const { clock } = components
+  const deadline = monotonicTime(clock) + maxWait
+  const servers = new Holders(components).servers((peer) => isAllocatedTo(pin, peer))
+  const found = new AbortController()
+  const unlink = abortWith(found, signal)
+  await Promise.allSettled(servers.map(async (peer) => {
+    for (let attempt = 1; monotonicTime(clock) < deadline; attempt++) {
+      const { status } = await timedCall(components, peer, 'PinTracker.Status', pin.cid, { signal: found.signal })
+      if (status === 'pinned') return found.abort(null)
+      // A holder reports `unpinned` until the pin has reached it.
+      if (!['pinning', 'pin_queued', 'unpinned'].includes(status)) return
+      await clock.sleep(backoffTime(attempt, 20, 1000), { signal: found.signal })
+    }
+  }))
+  unlink()
+  signal?.throwIfAborted()
+  return found.signal.aborted
+}
+
+/** Returns the IDs of the holders that cannot be dialed although their last ping is still valid. */
+export async function unreachableHolders (
+  { self, monitor, transport, clock }: PeerContext,
+  holders: readonly PeerId[],
+  abort: AbortOptions
+): Promise<ReadonlySet<string>> {
+  const online = new Set(monitor.latestValid('ping').map(({ peer }) => peer.toString()))
+  const dialed = holders.filter((peer) => !peer.equals(self) && online.has(peer.toString()))
+  const results = await Promise.allSettled(
+    dialed.map(async (peer) =>
+      await within(clock, connectTimeout, abort, async (limited) => await transport.connect(peer, limited))
+    )
+  )
+  return new Set(dialed.filter((_, index) => results[index]?.status === 'rejected').map(String))
+}

@@ -1,0 +1,50 @@
+/** Turns the entries of a version into blocks. A client does the same to find out which files have changed. */
+import { InvalidValueError } from '../../base/errors.ts'
+import type { AddEntry, AddOptions } from '../../content/adder/adder.ts'
+import { encodeAttributes } from '../../content/adder/attributes.ts'
+import { cidMaker } from '../../content/adder/cid-maker.ts'
+import type { Linked, PutBlock } from '../../content/adder/directory.ts'
+import type { FolderEdit } from '../../content/adder/folder-edit.ts'
+import { UnixFsImport } from '../../content/adder/unixfs-import.ts'
+import { defaultPinOptions } from '../../model/pin/pin.ts'
+
+export type Attributes = Pick<AddOptions, 'preserveMode' | 'preserveMtime'>
+
+const importOptions = ({ preserveMode, preserveMtime }: Attributes): AddOptions => ({
+  pin: defaultPinOptions,
+  cidVersion: 1,
+  preserveMode,
+  preserveMtime
+})
+
+export async function importSingleFile (
+  entries: AsyncIterable<AddEntry>,
+  put: PutBlock,
+  attributes: Attributes
+): Promise<Linked> {
+  const invalid = new InvalidValueError('upload', 'must hold exactly one file', { errorCode: 'invalid_request' })
+  let file: Linked | undefined
+  for await (const entry of entries) {
+    if (file !== undefined || entry.kind !== 'file') throw invalid
+    file = await new UnixFsImport(importOptions(attributes), put, () => undefined).file(entry)
+  }
+  if (file === undefined) throw invalid
+  return file
+}
+
+/** Adds the entries to a folder, and returns the result. The blocks of the folders go to `putFolder`. */
+export async function importFolder (
+  folder: FolderEdit,
+  entries: AsyncIterable<AddEntry>,
+  put: PutBlock,
+  attributes: Attributes,
+  putFolder = put
+): Promise<Linked> {
+  const options = importOptions(attributes)
+  const files = new UnixFsImport(options, put, () => undefined)
+  for await (const entry of entries) {
+    if (entry.kind === 'directory') await folder.addFolder(entry.path, encodeAttributes(entry, options))
+    else await folder.addFile(entry.path, await files.file(entry))
+  }
+  return await folder.finish(putFolder, cidMaker(options))
+}

@@ -1,0 +1,40 @@
+/** Allocates the versions that a backup restores, so that those of one name go to the same peers. */
+import type { PeerId } from '@libp2p/interface'
+import { LruMap } from '../../base/collections/bounded-map.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import type { PinEditorComponents } from '../../cluster/components.ts'
+import { VersionHolders } from '../../content/versions/version-holders.ts'
+import { fit, type FitOf } from '../../model/pin/fit.ts'
+import { isEverywhere, type Pin } from '../../model/pin/pin.ts'
+import { belongsToName } from '../../model/pin/versions.ts'
+
+export type AllocatePin = (pin: Pin, fitOf?: FitOf) => readonly PeerId[] | Promise<readonly PeerId[]>
+
+export class ImportPlacement {
+  readonly #components: PinEditorComponents
+  /** The peers that were last chosen for each pin name. The pinset may not have a recently imported version yet. */
+  readonly #lastChoice = new LruMap<string, readonly PeerId[]>(1000)
+
+  constructor (components: PinEditorComponents) {
+    this.#components = components
+  }
+
+  /** Returns the function that allocates a version, or undefined for a pin that needs no special placement. */
+  async allocatorFor (version: Pin, options: AbortOptions): Promise<AllocatePin | undefined> {
+    if (!belongsToName(version) || isEverywhere(version)) return undefined
+    const holders = new VersionHolders()
+    await holders.load(this.#components.consensus.log.pinset, [version], options)
+    return (pin, fitOf) => {
+      holders.set(pin, this.#lastChoice.get(pin.name) ?? [])
+      const affinity = holders.affinityOf(pin)
+      // The space that is reserved for the other versions is mostly for the same blocks.
+      const sharedFit: FitOf = (peer) => {
+        const rank = fitOf?.(peer) ?? fit.free
+        return rank === fit.reserved && (affinity?.(peer) ?? 0) > 0 ? fit.free : rank
+      }
+      const chosen = this.#components.place(pin, [], [], { affinity, fitOf: sharedFit })
+      this.#lastChoice.set(pin.name, chosen)
+      return chosen
+    }
+  }
+}

@@ -1,0 +1,105 @@
+/** Unpins the versions that retention no longer protects, once the holders have confirmed the versions that stay. */
+import { CID } from 'multiformats/cid'
+import { type AbortOptions, errorText, monotonicTime } from '../../base/component.ts'
+import { plural } from '../../base/encoding/counts.ts'
+import type { PinEditorComponents } from '../../cluster/components.ts'
+import { awaitConfirmation, Holders } from '../../cluster/holders/holders.ts'
+import { clockLead } from '../../cluster/members/clock-skew.ts'
+import { catchUp, requireSynced } from '../../cluster/pins/bulk.ts'
+import { headsOf } from '../../content/versions/history.ts'
+import type { NameState } from '../../content/versions/names.ts'
+import { readName, readNames } from '../../content/versions/reader.ts'
+import { type Expendable, expendableVersions } from '../../content/versions/retention.ts'
+import { isEverywhere } from '../../model/pin/pin.ts'
+
+export class VersionPruner {
+  readonly #components: PinEditorComponents
+  readonly #holders: Holders
+  readonly #keeps: (cid: string) => boolean
+  /** The monotonic time since which this server has seen each version as replaced, by CID. */
+  readonly #replacedAt = new Map<string, number>()
+
+  constructor (components: PinEditorComponents, keeps: (cid: string) => boolean = () => false) {
+    this.#keeps = keeps
+    this.#components = components
+    this.#holders = new Holders(components)
+  }
+
+  /** Call it when a pin leaves the pinset, so that a restored version gets the full delay again. */
+  unpinned (cid: CID): void {
+    if (this.#replacedAt.size > 0) this.#replacedAt.delete(cid.toString())
+  }
+
+  async run (abort: AbortOptions): Promise<void> {
+    const { options, consensus, hasLostChanges, log } = this.#components
+    if (options.followerMode || consensus.trust.includesSelf?.() === false || hasLostChanges?.() === true) return
+    const due: string[] = []
+    for await (const state of readNames(consensus.log.pinset, abort)) {
+      if (this.#expendable(state).length > 0) due.push(state.name)
+    }
+    for (const name of due) {
+      await this.#prune(name, abort).catch((error: unknown) => {
+        abort.signal?.throwIfAborted()
+        log.warn(`failed to remove old versions of ${JSON.stringify(name)}:`, errorText(error))
+      })
+    }
+  }
+
+  /** Records which versions are replaced now, and returns those that may be removed. */
+  #expendable (state: NameState): readonly Expendable[] {
+    const { clock, options, isClockReliable } = this.#components
+    const [time, heads] = [monotonicTime(clock), new Set(headsOf(state))]
+    for (const version of state.versions) {
+      if (heads.has(version)) this.#replacedAt.delete(version.cid)
+      else if (!this.#replacedAt.has(version.cid)) this.#replacedAt.set(version.cid, time)
+    }
+    return expendableVersions(state, {
+      now: isClockReliable?.() === true ? clock.now() - (clockLead(this.#components) ?? Infinity) : -Infinity,
+      replacedFor: ({ cid }) => time - (this.#replacedAt.get(cid) ?? time),
+      delay: options.replicationGracePeriod
+    }).filter(({ version }) => !this.#keeps(version.cid))
+  }
+
+  /** Returns the versions to remove, each with the versions whose copies must be confirmed first. */
+  async #plan (name: string, abort: AbortOptions): Promise<ReadonlyArray<{ cid: string, needs: readonly string[] }>> {
+    await catchUp(this.#components, abort)
+    await requireSynced(this.#components, abort)
+    const state = await readName(this.#components.consensus.log.pinset, name, abort)
+    if (typeof state !== 'object') return []
+    return this.#expendable(state).map(({ version, duplicateOf = state.current }) => ({
+      cid: version.cid,
+      needs: [state.current.cid, duplicateOf.cid]
+    }))
+  }
+
+  async #prune (name: string, abort: AbortOptions): Promise<void> {
+    const { consensus: { log: pinLog }, log } = this.#components
+    const planned = await this.#plan(name, abort)
+    const confirmed = new Set<string>()
+    for (const cid of new Set(planned.flatMap(({ needs }) => needs))) {
+      if (await this.#isConfirmed(CID.parse(cid), abort)) confirmed.add(cid)
+      // The current version comes first, and every removal depends on it.
+      else if (confirmed.size === 0) return
+    }
+    // The checks can take long. The confirmed versions must still exist, and the settings must still allow the removal.
+    const stillDue = new Set((await this.#plan(name, abort)).map(({ cid }) => cid))
+    for (const cid of confirmed) if (!await pinLog.pinset.has(CID.parse(cid), abort)) return
+    const removed = planned.filter(({ cid, needs }) => stillDue.has(cid) && needs.every((each) => confirmed.has(each)))
+    for (const { cid } of removed) await pinLog.delete(CID.parse(cid), abort)
+    if (removed.length > 0) log.info(`removed ${plural(removed.length, 'old version')} of ${JSON.stringify(name)}`)
+  }
+
+  /** Waits until the minimum number of holders have checked their copies of a version, or until too few can. */
+  async #isConfirmed (cid: CID, { signal }: AbortOptions): Promise<boolean> {
+    const { consensus: { log: { pinset } }, clock, log, minimumOfAll } = this.#components
+    const pin = await pinset.get(cid, { signal })
+    if (pin === undefined) return false
+    const holders = this.#holders
+    const [candidates, needed] = isEverywhere(pin)
+      ? [holders.servers(), minimumOfAll?.() ?? 2]
+      : [pin.allocations, Math.max(1, pin.replicationFactorMin)]
+    const { isEnough, problems } = await awaitConfirmation({ holders, clock }, cid, candidates, { signal, needed })
+    if (!isEnough) log.debug('keeping old versions, because %s is not confirmed: %s', cid, problems.join('; '))
+    return isEnough
+  }
+}

@@ -1,0 +1,227 @@
+/** One publish request: sends the content to its holders, and then writes the version. */
+import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
+import { PinRefusedError } from '../../base/errors.ts'
+import type { PeerAdderComponents, PinEditorComponents } from '../../cluster/components.ts'
+import { wrongClocks } from '../../cluster/members/clock-skew.ts'
+import type { AddedPinOptions } from '../../content/adder/adder.ts'
+import type { AdderComponents } from '../../content/adder/components.ts'
+import type { Linked, PutBlock } from '../../content/adder/directory.ts'
+import { editRefused, FolderEdit } from '../../content/adder/folder-edit.ts'
+import { SingleSink } from '../../content/adder/sinks/single-sink.ts'
+import { headsOf, successorOf } from '../../content/versions/history.ts'
+import type {
+  NameSettings,
+  NameSource,
+  NameState,
+  NameVersion,
+  PublishOptions,
+  PublishRestrictions,
+  PublishResult
+} from '../../content/versions/names.ts'
+import { encodeRecord, versionBlocks, versionOf } from '../../content/versions/record.ts'
+import { recordKey, versionPrefix } from '../../content/versions/syntax.ts'
+import { fit, type FitOf } from '../../model/pin/fit.ts'
+import { keptOptions } from '../../model/pin/kept-options.ts'
+import { defaultPinOptions, isAllocatedTo, type Pin, type PinOptions, pinWith } from '../../model/pin/pin.ts'
+import { shareKey } from '../../model/pin/sharing.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
+import { isHeld, unreachableHolders } from './current-holders.ts'
+import { importFolder, importSingleFile } from './import-content.ts'
+import { checkLimits, isUnchanged, settingsFor } from './publish-rules.ts'
+import { SharedContentCheck } from './shared-content.ts'
+import { abortableEntries, blockReader, copyDag, openPath } from './sources.ts'
+
+export interface PublicationComponents extends PinEditorComponents {
+  readonly upload: () => PeerAdderComponents
+}
+
+export interface PublicationRequest extends PublishOptions, PublishRestrictions {
+  readonly name: string
+  readonly request: string
+  readonly signal: AbortSignal
+  /** Receives the size of each block of the content before it is stored. It throws to refuse the block. */
+  readonly onBlock?: ((bytes: number) => void) | undefined
+}
+
+/** The state of the name when the request began, and the pin of its current version. */
+export interface Base {
+  readonly state: NameState
+  readonly pin: Pin
+}
+
+/** The store key of the last number that this server gave to a version of the name. */
+const lastNumberKey = (name: string): string => `/names/last/${encodeURIComponent(name)}`
+
+export class Publication {
+  readonly #components: PublicationComponents
+  readonly #request: PublicationRequest
+  readonly #base: Base | undefined
+  readonly #upload: AdderComponents
+  readonly #pinOptions: PinOptions
+  readonly #sink: SingleSink
+  readonly #put: PutBlock = (block, size) => {
+    this.#request.signal.throwIfAborted()
+    this.#request.onBlock?.(block.bytes.length)
+    return this.#sink.put(block, size)
+  }
+  readonly #check: SharedContentCheck | undefined
+  /** The IDs of the current holders that cannot be reached. They are the last choice for the new version. */
+  #unreachable: ReadonlySet<string> = new Set()
+  /** True if the content includes blocks of the base version that were not sent again. */
+  #reliesOnBase = false
+
+  /** Throws if the request would be refused, so that the client need not upload its content first. */
+  constructor (components: PublicationComponents, request: PublicationRequest, base: Base | undefined) {
+    const { hidden } = settingsFor(base?.state, request)
+    const { name, size, signal, replicationFactorMin = 0, replicationFactorMax = 0 } = request
+    const given = { ...defaultPinOptions, name: versionPrefix + name, replicationFactorMin, replicationFactorMax }
+    const upload: AdderComponents = this.#upload = components.upload()
+    this.#components = components
+    this.#request = request
+    this.#base = base
+    this.#check = request.share === true ? new SharedContentCheck(name, hidden) : undefined
+    this.#pinOptions = { ...given, ...base && keptOptions(given, base.pin) }
+    // Versions share blocks only on the same peer, so the current holders are preferred while they have space.
+    const allocate: AdderComponents['allocate'] = (options, spaceOf) => {
+      const fitOf: FitOf = (peer) => this.#unreachable.has(peer.toString()) ? fit.tooSmall : spaceOf?.(peer) ?? fit.free
+      const userAllocations =
+        base?.pin.allocations.filter((peer) => components.isEligible(peer) && fitOf(peer) < fit.short)
+          ?? []
+      return upload.allocate({ ...options, userAllocations }, fitOf)
+    }
+    this.#sink = new SingleSink({ ...upload, allocate }, { pin: this.#pinOptions, size }, signal)
+  }
+
+  /** Sends the content to the holders of the new version. */
+  async store (source: NameSource): Promise<Linked> {
+    const { signal } = this.#request
+    this.#unreachable = await unreachableHolders(this.#components, this.#base?.pin.allocations ?? [], { signal })
+    if (source.kind === 'path') return await this.#storePath(source.path)
+    const entries = abortableEntries(source.entries, signal)
+    if (source.kind === 'file') return await importSingleFile(entries, this.#put, this.#request)
+    const folder = source.kind === 'edit' ? await this.#openBase(source.remove ?? []) : new FolderEdit()
+    const content = await importFolder(folder, this.#check?.entries(entries) ?? entries, this.#put, this.#request)
+    if (this.#base !== undefined && source.kind === 'edit') {
+      const blockGet = blockReader(this.#components, this.#base.pin.cid)
+      for (const [path, { cid }] of folder.untouched()) await this.#check?.stored(path, cid, blockGet, { signal })
+    }
+    return content
+  }
+
+  async #openBase (remove: readonly string[]): Promise<FolderEdit> {
+    const [base, { name, signal }] = [this.#base, this.#request]
+    if (base === undefined) throw editRefused(`${JSON.stringify(name)} does not exist, so it cannot be edited`)
+    this.#reliesOnBase = await isHeld(this.#components, base.pin, { signal })
+    if (!this.#reliesOnBase) {
+      throw editRefused('no online peer has all of the current version, so it cannot be edited')
+    }
+    const { content, size } = base.state.current
+    const blockGet = blockReader(this.#components, base.pin.cid)
+    const folder = new FolderEdit({ cid: CID.parse(content), size, blockGet, signal })
+    for (const path of remove) await folder.remove(path)
+    return folder
+  }
+
+  async #storePath (path: string): Promise<Linked> {
+    const [base, request] = [this.#base, this.#request]
+    const { signal } = request
+    const { cid, blockGet } = await openPath(this.#components, path, request)
+    // Only the current version is safe from retention, so the blocks of any other version are sent again.
+    this.#reliesOnBase = base?.state.current.content === cid.toString()
+      && await isHeld(this.#components, base.pin, { signal })
+    const content = base !== undefined && this.#reliesOnBase
+      ? { cid, size: base.state.current.size }
+      : await copyDag(cid, blockGet, this.#put, request)
+    await this.#check?.stored('', cid, blockGet, { signal })
+    return content
+  }
+
+  /** Writes a version that replaces the heads of `state`, unless nothing has changed. The name must be locked. */
+  async commit (stored: Linked, state: NameState | undefined): Promise<PublishResult> {
+    const request = this.#request
+    // An edit of a version that has been replaced in the meantime would silently undo that change.
+    const replaces = this.#reliesOnBase ? headsOf(this.#base?.state).map(({ cid }) => cid) : request.replaces
+    const settings = settingsFor(state, { ...request, replaces, hidden: this.#check?.allowed ?? request.hidden })
+    if (this.#base?.state.current.shared === true && state?.current.shared !== true) {
+      throw new PinRefusedError('the name was unshared or removed during the upload, so nothing was published')
+    }
+    const wanted = { ...settings, content: stored.cid.toString(), size: stored.size, shared: request.share === true }
+    if (state !== undefined) {
+      if (isUnchanged(state, wanted) && await this.#reuse(state.current)) {
+        return { version: state.current, changed: false }
+      }
+      checkLimits(state, stored.size, request)
+    }
+    return { version: await this.#write(wanted, state), changed: true }
+  }
+
+  /** Ends the transfer, if it is still running. */
+  async close (): Promise<void> {
+    await this.#sink.abort(new Error('no version was written'))
+  }
+
+  /**
+   * Returns true if the existing version satisfies the request. That requires a holder with a complete copy, which this
+   * request may have supplied.
+   */
+  async #reuse (version: NameVersion): Promise<boolean> {
+    const { signal, replicationFactorMin: min, replicationFactorMax: max } = this.#request
+    const pin = await this.#components.consensus.log.pinset.get(CID.parse(version.cid), { signal })
+    if (pin === undefined || (min && min !== pin.replicationFactorMin) || (max && max !== pin.replicationFactorMax)) {
+      return false
+    }
+    const { allocations } = this.#sink
+    if (allocations.length === 0) return true
+    const isHolder = (peer: PeerId): boolean => isAllocatedTo(pin, peer)
+    if (!allocations.some(isHolder)) return this.#reliesOnBase || await isHeld(this.#components, pin, { signal })
+    const { delivered = [] } = await this.#finishWith(versionBlocks(pin.metadata[recordKey] ?? '', version)) ?? {}
+    const holders = delivered.filter(isHolder)
+    if (holders.length === 0) {
+      throw new PinRefusedError('no holder of the current version stored the content. Try again')
+    }
+    // A holder that had lost blocks can now complete its copy. If it misses this request, it retries by itself later.
+    await Promise.allSettled(
+      holders.map(async (peer) => await timedCall(this.#components, peer, 'PinTracker.Recover', pin.cid, { signal }))
+    )
+    this.#upload.connector?.expectNoPin?.(pin.cid)
+    await this.#upload.expectNoPin?.([pin.cid], delivered)
+    return true
+  }
+
+  async #write (
+    wanted: NameSettings & Pick<NameVersion, 'content' | 'size' | 'shared'>,
+    state: NameState | undefined
+  ): Promise<NameVersion> {
+    const { self, store, clock } = this.#components
+    const { name, request, signal } = this.#request
+    // `keepFor` counts from the number, so a wrong clock is corrected to that of the other peers.
+    const now = clock.now() - (wrongClocks(this.#components).find(({ peer }) => peer.equals(self))?.ahead ?? 0)
+    const lastNumber = Number(new TextDecoder().decode(await store.get(lastNumberKey(name)))) || 0
+    const record = { ...wanted, ...successorOf(state, now, lastNumber), name, request, author: self.toString() }
+    const text = encodeRecord(record)
+    const blocks = versionBlocks(text, record)
+    const { cid } = blocks.root
+    const metadata = {
+      ...this.#request.metadata,
+      [recordKey]: text,
+      ...wanted.shared && { [shareKey]: cid.toString() }
+    }
+    const pin = pinWith(cid, { ...this.#pinOptions, metadata })
+    const version = versionOf(pin)
+    if (version === undefined) {
+      throw new PinRefusedError('the record of the version exceeds its limits. Use another name')
+    }
+    await store.batch([{ type: 'put', key: lastNumberKey(name), value: new TextEncoder().encode(`${record.number}`) }])
+    const delivery = await this.#finishWith(blocks)
+    await this.#upload.pin({ ...pin, allocations: this.#sink.allocations }, { signal, delivery, isPublished: true })
+    return version
+  }
+
+  /** Ends the transfer. The root must come last, because holders protect an upload until its last block is pinned. */
+  async #finishWith ({ record, root }: ReturnType<typeof versionBlocks>): Promise<AddedPinOptions['delivery']> {
+    await this.#sink.put(record)
+    await this.#sink.put(root)
+    return await this.#sink.flush()
+  }
+}

@@ -1,0 +1,85 @@
+/** Decodes the arguments of the RPC method `Names.Publish`. */
+import { asText, parseJson } from '../../base/encoding/go/json.ts'
+import type { AnyCodec } from '../../base/encoding/json-codec.ts'
+import {
+  boolean,
+  choice,
+  codec,
+  fieldsOf,
+  integer,
+  listOf,
+  object,
+  optional,
+  struct,
+  text
+} from '../../base/encoding/json-codec.ts'
+import { DecodeError } from '../../base/errors.ts'
+import type { AddEntry } from '../../content/adder/adder.ts'
+import type { NameSource, PublishOptions } from '../../content/versions/names.ts'
+import type { PublishPart } from '../../network/rpc/methods.ts'
+
+const optionFields = {
+  ...fieldsOf(
+    ['keep', 'keepFor', 'attempt', 'maxSize', 'size', 'replicationFactorMin', 'replicationFactorMax'],
+    optional(integer)
+  ),
+  ...fieldsOf(['hidden', 'replaces'], optional(listOf(text))),
+  ...fieldsOf(['share', 'refuseShrink', 'preserveMode', 'preserveMtime'], optional(boolean)),
+  request: optional(text)
+} satisfies Record<Exclude<keyof PublishOptions, 'signal'>, AnyCodec>
+
+const requestJson = struct({
+  name: text,
+  source: struct({
+    kind: choice(['folder', 'file', 'edit', 'path']),
+    path: optional(text),
+    remove: optional(listOf(text))
+  }),
+  options: object(optionFields)
+})
+const nanoseconds = codec((value, at) => {
+  if (!/^-?\d{1,27}$/.test(asText(value, at))) throw new DecodeError(`${at} must be a whole number in a string`)
+  return BigInt(asText(value, at))
+})
+const entryJson = struct(
+  {
+    kind: choice(['file', 'directory', 'symlink', 'end']),
+    path: text,
+    target: text,
+    mode: optional(integer),
+    mtimeNs: optional(nanoseconds)
+  },
+  { mtimeNs: 'mtimeNs' }
+)
+
+async function* entriesOf (next: () => Promise<PublishPart>): AsyncGenerator<AddEntry> {
+  let part = await next()
+  async function* content (): AsyncGenerator<Uint8Array> {
+    for (; part.json === ''; part = await next()) yield part.data
+  }
+  for (;;) {
+    const { kind, target, ...entry } = entryJson.decode(parseJson(part.json), 'entry')
+    if (kind === 'end') return
+    part = await next()
+    yield kind === 'file' ? { ...entry, kind, content: content() } : { ...entry, kind, target }
+  }
+}
+
+/** Reads the request. The entries are read on demand, and each file must be read in full before the next entry. */
+export async function readPublish (
+  parts: AsyncIterable<PublishPart>
+): Promise<{ readonly name: string, readonly source: NameSource, readonly options: PublishOptions }> {
+  const iterator = parts[Symbol.asyncIterator]()
+  const next = async (): Promise<PublishPart> => {
+    const part = await iterator.next()
+    if (part.done === true) throw new DecodeError('the upload was interrupted, so nothing was published')
+    return part.value
+  }
+  // Unknown options are refused, because ignoring a condition of a later release could replace the wrong version.
+  const { source: { kind, path = '', remove }, ...request } = requestJson
+    .decode(parseJson((await next()).json), 'request', true)
+  const entries = entriesOf(next)
+  if (kind !== 'path') return { ...request, source: { kind, entries, remove } }
+  if ((await entries.next()).done !== true) throw new DecodeError('a request to publish a path must have no entries')
+  return { ...request, source: { kind, path } }
+}

@@ -1,0 +1,74 @@
+/** The rules that a publish must satisfy, given the state of its name. */
+import { CodedError } from '../../base/error-codes.ts'
+import { defaultSettings, headsOf, maxVersions, settingsOf } from '../../content/versions/history.ts'
+import type { NameSettings, NameState, PublishOptions, PublishRestrictions } from '../../content/versions/names.ts'
+import { HeadsChangedError } from '../../content/versions/names.ts'
+import { invalidRequest } from './sources.ts'
+
+const century = 100 * 365 * 86_400_000
+const maxHidden = 64
+
+const isBetween = (value: number, min: number, max: number): boolean =>
+  Number.isInteger(value) && value >= min && value <= max
+
+export function validateOptions ({ keep = 1, keepFor = 0, hidden = [], request = 'none' }: PublishOptions): void {
+  // With `keep` at the limit, no version could ever be added or removed.
+  if (!isBetween(keep, 1, maxVersions - 1)) throw invalidRequest('keep', `must be from 1 to ${maxVersions - 1}`)
+  if (!isBetween(keepFor, 0, century)) throw invalidRequest('keep-for', 'must be whole milliseconds, up to 100 years')
+  if (hidden.length > maxHidden || !hidden.every((name) => /^\.[^/\p{Cc}\p{Cs}]{1,254}$/u.test(name))) {
+    throw invalidRequest('hidden', `must be at most ${maxHidden} file names that start with a dot, without folders`)
+  }
+  if (!/^[\w-]{1,64}$/.test(request)) throw invalidRequest('request', 'must be 1 to 64 letters, digits and hyphens')
+}
+
+const sameItems = (one: readonly string[], other: readonly string[]): boolean =>
+  one.toSorted().join('/') === other.toSorted().join('/')
+
+/** Returns the settings of the new version. Throws if the request may not replace the heads of `state`. */
+export function settingsFor (
+  state: NameState | undefined,
+  options: PublishOptions & PublishRestrictions
+): NameSettings {
+  const heads = headsOf(state)
+  if (options.replaces !== undefined && !sameItems(options.replaces, heads.map(({ cid }) => cid))) {
+    throw new HeadsChangedError(heads)
+  }
+  if (state?.current.shared === true && options.share !== true) {
+    throw new CodedError(
+      `${
+        JSON.stringify(state.name)
+      } is shared, and sharing is never inherited. Share the new version too (--share), or unshare the name first`,
+      { errorCode: 'name_shared' }
+    )
+  }
+  const inherited = settingsOf(state)
+  const { keep = inherited.keep, keepFor = inherited.keepFor, hidden = inherited.hidden } = options
+  if (state !== undefined && (keep < inherited.keep || keepFor < inherited.keepFor)) options.onLowerRetention?.()
+  return { keep, keepFor, hidden: [...new Set([...defaultSettings.hidden, ...hidden])].sort() }
+}
+
+/** Returns true if the only head already has this content, these settings and this sharing. */
+export const isUnchanged = (
+  { current, conflicts }: NameState,
+  wanted: NameSettings & { readonly content: string, readonly shared: boolean }
+): boolean =>
+  conflicts.length === 0 && sameItems(current.hidden, wanted.hidden)
+  && (['content', 'shared', 'keep', 'keepFor'] as const).every((key) => current[key] === wanted[key])
+
+/** Throws if the name cannot take a new version of this size. */
+export function checkLimits ({ name, current, versions }: NameState, size: number, options: PublishOptions): void {
+  if (options.refuseShrink === true && size * 2 < current.size) {
+    throw new CodedError(
+      `the content has ${size} bytes, which is less than half of the ${current.size} bytes of the current version. Check that the source is complete and mounted, or use --allow-shrink`,
+      { errorCode: 'content_shrunk' }
+    )
+  }
+  if (versions.length >= maxVersions) {
+    throw new CodedError(
+      `${
+        JSON.stringify(name)
+      } has reached the limit of ${maxVersions} versions. Wait until old versions are removed, or remove some and lower keep-for`,
+      { errorCode: 'too_many_versions' }
+    )
+  }
+}

@@ -1,0 +1,30 @@
+/** The RPC methods through which browser tabs change names. */
+import type { PinEditorComponents } from '../../cluster/components.ts'
+import { catchUp, requireSynced } from '../../cluster/pins/bulk.ts'
+import { HeadsChangedError, type Names, type NameVersion } from '../../content/versions/names.ts'
+import { versionJson } from '../../content/versions/version-json.ts'
+import type { RpcHandlers } from '../../network/rpc/rpc.ts'
+import { readPublish } from './publish-decoder.ts'
+
+const encoded = (versions: readonly NameVersion[]): readonly string[] =>
+  versions.map((version) => JSON.stringify(versionJson.encode(version)))
+
+export const nameHandlers = (components: PinEditorComponents, names: Names): RpcHandlers => ({
+  'Names.Ready': async (_, { signal }) => {
+    await catchUp(components, { signal })
+    await requireSynced(components, { signal })
+    return {}
+  },
+  'Names.Publish': async function* (parts, { signal }) {
+    const { name, source, options } = await readPublish(parts)
+    try {
+      const { version, changed } = await names.publish(name, source, { ...options, signal })
+      yield { outcome: changed ? 'published' : 'unchanged', versions: encoded([version]) }
+    } catch (error) {
+      if (!(error instanceof HeadsChangedError)) throw error
+      yield { outcome: 'heads_changed', versions: encoded(error.heads) }
+    }
+  },
+  'Names.Remove': async ([name = '', version], { signal }) => encoded(await names.remove(name, { version, signal })),
+  'Names.Unshare': async (name, { signal }) => encoded(await names.unshare(name, { signal }))
+})

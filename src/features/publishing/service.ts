@@ -1,0 +1,142 @@
+/** The names of a server: publishes, removes and unshares versions, with one change of each name at a time. */
+import { CID } from 'multiformats/cid'
+import { KeyedLock } from '../../base/async/keyed-lock.ts'
+import { abortWith, startTimer } from '../../base/async/signals.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { PinRefusedError } from '../../base/errors.ts'
+import { catchUp, requireSynced } from '../../cluster/pins/bulk.ts'
+import type {
+  Names,
+  NameSource,
+  NameState,
+  PublishOptions,
+  PublishRestrictions,
+  PublishResult
+} from '../../content/versions/names.ts'
+import { nameNotFound } from '../../content/versions/names.ts'
+import { nameReader } from '../../content/versions/reader.ts'
+import { parseName } from '../../content/versions/syntax.ts'
+import { unshared } from '../../model/pin/sharing.ts'
+import { Publication, type PublicationComponents } from './publication.ts'
+import { validateOptions } from './publish-rules.ts'
+import { invalidRequest, timedEntries } from './sources.ts'
+import { type Attempt, UpdateTurns, type View } from './turns.ts'
+import { type Meter, stallTimeout, UploadQuotas } from './upload-quota.ts'
+
+/** Returns the result of an earlier request with the same ID. */
+function earlierResult (state: NameState | undefined, request: string): PublishResult | undefined {
+  const version = state?.versions.find((each) => each.request === request)
+  return version && { version, changed: true }
+}
+
+export function nameService (components: PublicationComponents): Names {
+  const { log } = components.consensus
+  const reader = nameReader(log.pinset)
+  const locks = new KeyedLock()
+  const quotas = new UploadQuotas(components)
+  const turns = new UpdateTurns(components.clock, components.self.toString())
+
+  /** Runs `change` with the latest state of the name. The lock is held until its writes are visible in the pinset. */
+  async function locked<T> (
+    name: string,
+    abort: AbortOptions,
+    change: (state: NameState | undefined) => Promise<T>
+  ): Promise<T> {
+    const release = await locks.acquire(name, abort.signal)
+    try {
+      await catchUp(components, abort)
+      return await change(await reader.get(name, abort))
+    } finally {
+      await log.settled().finally(release)
+    }
+  }
+
+  async function publish (
+    source: NameSource,
+    options: PublishOptions & PublishRestrictions & Attempt,
+    view: View,
+    meter?: Meter
+  ): Promise<PublishResult> {
+    const { name, request } = options
+    const ended = new AbortController()
+    const unlink = abortWith(ended, options.signal)
+    const { signal } = ended
+    let publication: Publication | undefined
+    try {
+      await log.writable?.({ signal })
+      await catchUp(components, { signal })
+      // A version that this peer has yet to receive may be shared, or have other settings.
+      await requireSynced(components, { signal })
+      const state = view(await reader.get(name, { signal }))
+      const earlier = earlierResult(state, request)
+      if (earlier !== undefined) return earlier
+      const pin = state && await log.pinset.get(CID.parse(state.current.cid), { signal })
+      const base = state && pin && { state, pin }
+      const started = publication = new Publication(components, { ...options, signal, onBlock: meter?.count }, base)
+      const onStall = (): void =>
+        ended.abort(invalidRequest('upload', 'sent nothing for a minute. Check the connection, and try again'))
+      const content = await started.store(
+        meter === undefined || source.kind === 'path'
+          ? source
+          : {
+            ...source,
+            entries: timedEntries(source.entries, () => startTimer(components.clock, stallTimeout, onStall))
+          }
+      )
+      const write = async (): Promise<PublishResult> =>
+        await locked(
+          name,
+          { signal },
+          async (latest) => earlierResult(latest, request) ?? await started.commit(content, view(latest))
+        )
+      return await (meter?.commit(content.size, write) ?? write())
+    } finally {
+      await publication?.close()
+      unlink()
+      ended.abort(null)
+    }
+  }
+
+  return {
+    ...reader,
+
+    publish: async (given, source, options = {}) => {
+      const name = parseName(given)
+      const { request = crypto.randomUUID(), quota } = options
+      validateOptions(options)
+      const wanted = { ...options, name, request }
+      const run = async (meter?: Meter): Promise<PublishResult> =>
+        await turns.run(wanted, async (view) => await publish(source, wanted, view, meter))
+      if (quota === undefined) return await run()
+      // The retry of a request that has filled the quota must still succeed.
+      return earlierResult(await reader.get(name, options), request) ?? await quotas.run(quota, options, run)
+    },
+
+    remove: async (name, { version, signal } = {}) =>
+      await locked(parseName(name), { signal }, async (state) => {
+        if (state === undefined) throw nameNotFound(name)
+        const removed = state.versions.filter(({ cid }) => version === undefined || cid === version).reverse()
+        if (removed.length === 0) throw nameNotFound(name, version)
+        // The oldest goes first, so that an interrupted removal does not make an old version current.
+        for (const { cid } of removed) await log.delete(CID.parse(cid), { signal })
+        return removed
+      }),
+
+    unshare: async (name, { signal } = {}) =>
+      await locked(parseName(name), { signal }, async (state) => {
+        if (state === undefined) throw nameNotFound(name)
+        const marked = state.versions.filter(({ shared }) => shared)
+        for (const { cid } of marked) {
+          const pin = await log.pinset.get(CID.parse(cid), { signal })
+          if (pin !== undefined) {
+            await log.put({ ...pin, metadata: unshared(pin.metadata) }, { signal, unlessChanged: pin })
+          }
+        }
+        await log.settled()
+        if ((await reader.get(name, { signal }))?.versions.some(({ shared }) => shared) === true) {
+          throw new PinRefusedError('the name was changed in the meantime, and may still be shared. Try again')
+        }
+        return marked.map((each) => ({ ...each, shared: false }))
+      })
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Checks the content of a shared version: it must have no unexpected dotfiles, must not be the folder of a peer, and
+ * must not ask for a password. A site must also have valid redirects.
+ */
+import type { CID } from 'multiformats/cid'
+import { type AbortOptions, errorText } from '../../base/component.ts'
+import { CodedError } from '../../base/error-codes.ts'
+import { PinRefusedError } from '../../base/errors.ts'
+import type { AddEntry } from '../../content/adder/adder.ts'
+import { bufferUpTo } from '../../content/adder/small-file.ts'
+import { segmentsOf } from '../../content/adder/tree.ts'
+import { readContent } from '../../content/ipfs/dag/content-reader.ts'
+import { pathsBelow } from '../../content/ipfs/dag/folder-paths.ts'
+import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
+import { headersFile, withoutPassword } from '../../content/sites/headers.ts'
+import { maxRedirectsSize, parseRedirects } from '../../content/sites/redirects.ts'
+import { sitePrefix } from '../../content/versions/syntax.ts'
+
+/** Yields the content of a `_redirects` file, and throws if the gateway could not use it. */
+async function* validRedirects (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const buffered = await bufferUpTo(maxRedirectsSize, content)
+  // The parser reports the size limit for any input that exceeds it.
+  const bytes = buffered instanceof Uint8Array ? buffered : new Uint8Array(maxRedirectsSize + 1)
+  try {
+    parseRedirects(bytes)
+  } catch (cause) {
+    throw new PinRefusedError(errorText(cause), { cause })
+  }
+  yield bytes
+}
+
+/** The number of bytes at the start of `identity.json` that are searched for a private key. */
+const identityStart = 4096
+
+/** Yields the content of an `identity.json` file, and throws if it has the private key of a peer. */
+async function* withoutPrivateKey (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let start = ''
+  for await (const chunk of content) {
+    start += new TextDecoder().decode(chunk.subarray(0, Math.max(0, identityStart - start.length)))
+    if (start.includes('"private_key"')) {
+      throw new PinRefusedError('sharing would make the private key in identity.json public. Leave out that file')
+    }
+    yield chunk
+  }
+}
+
+/** Passes the content of a file on, and throws if it is not allowed. */
+type FileCheck = (content: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>
+
+export class SharedContentCheck {
+  /** The names of the dotfiles and dot folders that the content may have. */
+  readonly allowed: readonly string[]
+  /** The checks of single files, by path. */
+  readonly files = new Map<string, FileCheck>([[headersFile, withoutPassword], ['identity.json', withoutPrivateKey]])
+
+  constructor (name: string, allowed: readonly string[]) {
+    this.allowed = allowed
+    if (name.startsWith(sitePrefix)) this.files.set('_redirects', validRedirects)
+  }
+
+  /** Checks the entries of an upload, each before its content is stored. */
+  async *entries (entries: AsyncIterable<AddEntry>): AsyncGenerator<AddEntry> {
+    for await (const entry of entries) {
+      const path = segmentsOf(entry.path).join('/')
+      this.#checkPath(path)
+      const check = this.files.get(path)
+      yield entry.kind === 'file' && check !== undefined
+        ? { ...entry, content: check(entry.content), whole: undefined }
+        : entry
+    }
+  }
+
+  /** Checks content that the cluster already stores, and that the version has at `path`. */
+  async stored (path: string, cid: CID, blockGet: BlockGet, options: AbortOptions): Promise<void> {
+    for await (const entry of pathsBelow({ path, cid }, blockGet, options)) {
+      this.#checkPath(entry.path)
+      const check = this.files.get(entry.path)
+      if (check === undefined) continue
+      const file = await readContent(entry.cid.toString(), blockGet, options)
+      if (file.kind === 'file') { for await (const _ of check(file.content())); }
+    }
+  }
+
+  #checkPath (path: string): void {
+    const hidden = segmentsOf(path).find((name) => name.startsWith('.') && !this.allowed.includes(name))
+    if (hidden === undefined) return
+    const quoted = (text: string): string => JSON.stringify(text.toWellFormed())
+    throw new CodedError(
+      `a shared version must not contain ${quoted(path)}, because it is hidden. Remove it, or use --allow-hidden ${
+        quoted(hidden)
+      }`,
+      { errorCode: 'hidden_file' }
+    )
+  }
+}

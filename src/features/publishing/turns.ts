@@ -1,0 +1,101 @@
+/**
+ * Lets the updates of a name take turns. A client that only backs off can starve, because the client that won the last
+ * round starts the next one first, and never notices that others are waiting.
+ */
+import { backoffTime } from '../../base/async/backoff.ts'
+import { KeyedLock } from '../../base/async/keyed-lock.ts'
+import { startTimer } from '../../base/async/signals.ts'
+import type { AbortOptions, Clock } from '../../base/component.ts'
+import { replaces, stateOf } from '../../content/versions/history.ts'
+import { HeadsChangedError, type NameState, type NameVersion } from '../../content/versions/names.ts'
+
+/** How long the turn is kept after the first refusal, in ms. The time doubles with each attempt. */
+const firstReservation = 2000
+/** How long one update can delay the others, in ms. */
+const longestTurn = 20_000
+/** From this attempt on, an update ignores what other servers publish during its turn. */
+const isolatedFrom = 5
+
+/** Returns the part of a name's state that a publish takes into account. */
+export type View = (state: NameState | undefined) => NameState | undefined
+
+export interface Attempt extends AbortOptions {
+  readonly name: string
+  readonly request: string
+  readonly attempt?: number | undefined
+}
+
+interface Reservation {
+  /** The heads that the client received with its refusal. */
+  readonly heads: readonly NameVersion[]
+  readonly endTurn: () => void
+  readonly stopTimer: () => void
+}
+
+const everything: View = (state) => state
+
+/**
+ * Hides the versions of other servers that arrived after `heads`, because those servers do not wait for this one's
+ * turns. The result is the same as if they had arrived a little later: they are not replaced, and become conflicts.
+ */
+const asOf = (heads: readonly NameVersion[], self: string): View => (state) =>
+  stateOf(
+    state?.versions.filter((version) =>
+      version.author === self || heads.some((head) => head.cid === version.cid || replaces(head, version))
+    ) ?? []
+  )
+
+export class UpdateTurns {
+  readonly #clock: Clock
+  readonly #self: string
+  readonly #locks = new KeyedLock()
+  readonly #reserved = new Map<string, Reservation>()
+
+  constructor (clock: Clock, self: string) {
+    this.#clock = clock
+    this.#self = self
+  }
+
+  /**
+   * Runs `publish` when it is the request's turn. If the heads have changed, the turn is reserved for the next attempt.
+   * A request without `attempt` does not wait.
+   */
+  async run<T> ({ name, request, attempt, signal }: Attempt, publish: (view: View) => Promise<T>): Promise<T> {
+    if (attempt === undefined) return await publish(everything)
+    const key = `${request}/${name}`
+    const reservation = this.#take(key)
+    const endTurn = reservation?.endTurn ?? await this.#awaitTurn(name, signal)
+    try {
+      const result = await publish(
+        reservation !== undefined && attempt >= isolatedFrom ? asOf(reservation.heads, this.#self) : everything
+      )
+      endTurn()
+      return result
+    } catch (error) {
+      if (error instanceof HeadsChangedError) {
+        const expire = (): void => this.#take(key)?.endTurn()
+        expire()
+        const stopTimer = startTimer(this.#clock, backoffTime(attempt, firstReservation, longestTurn), expire)
+        this.#reserved.set(key, { heads: error.heads, endTurn, stopTimer })
+      } else endTurn()
+      throw error
+    }
+  }
+
+  #take (key: string): Reservation | undefined {
+    const reservation = this.#reserved.get(key)
+    this.#reserved.delete(key)
+    reservation?.stopTimer()
+    return reservation
+  }
+
+  /** Returns a function that ends the turn. */
+  async #awaitTurn (name: string, signal: AbortSignal | undefined): Promise<() => void> {
+    const release = await this.#locks.acquire(name, signal)
+    const stopTimer = startTimer(this.#clock, longestTurn, release)
+    return () => {
+      stopTimer()
+      release()
+    }
+  }
+}

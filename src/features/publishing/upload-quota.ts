@@ -1,0 +1,161 @@
+/** Enforces the quotas and the daily limits of upload tokens. All tokens of one owner share one account. */
+import { KeyedLock } from '../../base/async/keyed-lock.ts'
+import { Semaphore } from '../../base/async/semaphore.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { formatBytes } from '../../base/encoding/format-number.ts'
+import { CodedError } from '../../base/error-codes.ts'
+import type { PinEditorComponents } from '../../cluster/components.ts'
+import { minVersionBytes, type PublishRestrictions, type PublishResult } from '../../content/versions/names.ts'
+import { readNames } from '../../content/versions/reader.ts'
+
+type Quota = NonNullable<PublishRestrictions['quota']>
+
+const dayLength = 86_400_000
+const uploadsPerDay = 1000
+/** Further uploads of an owner wait, so that one owner cannot fill the server's memory. */
+const concurrentUploads = 8
+
+/** An upload that sends nothing for this many ms is ended, so that its share of the quota becomes free. */
+export const stallTimeout = 60_000
+
+/** What an owner has sent on one day, which is counted in UTC from 1970. */
+interface DailyUse {
+  readonly day: number
+  uploads: number
+  bytes: number
+}
+
+/** The state of an owner who has running uploads. */
+interface Account {
+  readonly permits: Semaphore
+  /** The bytes of the versions in the pinset. */
+  stored: number
+  /** The bytes that the running uploads have reserved. */
+  reserved: number
+  daily?: DailyUse
+}
+
+/** Accounts for one upload. Both methods throw an error with the code `quota_exceeded` at a limit. */
+export interface Meter {
+  /** Call it before storing more bytes. */
+  readonly count: (bytes: number) => void
+  /** Runs `write`, which must not resolve until its version of this size is in the pinset. */
+  readonly commit: (size: number, write: () => Promise<PublishResult>) => Promise<PublishResult>
+}
+
+const exceeded = (message: string): Error => new CodedError(message, { errorCode: 'quota_exceeded' })
+const dailyLimit = (limit: string): Error =>
+  exceeded(`the upload exceeds the daily limit of ${limit}. Try again after midnight UTC`)
+const dailyKey = (prefix: string): string => `/names/daily/${encodeURIComponent(prefix)}`
+
+export class UploadQuotas {
+  readonly #components: PinEditorComponents
+  readonly #accounts = new Map<string, Account>()
+  /** Keeps a version from entering the pinset while the owner's versions are being counted. */
+  readonly #locks = new KeyedLock()
+
+  constructor (components: PinEditorComponents) {
+    this.#components = components
+  }
+
+  /** Runs an upload within a quota. An announced `size` is reserved at once, but is not trusted. */
+  async run (
+    quota: Quota,
+    { size = 0, signal }: AbortOptions & { readonly size?: number | undefined },
+    upload: (meter: Meter) => Promise<PublishResult>
+  ): Promise<PublishResult> {
+    const { prefix } = quota
+    const account = this.#accounts.get(prefix) ?? { permits: new Semaphore(concurrentUploads), stored: 0, reserved: 0 }
+    signal?.throwIfAborted()
+    this.#accounts.set(prefix, account)
+    if (!await account.permits.acquire(signal)) throw signal?.reason
+    try {
+      await this.#locks.run(prefix, async () => await this.#admit(account, prefix, { signal }))
+      return await this.#metered(account, quota, size, upload)
+    } finally {
+      account.permits.release()
+      if (account.permits.isIdle) this.#accounts.delete(prefix)
+    }
+  }
+
+  /** Counts a new upload, and measures the owner's versions, which other servers and retention also change. */
+  async #admit (account: Account, prefix: string, { signal }: AbortOptions): Promise<void> {
+    account.daily ??= await this.#load(prefix)
+    const today = this.#today(account)
+    if (today.uploads >= uploadsPerDay) throw dailyLimit(`${uploadsPerDay} uploads`)
+    today.uploads++
+    await this.#save(prefix, today)
+    let stored = 0
+    for await (const { versions } of readNames(this.#components.consensus.log.pinset, { prefix, signal })) {
+      for (const { size } of versions) stored += Math.max(size, minVersionBytes)
+    }
+    account.stored = stored
+  }
+
+  async #metered (
+    account: Account,
+    { prefix, maxBytes }: Quota,
+    announced: number,
+    upload: (meter: Meter) => Promise<PublishResult>
+  ): Promise<PublishResult> {
+    let [reserved, received] = [0, 0]
+    const setReserved = (bytes: number): void => {
+      account.reserved += bytes - reserved
+      reserved = bytes
+    }
+    const reserve = (bytes: number): void => {
+      const free = Math.max(0, maxBytes - account.stored - account.reserved + reserved)
+      // A refused upload gives up its share at once, so that the owner's other uploads can finish.
+      setReserved(bytes > free ? 0 : Math.max(bytes, reserved))
+      if (bytes <= free) return
+      const space = `${formatBytes(free)} of ${formatBytes(maxBytes)}`
+      const remedy = bytes <= maxBytes - account.stored
+        ? 'Other uploads of this user hold the rest. Try again when they have ended, which takes a minute if they are stalled'
+        : 'Remove files, or upload a smaller one'
+      throw exceeded(`the upload exceeds the quota: ${space} is free. ${remedy}`)
+    }
+    const checkDaily = (bytes: number): void => {
+      if (this.#today(account).bytes + bytes > 2 * maxBytes) throw dailyLimit(formatBytes(2 * maxBytes))
+    }
+    try {
+      reserve(Math.max(announced, minVersionBytes))
+      checkDaily(announced)
+      return await upload({
+        count: (bytes) => {
+          reserve(received += bytes)
+          checkDaily(bytes)
+          this.#today(account).bytes += bytes
+        },
+        commit: async (size, write) =>
+          await this.#locks.run(prefix, async () => {
+            const charged = Math.max(size, minVersionBytes)
+            reserve(charged)
+            // A write can fail after it has taken effect, so it is always charged. The next upload measures again.
+            account.stored += charged
+            setReserved(0)
+            return await write()
+          })
+      })
+    } finally {
+      setReserved(0)
+      await this.#locks.run(prefix, async () => await this.#save(prefix, this.#today(account)))
+    }
+  }
+
+  #today (account: Account): DailyUse {
+    const day = Math.floor(this.#components.clock.now() / dayLength)
+    if (account.daily?.day !== day) account.daily = { day, uploads: 0, bytes: 0 }
+    return account.daily
+  }
+
+  async #load (prefix: string): Promise<DailyUse> {
+    const text = new TextDecoder().decode(await this.#components.store.get(dailyKey(prefix)))
+    const [day = 0, uploads = 0, bytes = 0] = text.split(' ', 3).map((field) => Number(field) || 0)
+    return { day, uploads, bytes }
+  }
+
+  async #save (prefix: string, { day, uploads, bytes }: DailyUse): Promise<void> {
+    const value = new TextEncoder().encode(`${day} ${uploads} ${bytes}`)
+    await this.#components.store.batch([{ type: 'put', key: dailyKey(prefix), value }])
+  }
+}

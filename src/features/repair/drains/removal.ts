@@ -1,0 +1,161 @@
+/** Removes a peer without losing content: refuses an unsafe removal, and drains the peer after a safe one. */
+import type { PeerId } from '@libp2p/interface'
+import { raceSignal } from '../../../base/async/signals.ts'
+import { type AbortOptions, errorText } from '../../../base/component.ts'
+import type { ErrorCode } from '../../../base/error-codes.ts'
+import type { RemoveOptions } from '../../../cluster/cluster.ts'
+import { hasChangesOf } from '../../../cluster/members/known-changes.ts'
+import type { Members } from '../../../cluster/members/members.ts'
+import type { DrainEvidence } from './evidence.ts'
+import type { DrainState } from './records.ts'
+import type { BlockedPin } from './status.ts'
+import { DrainSurvey, type SurveyComponents } from './survey.ts'
+
+export interface DrainRemovalComponents extends SurveyComponents {
+  readonly membership: Pick<Members, 'all' | 'left' | 'isClockReliable'>
+  readonly evidenceFor: (peer: PeerId) => DrainEvidence
+  /** Returns true if this peer still lacks changes of the pinset that other servers have applied. */
+  readonly lacksChanges: () => Promise<boolean>
+  /** Returns true if the cluster repairs pins. */
+  readonly repairs: () => boolean
+  readonly draining: () => ReadonlySet<string>
+  /** Writes a drain record, and sends it to the other servers. */
+  readonly record: (peer: PeerId, state: DrainState) => Promise<void>
+}
+
+/** Thrown if a request is valid, but the state of the cluster does not allow it. The message gives the remedy. */
+export class DrainRefusedError extends Error {
+  override name = 'DrainRefusedError'
+  readonly errorCode?: ErrorCode = 'drain_refused'
+}
+
+/** The number of pins that a refusal names. */
+const maxNamed = 3
+/** The number of rounds of checks. Pins that arrive during one need another. */
+const maxRounds = 5
+export const enableRepair = 'run "ipfs-cluster-service replication enable"'
+
+export async function firstCids (
+  pins: AsyncIterable<Pick<BlockedPin, 'cid'>> | readonly BlockedPin[]
+): Promise<string> {
+  const cids: string[] = []
+  for await (const { cid } of pins) {
+    if (cids.length === maxNamed) return `${cids.join(', ')} and more pins`
+    cids.push(cid)
+  }
+  return cids.join(', ')
+}
+
+/** Has other servers hash their copies of the peer's pins. Returns a few of the pins that have no other intact copy. */
+async function lastAfterChecks (
+  components: DrainRemovalComponents,
+  peer: PeerId,
+  options: AbortOptions
+): Promise<readonly BlockedPin[]> {
+  const evidence = components.evidenceFor(peer)
+  for (let round = 1;; round++) {
+    const survey = new DrainSurvey(components, peer, options)
+    const last: BlockedPin[] = []
+    let isUnhashed = false
+    for await (const pin of survey.lastReplicas(new Set(), evidence)) {
+      if (pin.code === 'not_hashed' && round <= maxRounds) isUnhashed = true
+      else if (last.push(pin) > maxNamed) break
+    }
+    evidence.statusOnly = survey.statusOnly
+    if (last.length > 0 || !isUnhashed) return last
+    await raceSignal(evidence.collect(new Set()), options.signal)
+  }
+}
+
+/** The error for a removal that would rely on an incomplete pinset. */
+const unknownPins = (peer: PeerId): DrainRefusedError =>
+  new DrainRefusedError(
+    `peer ${peer.toString()} may hold pins that this peer does not know yet. Try again when "health sync" shows no missing changes`
+  )
+
+/** Rejects if the peer is running and holds the last replica of a pin. With `byStatus`, no blocks are checked. */
+export async function requireOtherReplicas (
+  components: DrainRemovalComponents,
+  peer: PeerId,
+  options: AbortOptions,
+  byStatus = false
+): Promise<void> {
+  const survey = new DrainSurvey(components, peer, options)
+  if (!await survey.isRunning()) return
+  if (await components.lacksChanges()) throw unknownPins(peer)
+  await refuseIfAny(
+    components,
+    peer,
+    byStatus ? survey.lastReplicas() : await lastAfterChecks(components, peer, options)
+  )
+}
+
+/** Rejects unless `lastReplicas` is empty. */
+async function refuseIfAny (
+  components: DrainRemovalComponents,
+  peer: PeerId,
+  lastReplicas: AsyncIterable<BlockedPin> | readonly BlockedPin[]
+): Promise<void> {
+  const last = await firstCids(lastReplicas)
+  if (last === '') return
+  const id = peer.toString()
+  const remedy = components.repairs()
+    ? `Run "peers drain --wait ${id}" first`
+    : `Replicate these pins to other peers first: ${enableRepair}, and then run "peers drain --wait ${id}"`
+  throw new DrainRefusedError(
+    `peer ${id} holds the last replica of ${last}. ${remedy}. To remove the peer and lose this content, use "peers rm --force"`
+  )
+}
+
+/** Runs the checks, then `remove`, and then writes the drain record that the pins of the removed peer need. */
+export async function removeSafely (
+  components: DrainRemovalComponents,
+  peer: PeerId,
+  { force = false, ...options }: RemoveOptions,
+  remove: () => Promise<void>
+): Promise<void> {
+  const { consensus, membership, record } = components
+  const id = peer.toString()
+  const repairs = components.repairs()
+  const survey = new DrainSurvey(components, peer, options)
+  const isRunning = await survey.isRunning()
+  if (isRunning && !force) {
+    if (!await hasChangesOf(components, peer, options) || await components.lacksChanges()) throw unknownPins(peer)
+    const allocated = repairs ? await firstCids(survey.allocated()) : ''
+    if (allocated !== '') {
+      throw new DrainRefusedError(
+        `peer ${id} is running and still holds ${allocated}. Run "peers drain --wait ${id}" first. To remove the peer now, at the risk of losing content, use "peers rm --force"`
+      )
+    }
+    await refuseIfAny(components, peer, await lastAfterChecks(components, peer, options))
+  }
+  if (consensus.name === 'crdt') {
+    const member = membership.all().find((each) => each.id.equals(peer))
+    // A peer is a member of a CRDT cluster for as long as it runs. Until it stops, the record keeps pins away from it.
+    if (isRunning && repairs) return await record(peer, 'leaving')
+    // An earlier removal, at a time without repair, has left its pins in place.
+    if (member === undefined && repairs && await survey.anyAllocated() !== undefined) {
+      return await record(peer, 'removed')
+    }
+    if (!isRunning && member?.state === 'present') await membership.left(peer, options)
+  }
+  await remove()
+  await afterRemoval(components, peer)
+}
+
+/** Tells the other servers of a removal, and drains the peer if pins still name it. Never rejects. */
+export async function afterRemoval (components: DrainRemovalComponents, peer: PeerId): Promise<void> {
+  const { repairs, draining, record, log, consensus } = components
+  try {
+    const isHolder = repairs() && await new DrainSurvey(components, peer, {}).anyAllocated() !== undefined
+    if (isHolder) await record(peer, 'removed')
+    // With Raft, the log tells the other servers.
+    else if (consensus.name === 'crdt' && !components.options.followerMode) await record(peer, 'gone')
+    else if (draining().has(peer.toString())) await record(peer, 'ended')
+  } catch (error) {
+    log.warn(
+      `failed to drain the removed peer ${peer.toString()}, so repair waits for the grace period:`,
+      errorText(error)
+    )
+  }
+}

@@ -1,0 +1,45 @@
+/** Presents the versions of a name as one file. */
+import { stateOfPins } from '../../../content/versions/reader.ts'
+import type { PinJson } from '../../../model/pin/pin-json.ts'
+import { type Assessment, assessShards, fileStates } from '../reconciler/assessment.ts'
+import type { InventoryFile } from './report.ts'
+
+export interface AssessedPin extends Pick<InventoryFile, 'named'> {
+  readonly pin: PinJson
+  readonly assessment: Assessment
+  /** Replaces `assessment` in the inventory, if another version of the name is in a worse state. */
+  readonly combined?: Assessment | undefined
+  /** The size that the record of a version declares. */
+  readonly recordedSize?: number | undefined
+  /** True for a version that is not the current one. */
+  readonly isPart?: boolean | undefined
+}
+
+const rank = ({ state }: Assessment): number => fileStates.indexOf(state)
+
+/** The worst version decides, but a name is unavailable only if its current version is. */
+function combine (current: Assessment, worse: readonly Assessment[]): Assessment | undefined {
+  if (worse.length === 0) return undefined
+  const worst = assessShards([current, ...worse])
+  return worst.state === 'unavailable' ? { ...worst, state: 'at_risk' } : worst
+}
+
+/** Marks the versions among pins that have the same pin name. Pins without a valid record stay ordinary files. */
+export function asOneFile (pins: readonly AssessedPin[]): readonly AssessedPin[] {
+  const state = stateOfPins(pins.map(({ pin }) => pin))
+  if (typeof state !== 'object') return pins
+  const { name, current: { cid, content, size }, conflicts } = state
+  const versions = new Set(state.versions.map((version) => version.cid))
+  return pins.map((each) => {
+    if (each.pin.cid !== cid) return { ...each, isPart: versions.has(each.pin.cid) }
+    const worse = pins.filter(({ pin, assessment }) =>
+      versions.has(pin.cid) && rank(assessment) < rank(each.assessment)
+    )
+    return {
+      ...each,
+      combined: combine(each.assessment, worse.map(({ assessment }) => assessment)),
+      recordedSize: size,
+      named: { name, content, versions: versions.size, conflicts: conflicts.length, degraded: worse.length }
+    }
+  })
+}

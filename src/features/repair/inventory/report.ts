@@ -1,0 +1,98 @@
+/** The inventory: the size and the reachable copies of every file, with totals. These types are also its JSON form. */
+import type { FileKind, FileState, MissingReason } from '../reconciler/assessment.ts'
+import type { ReplicationCaveat } from '../reconciler/report.ts'
+
+export {
+  type FileKind,
+  fileKinds,
+  type FileState,
+  fileStates,
+  type MissingReason,
+  missingReasons
+} from '../reconciler/assessment.ts'
+
+/** A sharded file has the state and the copies of its worst shard. */
+export interface InventoryFile {
+  readonly cid: string
+  /** Null until a holder has read the root block. */
+  readonly kind: FileKind | null
+  /** The length of a file, or the DAG size of a folder, as declared by the root block. Null if unknown. */
+  readonly size: number | null
+  readonly state: FileState
+  /** The number of reachable copies. */
+  readonly copies: number
+  readonly minimum: number
+  /** The holders whose copies do not count, by peer ID. A safe file can have some too. */
+  readonly missing: Readonly<Record<string, MissingReason>>
+  /** Set for the current version of a name. `kind` and `size` then describe its content. */
+  readonly named?: {
+    readonly name: string,
+    /** The CID of the content. */
+    readonly content: string,
+    /** The number of versions, including the current one and the conflicts. */
+    readonly versions: number,
+    readonly conflicts: number,
+    /**
+     * The number of versions whose state is worse than that of the current one. If there are any, the file has the
+     * copies and the state of the worst, with `at_risk` in place of `unavailable`.
+     */
+    readonly degraded: number
+  } | undefined
+}
+
+export interface FileTotal {
+  readonly files: number
+  /** The sum of the known sizes. Each file counts once, however many copies it has. */
+  readonly bytes: number
+}
+
+export interface InventoryPeer extends FileTotal {
+  readonly id: string
+  /** Empty if the name is unknown. */
+  readonly peername: string
+  /** Why none of its copies count. Null if it responds. */
+  readonly problem: 'offline' | 'unresponsive' | 'unverified' | null
+  /** When its last ping arrived, in RFC 3339. Null if none is recorded. */
+  readonly last_seen: string | null
+  /** The files whose only reachable copy is on this peer. */
+  readonly only_copy: FileTotal
+  /** The files in the state `unavailable` whose copy on this peer is missing. */
+  readonly unavailable: FileTotal
+  /** The files in the state `at_risk` whose copy on this peer is missing. */
+  readonly at_risk: FileTotal
+  /** The number of files that it is fetching. */
+  readonly fetching: number
+  /** The number of files whose copy on this peer is missing with the reason `error` or `full`. */
+  readonly failed: number
+  /** The part of `failed` that does not fit on this peer. Absent before 0.4.0. */
+  readonly full?: number | undefined
+  /**
+   * The files that it stores: those that it should hold, without `fetching` and `failed`. Of a sharded file, only its
+   * own shards count toward `bytes`. Absent before 0.4.0.
+   */
+  readonly held?: FileTotal | undefined
+}
+
+/** `files` counts ordinary and sharded pins that have not expired, and each name once. */
+export interface Inventory extends FileTotal {
+  /** The server that made the inventory. A browser tab forwards requests to a server. */
+  readonly source: string
+  /** Increases when an entry changes. Versions of different sources are not comparable. */
+  readonly version: number
+  /** When the holders were asked, in RFC 3339. */
+  readonly scanned_at: string
+  readonly caveats: readonly ReplicationCaveat[]
+  /** The number of files whose size is unknown, and therefore missing from all `bytes`. */
+  readonly unsized: number
+  /** True while sizes are being read. */
+  readonly measuring: boolean
+  readonly states: Readonly<Record<FileState, FileTotal>>
+  /** The number of safe files that have only one copy, which their minimum allows. */
+  readonly single_copy: number
+  /** The lowest and, if it differs, the highest number of copies among the other safe files. Absent before 0.4.0. */
+  readonly safe_copies?: readonly number[] | undefined
+  /** The number of servers that the source knows, including those that are offline. Absent before 0.4.0. */
+  readonly servers?: number | undefined
+  /** The peers that should hold files. `files` and `bytes` count those files. */
+  readonly peers: readonly InventoryPeer[]
+}

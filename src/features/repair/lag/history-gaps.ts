@@ -1,0 +1,110 @@
+/**
+ * Watches the changes of the pinset that no peer supplies, because their author died before anyone had fetched them.
+ * An operator can give such changes up. Other servers then learn of that when they ask.
+ */
+import { type AbortOptions, errorText, monotonicTime } from '../../../base/component.ts'
+import { prefixRange, type Store } from '../../../base/store/store.ts'
+import type { PeerContext } from '../../../cluster/components.ts'
+import type { Timing } from '../../../cluster/holders/timing.ts'
+import { maxGaps } from '../../../network/rpc/method-schemas.ts'
+import { timedCall } from '../../../network/rpc/timed-call.ts'
+
+interface Components extends Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'> {
+  readonly store?: Store | undefined
+}
+
+const prefix = '/given-up/'
+/** The number of servers that are asked in one round. */
+const maxAsked = 4
+
+export class HistoryGaps {
+  readonly #components: Components
+  readonly #timing: Timing
+  /** The monotonic time since which each block has been missing. */
+  #since = new Map<string, number>()
+  readonly #givenUp = new Set<string>()
+  #askedAt = -Infinity
+  #round = 0
+
+  constructor (components: Components, timing: Timing) {
+    this.#components = components
+    this.#timing = timing
+  }
+
+  /** The number of changes that no peer has supplied for the grace period. */
+  get overdue (): number {
+    return this.#missingFor(this.#timing.grace).length
+  }
+
+  /** The IDs of the blocks that were given up, the latest last. */
+  get givenUp (): readonly string[] {
+    return [...this.#givenUp].slice(-maxGaps)
+  }
+
+  async load (): Promise<void> {
+    for await (const keys of this.#components.store?.keys(prefixRange(prefix)) ?? []) {
+      this.#apply(keys.map((key) => key.slice(prefix.length)))
+    }
+  }
+
+  /** Must be called periodically. */
+  async update (options: AbortOptions): Promise<void> {
+    const { consensus, clock } = this.#components
+    const now = monotonicTime(clock)
+    this.#since = new Map(consensus.gaps?.missing(maxGaps).map((id) => [id, this.#since.get(id) ?? now]))
+    if (this.#stalled().length === 0 || now - this.#askedAt < this.#timing.scan / 5) return
+    this.#askedAt = now
+    const known = await this.#ask(options)
+    await this.#save(this.#stalled().filter((id) => known.has(id)))
+  }
+
+  /** Gives up the changes that this peer cannot get. Returns their number. */
+  async giveUp (): Promise<number> {
+    const ids = this.#stalled()
+    await this.#save(ids)
+    return ids.length
+  }
+
+  /** Returns the missing blocks that are not just on their way. */
+  #stalled (): readonly string[] {
+    return this.#missingFor(this.#timing.scan / 10)
+  }
+
+  #missingFor (time: number): readonly string[] {
+    const { consensus, clock } = this.#components
+    if (this.#since.size === 0) return []
+    const now = monotonicTime(clock)
+    return consensus.gaps?.missing(maxGaps).filter((id) => now - (this.#since.get(id) ?? now) >= time) ?? []
+  }
+
+  /** Returns what some of the trusted servers have given up. Each round asks the next ones. */
+  async #ask (options: AbortOptions): Promise<ReadonlySet<string>> {
+    const { self, monitor, consensus: { trust }, log } = this.#components
+    const servers = monitor.latestValid('ping').map(({ peer }) => peer)
+      .filter((peer) => !peer.equals(self) && trust.isTrusted(peer) && monitor.latestPing(peer)?.verifies === true)
+    const first = this.#round++ * maxAsked % Math.max(1, servers.length)
+    const asked = [...servers.slice(first), ...servers.slice(0, first)].slice(0, maxAsked)
+    const lists = await Promise.all(
+      asked.map(async (peer) =>
+        await timedCall(this.#components, peer, 'Replication.Gaps', {}, options).catch((error: unknown) => {
+          log.debug('failed to ask %s for the changes that it has given up: %s', peer, errorText(error))
+          return []
+        })
+      )
+    )
+    return new Set(lists.flat())
+  }
+
+  async #save (ids: readonly string[]): Promise<void> {
+    if (ids.length === 0) return
+    const { store, log } = this.#components
+    await store?.batch(ids.map((id) => ({ type: 'put', key: prefix + id, value: new Uint8Array(0) })), { sync: true })
+    this.#apply(ids)
+    log.warn('gave up missing changes of the pinset:', ids.length)
+  }
+
+  #apply (ids: readonly string[]): void {
+    for (const id of ids) this.#givenUp.add(id)
+    this.#components.consensus.gaps?.giveUp(ids)
+  }
+}

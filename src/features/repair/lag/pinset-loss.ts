@@ -1,0 +1,80 @@
+/**
+ * Remembers that the database with the pinset has lost changes. They may have added pins, or extended an expiry or a
+ * retention. The loss ends when another server has supplied them, or when the operator gives them up.
+ */
+import type { CID } from 'multiformats/cid'
+import { TaskGroup } from '../../../base/async/task-group.ts'
+import { type AbortOptions, errorText, type Startable } from '../../../base/component.ts'
+import type { Store } from '../../../base/store/store.ts'
+import type { PeerContext } from '../../../cluster/components.ts'
+import { isOrphan } from '../../../cluster/is-orphan.ts'
+
+interface LossComponents extends PeerContext {
+  readonly store?: Store | undefined
+  /** Returns true if this peer has applied all changes of another server. */
+  readonly hasCaughtUp: () => boolean
+}
+
+const key = '/lost-changes'
+
+/** Call it before the peer starts. */
+export async function recordPinsetLoss (store: Store): Promise<void> {
+  await store.batch([{ type: 'put', key, value: new Uint8Array() }], { sync: true })
+}
+
+export class PinsetLoss implements Startable {
+  readonly #components: LossComponents
+  readonly #tasks = new TaskGroup()
+  #isActive = false
+  /** A stored pin that the pinset lacks. While that is true, the other pins need not be listed. */
+  #orphan: CID | undefined
+
+  constructor (components: LossComponents) {
+    this.#components = components
+  }
+
+  get isActive (): boolean {
+    return this.#isActive
+  }
+
+  async start (): Promise<void> {
+    const { store, consensus } = this.#components
+    // Raft keeps its pinset in another database.
+    this.#isActive = consensus.name !== 'raft' && await store?.has(key) === true
+  }
+
+  async stop (): Promise<void> {
+    await this.#tasks.stop()
+  }
+
+  /** Ends the loss if another server has made up for it. Never rejects. */
+  async check (): Promise<void> {
+    const { store, hasCaughtUp, log } = this.#components
+    if (!this.#isActive || store === undefined || !hasCaughtUp()) return
+    await this.#tasks.singleFlight('check', async (options) => {
+      if (!await this.#hasOrphans(store, options)) await this.end()
+    }).catch((error: unknown) => log.debug('failed to compare the pinset with the stored pins:', errorText(error)))
+  }
+
+  /** Accepts the pinset as it is. Returns false if there was no loss. */
+  async end (): Promise<boolean> {
+    if (!this.#isActive) return false
+    await this.#components.store?.batch([{ type: 'del', key }], { sync: true })
+    this.#isActive = false
+    return true
+  }
+
+  /** The other server may be new, or may never have received the lost changes. */
+  async #hasOrphans (store: Store, options: AbortOptions): Promise<boolean> {
+    const components = { ...this.#components, store }
+    const { connector } = components
+    if (!connector.properties.ownsPins) return false
+    if (this.#orphan !== undefined && await isOrphan(components, this.#orphan, options)) return true
+    for await (const { cid } of connector.pins(options)) {
+      if (!await isOrphan(components, cid, options)) continue
+      this.#orphan = cid
+      return true
+    }
+    return false
+  }
+}

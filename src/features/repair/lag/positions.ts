@@ -1,0 +1,111 @@
+/** Finds out which changes of the pinset this peer and the other servers have applied. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { LruMap } from '../../../base/collections/bounded-map.ts'
+import { type AbortOptions, monotonicTime } from '../../../base/component.ts'
+import type { PeerContext } from '../../../cluster/components.ts'
+import { hasHeads, isCrdt } from '../../../cluster/members/known-changes.ts'
+import type { LogPosition, PingValue } from '../../../network/monitor/metric.ts'
+import { maxPositionHeads } from '../../../network/monitor/ping-value.ts'
+import { decodeBroadcast } from '../../../pinset/crdt/broadcast.ts'
+
+export type PositionComponents = Pick<PeerContext, 'self' | 'transport' | 'consensus' | 'monitor' | 'clock'>
+
+export interface ServerPosition extends LogPosition {
+  readonly peer: PeerId
+}
+
+interface Announcement {
+  readonly heads: readonly CID[]
+  readonly at: number
+  /** The last ping of its sender at that time. */
+  readonly ping: PingValue | undefined
+}
+
+/** How long an announcement counts, in ms. Some peer repeats every head within about half of this time. */
+const announcementLifetime = 300_000
+const maxAnnouncers = 4096
+/** The number of characters of the topic that tell the pinsets on one network apart. */
+const logIdLength = 8
+
+export class Positions {
+  readonly #components: PositionComponents
+  readonly #announcements = new LruMap<string, Announcement>(maxAnnouncers)
+
+  constructor (components: PositionComponents) {
+    this.#components = components
+  }
+
+  /** Records the heads that peers announce, which are all that Go peers tell. Returns a function that ends this. */
+  listen (): () => void {
+    const { transport, consensus, monitor, clock } = this.#components
+    if (!isCrdt(consensus)) return () => {}
+    // The validator of the consensus passes only the valid announcements of trusted peers.
+    return transport.pubsub.subscribe(consensus.topic, ({ from, data }) => {
+      const heads = decodeBroadcast(data).slice(0, maxPositionHeads)
+      this.#announcements.set(from.toString(), { heads, at: monotonicTime(clock), ping: monitor.latestPing(from) })
+    })
+  }
+
+  own (): LogPosition {
+    const { consensus } = this.#components
+    if (!isCrdt(consensus)) return { log: consensus.name, applied: consensus.progress().synced, heads: [] }
+    const { merged, heads } = consensus.stats()
+    const highest = heads.toSorted((one, other) => other.height - one.height).slice(0, maxPositionHeads)
+    return { log: consensus.topic.slice(-logIdLength), applied: merged, heads: highest.map(({ cid }) => cid) }
+  }
+
+  /** Returns a value that changes whenever this peer applies a change of another one. */
+  progress (): string {
+    const { consensus } = this.#components
+    // While Raft restores a snapshot, only the number of pins grows.
+    return isCrdt(consensus)
+      ? String(consensus.received())
+      : `${consensus.progress().synced} ${consensus.log.pinset.count()}`
+  }
+
+  /** Returns the positions of the online, trusted servers. `cannotWrite` is true if this peer's last write failed. */
+  ofServers (cannotWrite: boolean): readonly ServerPosition[] {
+    const { self, transport, consensus, consensus: { trust }, monitor } = this.#components
+    const { log } = this.own()
+    const { synced, known } = consensus.progress()
+    // A Go voter reports no position. Only the leader tells of its entries, and not while a failed write pauses Raft.
+    const assumed = isCrdt(consensus) ? undefined : { log, applied: cannotWrite ? synced + 1 : known, heads: [] }
+    const pinging = new Map(monitor.latestValid('ping').map(({ peer }) => [peer.toString(), peer]))
+    // With a wrong clock, the pings of connected servers seem to have expired.
+    const online = new Map([...pinging, ...transport.connectedPeers().map((peer) => [peer.toString(), peer] as const)])
+    return [...online].flatMap(([id, peer]) => {
+      const ping = monitor.latestPing(peer)
+      const isTrusted = trust.isTrusted(peer) && trust.policy?.holds(peer) !== true
+      if (peer.equals(self) || !isTrusted || ping?.light === true || consensus.peerset.has?.(peer) === false) return []
+      const reported = pinging.has(id) && ping?.position?.log === log ? ping.position : assumed
+      const announced = this.#announced(id, ping)
+      if (reported === undefined && announced.length === 0) return []
+      return { peer, log, applied: reported?.applied ?? 0, heads: [...reported?.heads ?? [], ...announced] }
+    })
+  }
+
+  /** Returns true if this peer has applied all changes of a position. */
+  async hasReached ({ applied, heads }: LogPosition, options: AbortOptions): Promise<boolean> {
+    const { consensus } = this.#components
+    const { synced, wanted } = consensus.progress()
+    if (!isCrdt(consensus)) return synced >= applied
+    // The count shows what the heads cannot: that the server has blocks which are missing below them, or more heads.
+    if (synced < applied && (wanted > 0 || heads.length >= maxPositionHeads)) return false
+    const own = consensus.stats().heads
+    return await hasHeads(consensus, heads.filter((head) => !own.some(({ cid }) => cid.equals(head))), options)
+  }
+
+  /** Fetches the changes of a server now, because their next announcement may be minutes away. */
+  fetch ({ peer, heads }: ServerPosition): void {
+    const { consensus } = this.#components
+    if (isCrdt(consensus)) consensus.fetchHeads(heads, peer)
+  }
+
+  /** Returns the heads that a peer has announced, unless a later ping has its position. */
+  #announced (id: string, ping: PingValue | undefined): readonly CID[] {
+    const last = this.#announcements.get(id)
+    if (last === undefined || (ping !== last.ping && ping?.position !== undefined)) return []
+    return monotonicTime(this.#components.clock) - last.at < announcementLifetime ? last.heads : []
+  }
+}

@@ -1,0 +1,264 @@
+/** Connects the reconciler to the pinset, the monitor and the RPC client of a peer. */
+import { CID } from 'multiformats/cid'
+import { Semaphore } from '../../base/async/semaphore.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
+import { type AbortOptions, errorText, monotonicTime } from '../../base/component.ts'
+import { peerIdFromText } from '../../base/encoding/peer-ids.ts'
+import { MemoryStore } from '../../base/store/memory.ts'
+import type { ReplicationComponents } from '../../cluster/assembly/replication-service.ts'
+import { HolderQueries, retainedBy } from '../../cluster/holders/holder-queries.ts'
+import type { StatusRequests, StatusResponse } from '../../cluster/holders/holder-status.ts'
+import { statusRequests } from '../../cluster/holders/status-requests.ts'
+import { clockLead } from '../../cluster/members/clock-skew.ts'
+import { exclusionOf } from '../../cluster/pins/candidates.ts'
+import type { Member } from '../../cluster/types.ts'
+import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
+import { isSynchronized, progressOfPeer } from '../../model/log-progress.ts'
+import type { PinJson } from '../../model/pin/pin-json.ts'
+import type { Metric } from '../../network/monitor/metric.ts'
+import { responseTimeout } from '../../network/rpc/rpc.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
+import type { PinElement } from '../../pinset/consensus/consensus.ts'
+import { FileSizes } from './reconciler/file-sizes.ts'
+import type { PeerFacts, PeerPresence, ReconcilerHost } from './reconciler/host.ts'
+import { activeAmong } from './reconciler/reconciler.ts'
+import { ShardLists } from './shard-lists.ts'
+
+export interface HostComponents extends Omit<ReplicationComponents, 'membership' | 'announce' | 'onLagChange'> {
+  /** Returns true if changes have been missing for the grace period. @default false */
+  readonly isGapOverdue?: (() => boolean) | undefined
+  /** Returns true while this peer has not run long enough to know all other peers. @default false */
+  readonly isStarting?: (() => boolean) | undefined
+  /** Returns the peers that are being drained. @default none */
+  readonly draining?: (() => ReadonlySet<string>) | undefined
+}
+
+/** The number of pins whose holders are asked for evidence at once. */
+const concurrentChecks = 16
+
+function bytesOf (metric: Metric | undefined): number {
+  const bytes = Number(metric?.value)
+  return Number.isFinite(bytes) && bytes > 0 ? bytes : 0
+}
+
+/** Its members are bound, so that they can be spread into other objects. */
+export class PeerHost implements ReconcilerHost {
+  readonly #components: HostComponents
+  readonly #requests: StatusRequests
+  /** The total and the free space of peers at the last scan, in bytes. No metric contains both. */
+  readonly #spaces = new Map<string, { readonly capacity: number, readonly available: number }>()
+  readonly #checks = new Semaphore(concurrentChecks)
+  /** When a request for sizes last timed out, by peer. */
+  readonly #timedOutAt = new LruMap<string, number>(1000)
+  readonly self: string
+  readonly clock: ReconcilerHost['clock']
+  readonly monotonic: () => number
+  readonly random: () => number
+  readonly draining: () => ReadonlySet<string>
+  readonly statuses: StatusRequests['statuses']
+  readonly partsOf: ShardLists['partsOf']
+  readonly sizes: FileSizes
+
+  constructor (components: HostComponents) {
+    const { self, clock, random, draining = () => new Set<string>() } = components
+    this.#components = components
+    this.#requests = statusRequests(components)
+    this.self = self.toString()
+    this.clock = clock
+    this.monotonic = () => monotonicTime(clock)
+    this.random = random
+    this.draining = draining
+    this.statuses = this.#requests.statuses
+    this.partsOf = new ShardLists(components).partsOf
+    this.sizes = new FileSizes({
+      store: components.store ?? new MemoryStore(),
+      localBlock: async (cid, options) => await components.connector.blockGetLocal(cid, options),
+      describe: async (peer, cids, options) => await this.#describe(peer, cids, options)
+    })
+  }
+
+  /** A peer that times out is not asked again for a while, or else it would delay every batch of repairs. */
+  async #describe (peer: string, cids: readonly string[], options: AbortOptions): Promise<readonly string[]> {
+    const id = peerIdFromText(peer)
+    const started = this.monotonic()
+    // Go peers, whose pings have no instance ID, lack the method.
+    if (peer !== this.self && this.#components.monitor.latestPing(id)?.instance === undefined) return []
+    if (started - (this.#timedOutAt.get(peer) ?? -Infinity) < 20 * responseTimeout) return []
+    return await timedCall(this.#components, id, 'Replication.Sizes', cids, options).catch((error: unknown) => {
+      if (error instanceof Error && error.name === 'TimeoutError') this.#timedOutAt.set(peer, started)
+      throw error
+    })
+  }
+
+  pins = (options: AbortOptions): AsyncIterable<readonly PinJson[]> =>
+    this.#components.consensus.log.pinset.listed(options)
+
+  pinsetVersion = (): string => {
+    const { consensus } = this.#components
+    const { synced, height, dirty } = consensus.progress()
+    return [synced, height, dirty, consensus.log.pinset.count()].join()
+  }
+
+  elements = async (cid: string, options: AbortOptions): Promise<readonly PinElement[]> =>
+    await this.#components.consensus.log.reconciliation?.elements(cid, options) ?? []
+
+  contested = (options: AbortOptions): AsyncIterable<string> => this.#contested(options)
+
+  async *#contested (options: AbortOptions): AsyncGenerator<string> {
+    yield* this.#components.consensus.log.reconciliation?.contested(options) ?? []
+  }
+
+  write = async (pin: PinJson, expected: PinJson, options: AbortOptions): Promise<boolean> =>
+    await this.#components.consensus.log.reconciliation?.write(pin, expected, options) ?? false
+
+  /** Like `peers`, without the cost of reading the metrics. */
+  presence = (): readonly PeerPresence[] => this.#components.members().map((member) => this.#presenceOf(member))
+
+  #presenceOf ({ id, state, kind }: Member): PeerPresence {
+    const { self, monitor, lag: ownLag } = this.#components
+    const { partial, storageFailed, lag } = monitor.latestPing(id) ?? {}
+    const online = state === 'present'
+    return {
+      id: id.toString(),
+      online,
+      light: kind === 'tab',
+      partial,
+      storageFailed: online && storageFailed,
+      lag: id.equals(self) ? ownLag?.()?.state : online ? lag : undefined,
+      awaited: state === 'awaited'
+    }
+  }
+
+  isStarting = (): boolean => this.#components.isStarting?.() === true
+
+  /** Finds retained copies, which may be too large to check in time, and other content that is not collected yet. */
+  locate: NonNullable<ReconcilerHost['locate']> = async (pins, options) => {
+    const components = this.#components
+    const servers = components.holders.servers((peer) => components.holders.verifies(peer))
+    const roots = pins.map(({ cid, max_depth: maxDepth }) => ({ cid: CID.parse(cid), maxDepth }))
+    const [copies, ...lists] = await Promise.all([
+      new HolderQueries(components, 'stored').copies(roots, () => servers, options),
+      ...servers.map(async (peer) => await retainedBy(components, peer, options).catch(() => []))
+    ])
+    const retained = new Set(lists.flat().map(String))
+    const found = [...copies].filter(([{ cid }, each]) =>
+      retained.has(cid.toString()) || each.some(({ state }) => state === 'present')
+    )
+    return new Set(found.map(([{ cid }]) => cid.toString()))
+  }
+
+  verify: NonNullable<ReconcilerHost['verify']> = async (cid, holders, options) => {
+    await this.#checks.acquire()
+    const { isEnough, isChecking } = await this.#components.holders
+      .confirm(CID.parse(cid), holders.map(peerIdFromText), holders.length, options)
+      .finally(() => this.#checks.release())
+    return isEnough ? 'confirmed' : isChecking ? 'checking' : 'failed'
+  }
+
+  peers = (): readonly PeerFacts[] => {
+    const { monitor, allocator: { metricNames }, consensus: { trust }, members } = this.#components
+    const metrics = Map.groupBy(monitor.newest(), ({ peer }) => peer.toString())
+    const disk = metricNames.includes('reposize') ? 'reposize' : 'freespace'
+    const hasRoom = new Set(monitor.latestValid(disk).map(({ peer }) => peer.toString()))
+    const domain = metricNames.find((name) => name.startsWith('tag:')) ?? 'tag:group'
+    const admission = this.#components.admission?.()
+    return members().map((member) => {
+      const presence = this.#presenceOf(member)
+      const metric = (name: string): Metric | undefined => metrics.get(presence.id)?.find((each) => each.name === name)
+      const { capacity = 0, available = 0 } = this.#spaces.get(presence.id) ?? {}
+      const left = metricNames.includes('freespace')
+        ? bytesOf(metric('freespace'))
+        // A peer whose space is unknown must still be able to receive replicas.
+        : Math.max(1, available)
+      // A peer without free space stops publishing its disk metric.
+      const free = presence.online && metricNames.includes(disk) && !hasRoom.has(presence.id) ? 0 : left
+      const operator = admission?.operatorOf(presence.id)
+      return {
+        ...presence,
+        trusted: trust.isTrusted(member.id),
+        candidate: monitor.latestPing(member.id)?.reconciler === true,
+        allocatable: exclusionOf(this.#components, member.id) === undefined
+          && metricNames.every((name) => name === disk || metric(name) !== undefined),
+        admitted: admission && operator !== undefined,
+        domain: operator ?? metric(domain)?.value ?? '',
+        host: monitor.latestPing(member.id)?.host,
+        used: Math.max(0, capacity - free),
+        free
+      }
+    })
+  }
+
+  get audit (): ReconcilerHost['audit'] {
+    const admission = this.#components.admission?.()
+    return admission && ((peer, cid) => admission.audit(peer, cid))
+  }
+
+  get isAccepted (): ReconcilerHost['isAccepted'] {
+    const admission = this.#components.admission?.()
+    return admission && ((peer) => admission.isAccepted(peer))
+  }
+
+  /** Returns the active reconciler according to the pings. */
+  active = (): string | undefined => this.#first('reconciler')
+
+  /** Returns the server that asks the holders for the report, so that the others need not. It never lags. */
+  reporter = (): string | undefined => this.#first('reconciler', true) ?? this.#first('verifies', true)
+
+  #first (flag: 'reconciler' | 'verifies', mustBeCurrent = false): string | undefined {
+    const { monitor, consensus: { trust }, members, self } = this.#components
+    return activeAmong(
+      members().filter(({ id }) => monitor.latestPing(id)?.[flag] === true)
+        .filter(({ id }) => flag === 'reconciler' || !id.equals(self) || trust.includesSelf?.() !== false)
+        .map((member) => ({ ...this.#presenceOf(member), trusted: trust.isTrusted(member.id), candidate: true }))
+        .filter(({ lag }) => !mustBeCurrent || lag === undefined)
+    )
+  }
+
+  unfinished = async (peer: string, options: AbortOptions, withSkipped?: boolean): Promise<StatusResponse> => {
+    const { allocator, options: { replicationRebalance } } = this.#components
+    const needsCapacity = replicationRebalance || !allocator.metricNames.includes('freespace')
+    const [response] = await Promise.all([
+      this.#requests.unfinished(peer, options, withSkipped),
+      needsCapacity && this.#measure(peer, options)
+    ])
+    return response
+  }
+
+  async #measure (peer: string, options: AbortOptions): Promise<void> {
+    const { monitor, log } = this.#components
+    try {
+      const id = peerIdFromText(peer)
+      const stat = await timedCall(this.#components, id, 'IPFSConnector.RepoStat', {}, options)
+      // A storage budget makes the free space smaller than the repository allows. Without a budget, the metric
+      // is ignored, because its age would make the capacity, and so the quota, vary with every transfer.
+      const { partial, verifies } = monitor.latestPing(id) ?? {}
+      const mayHaveBudget = partial === true || verifies !== true
+      const free = mayHaveBudget ? monitor.latestValid('freespace').find((metric) => metric.peer.equals(id)) : undefined
+      const available = freeSpaceOf(stat)
+      const budget = free === undefined ? Infinity : Number(stat.storageMax - available) + bytesOf(free)
+      this.#spaces.set(peer, { capacity: Math.min(Number(stat.storageMax), budget), available: Number(available) })
+    } catch (error) {
+      log.debug('failed to get the repository size of %s: %s', peer, errorText(error))
+    }
+  }
+
+  mayReconcile = (): boolean => {
+    const { consensus, options, isReady, admission, acceptance } = this.#components
+    return options.replicationRepair && !options.followerMode && consensus.log.reconciliation !== undefined && isReady()
+      && admission?.()?.isAuditor !== false
+      && consensus.trust.policy?.isMember(this.#components.self) !== false
+      && (acceptance.known === 'accepted' || consensus.trust.includesSelf?.() !== false)
+  }
+
+  isSynchronized = (): boolean => isSynchronized(progressOfPeer(this.#components))
+
+  isCurrent = (): boolean => this.isSynchronized() && !this.#isAhead()
+
+  /** A gap that another server does not have is no reason to work without the missing changes. */
+  hasGap = (): boolean =>
+    this.#components.isGapOverdue?.() === true && this.#components.lag?.() === undefined && !this.#isAhead()
+
+  #isAhead (): boolean {
+    return (clockLead(this.#components) ?? 0) > 0
+  }
+}

@@ -1,0 +1,359 @@
+/**
+ * Combines pings, downtime and status responses into the assessment of each pin, which every health report shows, and
+ * into the states of replicas, which are the input of `plan`.
+ */
+import type { AbortOptions } from '../../../base/component.ts'
+import type { StatusRequests } from '../../../cluster/holders/holder-status.ts'
+import type { Timing } from '../../../cluster/holders/timing.ts'
+import type { PinJson } from '../../../model/pin/pin-json.ts'
+import {
+  assess,
+  type Assessment,
+  everywhereMinimum,
+  type MissingReason,
+  missingShard,
+  unknownShards
+} from './assessment.ts'
+import { Downtime } from './downtime.ts'
+import type { PeerFacts, PeerPresence, ReconcilerHost, ReportHost } from './host.ts'
+import { type Layout, layoutOf } from './placement.ts'
+import type { Replica, ReplicaState } from './plan.ts'
+import { type Problem, StatusLog } from './status-log.ts'
+
+/** A replica that the reconciler has added, and that is not complete yet. */
+export interface Transfer {
+  readonly pin: PinJson
+  readonly peer: string
+  readonly replaces: string | undefined
+  readonly weight: number
+  /** True if it replaces a lost replica, as opposed to moving one. */
+  readonly isRepair: boolean
+}
+
+/** What the sizes of pins add to a layout. See `PinSizes`. */
+interface SizeSums {
+  readonly extraLoads: ReadonlyMap<string, number>
+  readonly extraTotal?: number
+  readonly arriving: ReadonlyMap<string, number>
+}
+
+/** Without a reconciler, no peer is draining and no replica is audited. */
+type Host<Peer extends PeerPresence> =
+  & ReportHost<Peer>
+  & Partial<Pick<ReconcilerHost, 'draining' | 'audit' | 'isAccepted'>>
+  & {
+    /** Makes every pin that seems safe `unknown` while the local peer lags. @default false */
+    readonly doubtsOldPins?: boolean | undefined
+  }
+
+/** The number of assessments that are shared between pins. A scan must not hold one for every pin. */
+const maxAssessments = 10_000
+
+export class ClusterView<Peer extends PeerPresence = PeerPresence> {
+  readonly #host: Host<Peer>
+  readonly #timing: Timing
+  readonly statuses: StatusLog
+  readonly downtime: Downtime
+  peers: ReadonlyMap<string, Peer> = new Map()
+  draining: ReadonlySet<string> = new Set()
+  /** The number of pins allocated to each holder. */
+  loads = new Map<string, number>()
+  /** The shards whose own minimum is below that of a root that lists them, with that minimum. */
+  floors: ReadonlyMap<string, number> = new Map()
+  /** The number of allocations, without those beyond a pin's maximum. */
+  total = 0
+  #servers: readonly string[] = []
+  /** The servers that hold the pins with factor -1. Those with a storage budget count only if the others are too few. */
+  #holdersOfAll: readonly string[] = []
+  #minimumOfAll = 1
+  /** The peers of the last poll, and those that listed what they have skipped. Undefined if only pings are used. */
+  #poll: { readonly asked: ReadonlySet<string>, readonly withSkipped: ReadonlySet<string> } | undefined
+  /** The assessments since the last refresh, by their key and by the minimum and allocations of pins without problems. */
+  readonly #assessments = new Map<string, Assessment>()
+  /** With rewards, the known peers and holders that are neither admitted nor trusted. They are treated as draining. */
+  #strangers: ReadonlySet<string> = new Set()
+  /** The inputs of `summary` that can change between scans, as of the last call of `differsFrom`. */
+  #compared: string | undefined
+  #refreshedAt = 0
+  /** How long the local peer has been connected to another server, or undefined if it is not. */
+  connectedFor: number | undefined
+
+  constructor (host: Host<Peer>, timing: Timing) {
+    this.#host = host
+    this.#timing = timing
+    this.statuses = new StatusLog(host)
+    this.downtime = new Downtime(timing)
+  }
+
+  /** True if the local peer lacked changes of the pinset at the last refresh. */
+  get isLagging (): boolean {
+    return this.peers.get(this.#host.self)?.lag !== undefined
+  }
+
+  /** Reads the peers from the host. Time counts as downtime only while the local peer is connected. */
+  refresh (): void {
+    const peers = this.#host.peers()
+    const now = this.#host.monotonic()
+    const servers = peers.filter(({ light }) => !light)
+    const elapsed = this.connectedFor === undefined ? 0 : now - this.#refreshedAt
+    const isConnected = servers.some(({ id, online }) => online && id !== this.#host.self)
+    this.peers = new Map(peers.map((peer) => [peer.id, peer]))
+    this.draining = this.#host.draining?.() ?? new Set()
+    const { isAccepted } = this.#host
+    this.#strangers = new Set(
+      isAccepted && [...this.peers.keys(), ...this.loads.keys()].filter((id) => !isAccepted(id))
+    )
+    this.#servers = servers.map(({ id }) => id).filter((id) => !this.#strangers.has(id))
+    const isFull = (id: string): boolean => this.peers.get(id)?.partial !== true
+    this.#minimumOfAll = everywhereMinimum(this.#servers.filter(isFull).length)
+    this.#holdersOfAll = this.#servers.filter((id) => isFull(id) || this.#poll?.withSkipped.has(id) === true)
+    this.#assessments.clear()
+    this.#refreshedAt = now
+    this.connectedFor = isConnected ? (this.connectedFor ?? 0) + elapsed : undefined
+    if (!isConnected) return
+    this.downtime.advance(elapsed, new Set([...this.#servers, ...this.loads.keys()]), (peer) => this.isUp(peer))
+  }
+
+  /** Starts a scan by asking the holders for the pins that they lack. Without `requests`, only pings count. */
+  async poll (requests: StatusRequests | undefined, options: AbortOptions): Promise<void> {
+    this.refresh()
+    if (requests === undefined) {
+      this.#poll = undefined
+      this.statuses.clear()
+    } else {
+      const asked = this.polled()
+      const isPartial = (id: string): boolean => this.peers.get(id)?.partial === true
+      const isShort = this.#servers.filter((id) => !isPartial(id) && this.#isResponsive(id)).length < this.#minimumOfAll
+      const withSkipped = new Set(isShort ? this.#servers.filter(isPartial) : [])
+      await this.statuses.poll(requests, asked, options, (id) => withSkipped.has(id))
+      this.#poll = { asked: new Set(asked), withSkipped }
+    }
+    this.refresh()
+  }
+
+  /** See `StatusLog.visit`. */
+  visit (pin: PinJson): boolean {
+    return this.statuses.visit(pin, this.#holdersOfAll)
+  }
+
+  /** Returns all peers that should hold a pin. */
+  allHoldersOf ({ replication_factor_min: min, allocations }: PinJson): readonly string[] {
+    return min < 0 ? this.#holdersOfAll : allocations ?? []
+  }
+
+  assess (pin: PinJson): Assessment {
+    const isOrdinary = this.statuses.problemsOf(pin.cid) === undefined && this.#host.audit === undefined
+    const layout = `${pin.replication_factor_min < 0 ? -1 : this.minimumOf(pin)}/${pin.allocations?.join() ?? ''}`
+    const known = isOrdinary ? this.#assessments.get(layout) : undefined
+    if (known !== undefined) return known
+    const found = assess(
+      this.minimumOf(pin),
+      [...new Set(this.allHoldersOf(pin))],
+      (peer) => this.#reasonOf(pin.cid, peer)
+    )
+    const mayBeOnPartialPeer = pin.replication_factor_min < 0 && found.state === 'unavailable'
+      && this.#servers.some((peer) => !this.#holdersOfAll.includes(peer) && this.isUp(peer))
+    const mayHaveChanged = found.state === 'safe' && this.#host.doubtsOldPins === true && this.isLagging
+    const made: Assessment = mayBeOnPartialPeer || mayHaveChanged
+      ? { ...found, key: `${found.key}?`, state: 'unknown' }
+      : found
+    const assessment = this.#assessments.get(made.key) ?? made
+    if (this.#assessments.size < maxAssessments) this.#assessments.set(isOrdinary ? layout : made.key, assessment)
+    return assessment
+  }
+
+  /**
+   * Assesses the parts of sharded content. A shard that another root shares must also meet the minimum of this root.
+   * `isOwn` marks the assessments that differ from those of the parts as pins. Such minimums are added to `floors`.
+   */
+  async assessParts (
+    root: PinJson,
+    options: AbortOptions,
+    floors = new Map<string, number>()
+  ): Promise<ReadonlyArray<{ readonly assessment: Assessment, readonly isOwn: boolean }>> {
+    if (this.#host.partsOf === undefined) return []
+    const parts = await this.#host.partsOf(root, options)
+    if (parts === undefined) return [{ assessment: unknownShards, isOwn: true }]
+    return parts.flatMap((part) => {
+      if (part === undefined) return { assessment: missingShard, isOwn: true }
+      const min = this.minimumOf(root)
+      if (part.type === 'clusterdag-pin') {
+        // Every server holds the list of shards. Unless it lacks copies, that must not make them holders of the file.
+        const assessment = this.assess(part)
+        const isShort = ['unavailable', 'at_risk'].includes(assessment.state) && assessment.copies < min
+        return isShort ? { assessment, isOwn: false } : []
+      }
+      const isWeaker = part.replication_factor_min >= 0 && part.replication_factor_min < min
+      if (isWeaker) floors.set(part.cid, Math.max(min, floors.get(part.cid) ?? 0))
+      const isOwn = isWeaker && this.minimumOf(part) < min
+      return { assessment: this.assess(isOwn ? { ...part, replication_factor_min: min } : part), isOwn }
+    })
+  }
+
+  /** Returns the reason why no copy of a peer counts, or null if it responds. */
+  problemOf (peer: string): 'offline' | 'unresponsive' | 'unverified' | null {
+    if (!this.isOnline(peer)) {
+      const known = this.peers.get(peer)
+      return (known === undefined ? this.#host.isStarting?.() : known.awaited) === true ? 'unverified' : 'offline'
+    }
+    if (!this.isUp(peer)) return 'unresponsive'
+    const { failures, incomplete } = this.statuses
+    return failures.has(peer) || incomplete.has(peer) || this.#poll?.asked.has(peer) === false ? 'unverified' : null
+  }
+
+  #reasonOf (cid: string, peer: string): MissingReason | undefined {
+    const { kind, hasFailed = false } = this.statuses.problemsOf(cid)?.get(peer) ?? {}
+    const ofPeer = this.problemOf(peer)
+    // What an incomplete listing does contain is known.
+    if (ofPeer !== null && (kind === undefined || kind === 'outdated' || !this.#isResponsive(peer))) return ofPeer
+    if (this.#host.audit?.(peer, cid) === 'failed') return 'error'
+    if (kind === 'absent' && this.peers.get(peer)?.lag === 'behind') return 'error'
+    if (kind === 'fetching' || kind === 'absent') return hasFailed ? 'error' : 'fetching'
+    return kind === 'outdated' ? undefined : kind
+  }
+
+  /** Returns the holders of a pin. For factor -1, returns the two servers that are most likely to have it. */
+  holdersOf ({ cid, allocations, replication_factor_min: min }: PinJson): readonly string[] {
+    if (min >= 0) return allocations ?? []
+    const problems = this.statuses.problemsOf(cid)
+    const holders: string[] = []
+    for (const peer of this.#holdersOfAll) {
+      const isSound = this.#isResponsive(peer) && problems?.has(peer) !== true
+      if (isSound && this.#host.audit?.(peer, cid) !== 'failed' && holders.push(peer) === 2) break
+    }
+    return holders
+  }
+
+  /** Returns the number of healthy replicas below which a pin is under-replicated. */
+  minimumOf ({ cid, replication_factor_min: min }: PinJson): number {
+    return min < 0 ? this.#minimumOfAll : this.floors.size === 0 ? min : Math.max(min, this.floors.get(cid) ?? 0)
+  }
+
+  /**
+   * Returns the replicas of a pin. `responders` are the holders that have just responded to a request for it. Without
+   * them, every reachable holder is assumed to repeat its last response, which predicts a decision without requests.
+   */
+  replicasOf (pin: PinJson, responders?: ReadonlySet<string>): readonly Replica[] {
+    const { grace, shortGrace } = this.#timing
+    const replicas = [...new Set(this.holdersOf(pin))].map((peer) => this.replica(pin.cid, peer, grace, responders))
+    const healthy = replicas.filter(({ state, draining }) => state === 'healthy' && !draining).length
+    return healthy > 1 ? replicas : replicas.map(({ peer }) => this.replica(pin.cid, peer, shortGrace, responders))
+  }
+
+  replica (cid: string, peer: string, grace: number, responders?: ReadonlySet<string>): Replica {
+    const problem = this.statuses.problemsOf(cid)?.get(peer)
+    const audit = this.#host.audit?.(peer, cid)
+    const state = audit === 'failed' ? 'failed' : this.#stateOf(peer, problem, grace)
+    const responded = this.#isResponsive(peer) && (responders?.has(peer) ?? true)
+    return {
+      peer,
+      state,
+      responded,
+      confirmed: responded && state === 'healthy' && problem === undefined && this.peers.get(peer)?.light === false,
+      unproven: audit === 'unproven',
+      outOfSpace: problem?.kind === 'full',
+      draining: this.#isLeaving(peer),
+      abandoned: state === 'unreachable' && this.downtime.of(peer) >= this.#timing.week
+    }
+  }
+
+  layout (
+    this: ClusterView<PeerFacts>,
+    transfers: readonly Transfer[],
+    { extraLoads, extraTotal = 0, arriving }: SizeSums
+  ): Layout {
+    const incoming = Map.groupBy(transfers, ({ peer }) => peer)
+    const outgoing = Map.groupBy(transfers, ({ replaces }) => replaces)
+    const peers = Array.from(this.peers, ([id, peer]) => ({
+      ...peer,
+      // A peer that lags would not learn of a new replica.
+      responsive: this.#isResponsive(id) && peer.lag === undefined,
+      leaving: this.draining.has(id) || (!this.isUp(id) && this.downtime.of(id) >= this.#timing.grace),
+      stable: this.downtime.isStable(id),
+      load: (this.loads.get(id) ?? 0) + (extraLoads.get(id) ?? 0),
+      arriving: arriving.get(id) ?? 0,
+      incoming: incoming.get(id)?.length ?? 0,
+      outgoing: outgoing.get(id)?.reduce((sum, { weight }) => sum + weight, 0) ?? 0
+    }))
+    return layoutOf(peers, this.total + extraTotal)
+  }
+
+  /** Returns the peers that receive a status request in each scan: the online servers, and other peers with pins. */
+  polled (): readonly string[] {
+    return [...this.peers.values()].filter(({ id, online, light, storageFailed }) =>
+      online && storageFailed !== true && (!(light || this.#strangers.has(id)) || this.loads.has(id))
+    )
+      .map(({ id }) => id)
+  }
+
+  /** Returns the peers whose replicas are in order, unless a problem is recorded for the pin. */
+  sound (): ReadonlySet<string> {
+    return new Set([...this.peers.keys()].filter((peer) => this.problemOf(peer) === null && !this.#isLeaving(peer)))
+  }
+
+  /** Returns the peers that pins depend on and that are down, and all servers whose storage has failed. */
+  offline (): readonly string[] {
+    const full = this.#servers.filter((peer) => this.peers.get(peer)?.partial !== true)
+    const needed = full.filter((peer) => this.isUp(peer)).length < this.#minimumOfAll ? this.#servers : []
+    const failed = this.#servers.filter((peer) => this.peers.get(peer)?.storageFailed === true)
+    return [...new Set([...this.loads.keys(), ...needed, ...failed])].filter((peer) => !this.isUp(peer))
+  }
+
+  /** Summarizes the peers as far as they affect the assessments. Tabs and followers that come and go mostly do not. */
+  summary (): string {
+    const lagOf = (peer: string): string | undefined => this.peers.get(peer)?.lag
+    const sound = this.#holdersOfAll.filter((peer) => this.problemOf(peer) === null && lagOf(peer) === undefined).length
+    const troubled = [...new Set([...this.loads.keys(), ...this.offline()])].filter((peer) =>
+      this.problemOf(peer) !== null
+    )
+    const problems = troubled.map((peer) => `${peer} ${this.problemOf(peer) ?? ''}`).sort()
+    const lags = [this.#host.self, ...this.loads.keys()].filter(lagOf).map((peer) => `${peer} ${lagOf(peer) ?? ''}`)
+      .sort()
+    return [this.#minimumOfAll, Math.min(2, sound), ...this.draining, ...problems, ...lags].join()
+  }
+
+  /** Returns true if the peers have changed since the last call, and no longer match this summary. */
+  differsFrom (summary: string | undefined): boolean {
+    const inputs: unknown[] = [this.peers.size, this.#holdersOfAll.length, this.#host.isStarting?.(), ...this.draining]
+    for (const { id, online, storageFailed, awaited, lag } of this.peers.values()) {
+      if (!online || storageFailed === true || lag !== undefined) inputs.push(id, online, awaited, lag)
+    }
+    const before = this.#compared
+    this.#compared = [summary, inputs, ...this.statuses.failures].join()
+    return before !== this.#compared && summary !== this.summary()
+  }
+
+  /** Returns true if most of the other servers that respond refuse this peer's status requests. */
+  isMostlyRefused (): boolean {
+    const others = this.#servers.filter((peer) => peer !== this.#host.self && this.isUp(peer))
+    return others.filter((peer) => !this.#isResponsive(peer)).length > others.length / 2
+  }
+
+  isOnline (peer: string): boolean {
+    return this.peers.get(peer)?.online === true
+  }
+
+  /** Returns true if the peer is online, its storage works, and its last status request did not go unanswered. */
+  isUp (peer: string): boolean {
+    return this.isOnline(peer) && this.peers.get(peer)?.storageFailed !== true
+      && this.statuses.failures.get(peer) !== 'silent'
+  }
+
+  #isLeaving (peer: string): boolean {
+    return this.draining.has(peer) || this.#strangers.has(peer)
+  }
+
+  #isResponsive (peer: string): boolean {
+    return this.isUp(peer) && !this.statuses.failures.has(peer)
+  }
+
+  #stateOf (peer: string, problem: Problem | undefined, grace: number): ReplicaState {
+    if (!this.isUp(peer)) return this.downtime.of(peer) >= grace ? 'unreachable' : 'pending'
+    if (!this.#isResponsive(peer)) return 'unverified'
+    if (problem === undefined || problem.kind === 'outdated') return 'healthy'
+    const deadline = problem.kind === 'fetching'
+      ? this.statuses.stalledSince(peer, problem) + this.#timing.day
+      : problem.erredAt + grace
+    return problem.kind === 'full' || this.#refreshedAt >= deadline ? 'failed' : 'pending'
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * The interface between the reconciler and its peer. Peer IDs and CIDs are strings, and pins are in their stored JSON
+ * form, so that a scan of millions of pins does not have to decode them.
+ */
+import type { AbortOptions, Clock } from '../../../base/component.ts'
+import type { StatusRequests } from '../../../cluster/holders/holder-status.ts'
+import type { LagState } from '../../../model/log-progress.ts'
+import type { PinJson } from '../../../model/pin/pin-json.ts'
+import type { ConflictSource } from '../../../pinset/consensus/conflicts.ts'
+import type { FileSizes } from './file-sizes.ts'
+
+export interface PeerPresence {
+  readonly id: string
+  /** True if its ping is valid. */
+  readonly online: boolean
+  /** True for a browser tab. */
+  readonly light: boolean
+  /** True for a server with a storage budget, which holds only some of the pins with factor -1. */
+  readonly partial?: boolean | undefined
+  /** True if its ping says that its disk or IPFS node does not work. */
+  readonly storageFailed?: boolean | undefined
+  /** Set if it is online, and lacks changes of the pinset that another server has applied. */
+  readonly lag?: LagState | undefined
+  /** True if this peer has just started, and has not received a ping from that one yet. */
+  readonly awaited?: boolean | undefined
+}
+
+/** A peer as the monitor knows it. An offline peer keeps its last known values. */
+export interface PeerFacts extends PeerPresence {
+  readonly trusted: boolean
+  /** True if its ping announces it as a reconciler candidate. */
+  readonly candidate: boolean
+  /** True if it passes the allocator's filters, apart from free space. */
+  readonly allocatable: boolean
+  /** With rewards, whether the peer is admitted. Undefined without rewards. */
+  readonly admitted?: boolean | undefined
+  /** Its failure domain: the `tag:group` value or, with rewards, the payout address. */
+  readonly domain: string
+  /** The hashed ID of its machine, if it announces one. */
+  readonly host?: string | undefined
+  /** Used space, in bytes, without the part that the store can reclaim. */
+  readonly used: number
+  /** Free space, in bytes. */
+  readonly free: number
+}
+
+/** The part of the host that a report based on pings needs. It neither writes nor sends requests. */
+export interface ReportHost<Peer extends PeerPresence = PeerPresence> {
+  readonly self: string
+  /** Lists the pinset in chunks, like `PinsetReader.listed`. */
+  pins: (options: AbortOptions) => AsyncIterable<readonly PinJson[]>
+  /** Returns all known peers, including this one. */
+  peers: () => readonly Peer[]
+  readonly clock: Clock
+  /** Returns a time in ms that never jumps. Only differences between its values are used. */
+  monotonic: () => number
+  /** Returns a value that changes whenever the pinset does. */
+  pinsetVersion: () => string
+  /** Returns true while this peer has not run long enough to know all other peers. @default false */
+  isStarting?: (() => boolean) | undefined
+  /**
+   * Returns the pins of the parts of sharded content, with undefined for a part that is not in the pinset. Returns
+   * undefined if the list of parts cannot be read.
+   */
+  partsOf?:
+    | ((root: PinJson, options: AbortOptions) => Promise<ReadonlyArray<PinJson | undefined> | undefined>)
+    | undefined
+}
+
+export interface ReconcilerHost extends ReportHost<PeerFacts>, ConflictSource, StatusRequests {
+  /** Writes a marked pin without batching. Returns false, and writes nothing, unless `expected` is the stored pin. */
+  write: (pin: PinJson, expected: PinJson, options: AbortOptions) => Promise<boolean>
+  /** Returns the peers whose newest drain record is set. */
+  draining: () => ReadonlySet<string>
+  /** Returns true if the configuration lets this peer reconcile: repair is on, and the cluster trusts its writes. */
+  mayReconcile: () => boolean
+  /** Returns true if the pinset is fully synchronized and the local clock is not ahead. */
+  isCurrent: () => boolean
+  /** Returns true if the pinset is not current only because of changes that nobody has supplied for the grace period. */
+  hasGap?: (() => boolean) | undefined
+  /** Returns the CIDs of those pins whose content an online server has, whether it is a holder or not. */
+  locate?: ((pins: readonly PinJson[], options: AbortOptions) => Promise<ReadonlySet<string>>) | undefined
+  /** Has the holders check their blocks before another copy is given up. `checking` means that it must be called again. */
+  verify?:
+    | ((cid: string, holders: readonly string[], options: AbortOptions) => Promise<'confirmed' | 'checking' | 'failed'>)
+    | undefined
+  /**
+   * With rewards, returns the audit result for a replica. An `unproven` replica, whose untrusted holder has not passed
+   * its latest audit, can be a source but justifies no removal.
+   */
+  audit?: ((peer: string, cid: string) => 'failed' | 'unproven' | undefined) | undefined
+  /** With rewards, returns true if the peer is admitted or trusted. The replicas of other holders are moved. */
+  isAccepted?: ((peer: string) => boolean) | undefined
+  /** Learns the sizes of pins. Without it, only those of shards are known. */
+  readonly sizes?: Pick<FileSizes, 'stored' | 'measure'> | undefined
+  /** Returns a number in [0, 1). */
+  random: () => number
+}

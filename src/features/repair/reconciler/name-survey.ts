@@ -1,0 +1,44 @@
+/** Collects the holders and the current size of each name during a scan. It stores nothing for other pins. */
+import { newestFirst } from '../../../content/versions/history.ts'
+import type { NameVersion } from '../../../content/versions/names.ts'
+import { versionOf } from '../../../content/versions/record.ts'
+import { VersionHolders } from '../../../content/versions/version-holders.ts'
+import type { PinJson } from '../../../model/pin/pin-json.ts'
+import { belongsToName } from '../../../model/pin/versions.ts'
+import type { NameDemand } from './plan.ts'
+import type { StatusLog } from './status-log.ts'
+
+export class NameSurvey {
+  readonly #statuses: StatusLog
+  readonly #holders = new VersionHolders()
+  /** The current version by pin name. It is undefined if no pin of the name has a record that this release can read. */
+  readonly #current = new Map<string, NameVersion | undefined>()
+
+  constructor (statuses: StatusLog) {
+    this.#statuses = statuses
+  }
+
+  visit (chunk: readonly PinJson[]): void {
+    for (const pin of chunk.filter(belongsToName)) {
+      const versions = [this.#current.get(pin.name), versionOf(pin)].filter((each) => each !== undefined)
+      this.#current.set(pin.name, versions.sort(newestFirst)[0])
+      this.allocate(pin, pin.allocations ?? [])
+    }
+  }
+
+  /** Records the allocations of a version. A peer that has failed to store it must not attract the other versions. */
+  allocate (pin: PinJson, peers: readonly string[]): void {
+    const problems = this.#statuses.problemsOf(pin.cid)
+    this.#holders.set(pin, peers.filter((peer) => problems?.get(peer)?.hasFailed !== true))
+  }
+
+  demandOf (pin: PinJson): NameDemand | undefined {
+    const affinity = this.#holders.affinityOf(pin)
+    return affinity && { affinity, size: this.#current.get(pin.name)?.size }
+  }
+
+  /** Yields the size of each name, and the peers that hold any of its versions. */
+  *all (): Generator<{ readonly size: number | undefined, readonly holders: readonly string[] }> {
+    for (const [name, current] of this.#current) yield { size: current?.size, holders: this.#holders.of(name) }
+  }
+}

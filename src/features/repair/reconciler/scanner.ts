@@ -1,0 +1,307 @@
+/** Scans the pinset to report its health, and to find the pins that need a write. */
+import type { AbortOptions } from '../../../base/component.ts'
+import { formatGoTime } from '../../../base/encoding/go/time.ts'
+import type { StatusRequests } from '../../../cluster/holders/holder-status.ts'
+import type { Timing } from '../../../cluster/holders/timing.ts'
+import type { PinJson } from '../../../model/pin/pin-json.ts'
+import { conflictedPins, type ConflictSource } from '../../../pinset/consensus/conflicts.ts'
+import { type Assessment, assessShards } from './assessment.ts'
+import type { ClusterView } from './cluster-view.ts'
+import { type Findings, healthyCount, statesOf } from './health.ts'
+import type { ReconcilerHost, ReportHost } from './host.ts'
+import type { Decision, Replica } from './plan.ts'
+import type { PinReplication, ReplicationState } from './report.ts'
+
+/** Without `requests`, a scan relies on pings. Without `decide`, it plans nothing. */
+export interface ScanOptions extends AbortOptions {
+  /** For checks of single replicas. The caller must have polled the holders' unfinished pins. */
+  readonly requests?: StatusRequests | undefined
+  /** Called with each chunk of the pinset, before `decide` receives its pins. */
+  readonly prepare?: (chunk: readonly PinJson[]) => Promise<void>
+  /** Applies `plan` to a pin. */
+  readonly decide?: (pin: PinJson, replicas: readonly Replica[]) => Decision | undefined
+  /** Returns true if rebalancing might change a pin whose replicas are all in order. */
+  readonly mayRebalance?: (pin: PinJson) => boolean
+}
+
+export type ScanHost = ReportHost & ConflictSource & Partial<Pick<ReconcilerHost, 'audit' | 'draining'>>
+
+export interface ScanResult {
+  readonly findings: Findings
+  /** The CIDs that probably need a write, most urgent first. */
+  readonly backlog: string[]
+}
+
+/** The maximum size of the backlog: as many pins as can be written between two scans. */
+const maxBacklog = 30_000
+/** The number of pins whose replicas are checked in one round of requests. */
+const checkBatch = 5000
+/** The day is divided into this many slots. A pin's CID selects the slot in which its replicas are checked. */
+const slots = 288
+/** A pin with factor -1 can have thousands of offline holders. */
+const maxListedHolders = 100
+const never = formatGoTime(undefined)
+
+function slotOf (cid: string): number {
+  let hash = 0
+  for (let at = Math.max(0, cid.length - 6); at < cid.length; at++) hash = (hash * 31 + cid.charCodeAt(at)) % 1_000_003
+  return hash % slots
+}
+
+/** The time in ms within which a new pin normally reaches its holders. */
+export const propagationTime = 10_000
+
+const isUnexpired = ({ expire_at: expiry }: PinJson, now: number): boolean =>
+  expiry === never || Date.parse(expiry) > now
+
+/**
+ * Returns false for meta pins, which have no content, and for expired pins. The expiry of a part does not count, because
+ * another root may list it.
+ */
+export const needsReplicas = (pin: PinJson, now: number): boolean =>
+  pin.type === 'pin' ? isUnexpired(pin, now) : pin.type !== 'meta-pin'
+
+/** Returns true for the root of sharded content that has not expired. */
+export const isLiveRoot = (pin: PinJson, now: number): boolean => pin.type === 'meta-pin' && isUnexpired(pin, now)
+
+const hasFullHolder = ({ holders, missing }: Assessment): boolean => holders.some((peer) => missing[peer] === 'full')
+
+export class Scanner {
+  readonly #host: ScanHost
+  readonly #view: ClusterView
+  readonly #timing: Timing
+  /**
+   * When under-replicated pins were first found in that state. Pins without problems that have the same minimum and
+   * allocations have the same state and share an entry, so that an outage does not cost memory for every pin.
+   */
+  #shortSince = new Map<string, number>()
+  #lastSlot: number | undefined
+  /** The Unix time in ms at which the last scan began. */
+  #lastScan: number | undefined
+  /** The latest timestamp among the pins that were checked because they may have arrived late. */
+  #newest = ''
+
+  constructor (host: ScanHost, view: ClusterView, timing: Timing) {
+    this.#host = host
+    this.#view = view
+    this.#timing = timing
+  }
+
+  async scan ({ requests, prepare, decide, mayRebalance, ...options }: ScanOptions): Promise<ScanResult> {
+    const view = this.#view
+    const started = this.#host.monotonic()
+    const now = this.#host.clock.now()
+    const isOutdated = view.isLagging
+    const counts = { under_replicated: 0, unavailable: 0, blocked: 0, unverified: 0, reappeared: 0 }
+    const blocked = { 'no source': 0, 'no eligible peer': 0, 'too many failed replicas': 0 }
+    const shortSince = new Map<string, number>()
+    let overdue = 0
+    let outOfSpace: number | undefined
+    const loads = new Map<string, number>()
+    // Overwritten edits come first, then pins with 0, 1, 2 and more healthy replicas, and then rebalancing.
+    const queues: string[][] = [[], [], [], [], [], []]
+    const enqueue = (rank: number, cid: string): void => {
+      if ((queues[rank]?.length ?? 0) < maxBacklog) queues[rank]?.push(cid)
+    }
+    const states = { unavailable: 0, at_risk: 0, unknown: 0, pending: 0, safe: 0 }
+    const count = (pin: PinJson, assessment: Assessment, decision?: Decision): void => {
+      states[assessment.state]++
+      for (const state of this.#statesOf(assessment, decision)) {
+        counts[state]++
+        if (state !== 'under_replicated') continue
+        if (hasFullHolder(assessment)) outOfSpace = (outOfSpace ?? 0) + 1
+        const key = view.statuses.problemsOf(pin.cid) === undefined && pin.type !== 'meta-pin'
+          ? `${pin.replication_factor_min} ${pin.allocations?.join() ?? ''}`
+          : pin.cid
+        const since = this.#shortSince.get(key) ?? started
+        shortSince.set(key, since)
+        if (started - since >= this.#timing.grace) overdue++
+      }
+    }
+    const assess = (pin: PinJson): void => {
+      const replicas = decide === undefined ? [] : view.replicasOf(pin)
+      const decision = decide?.(pin, replicas)
+      count(pin, view.assess(pin), decision)
+      for (const replica of replicas) if (replica.outOfSpace) view.downtime.failed(replica.peer)
+      if (decision?.rule === 'blocked') blocked[decision.reason]++
+      if (decision === undefined || decision.rule === 'blocked') return
+      const isBalancing = decision.rule !== 'trim'
+        && replicas.every(({ confirmed, draining }) => confirmed && !draining)
+        && replicas.length >= pin.replication_factor_min
+      enqueue(isBalancing ? 5 : 1 + Math.min(3, healthyCount(replicas)), pin.cid)
+    }
+
+    const isDue = this.#dueToday(now)
+    const sound = view.sound()
+    let unchecked: PinJson[] = []
+    let pins = 0
+    let total = 0
+    // A holder that has not received a pin does not list it as missing, so new pins are checked individually.
+    const recent = formatGoTime((this.#lastScan ?? now - this.#timing.scan) - propagationTime)
+    // So are pins of the last day that reach this peer late, for example after a restart.
+    const lastDay = formatGoTime(now - this.#timing.day)
+    let newest = this.#newest > lastDay ? this.#newest : lastDay
+    const scanned = newest
+    let [recentLeft, lateLeft] = [checkBatch, checkBatch]
+    const isRecent = ({ timestamp }: PinJson): boolean => {
+      if (timestamp >= recent) return recentLeft-- > 0
+      if (timestamp <= scanned) return false
+      if (timestamp > newest) newest = timestamp
+      return lateLeft-- > 0
+    }
+    const roots: PinJson[] = []
+    this.#lastScan = now
+    for await (const chunk of this.#host.pins(options)) {
+      await prepare?.(chunk)
+      for (const pin of chunk) {
+        if (!needsReplicas(pin, now)) {
+          if (isLiveRoot(pin, now)) roots.push(pin)
+          continue
+        }
+        pins++
+        total += Math.max(0, Math.min(pin.allocations?.length ?? 0, pin.replication_factor_max))
+        for (const peer of pin.allocations ?? []) loads.set(peer, (loads.get(peer) ?? 0) + 1)
+        if (requests !== undefined && (view.visit(pin) || isDue(pin.cid) || isRecent(pin))) unchecked.push(pin)
+        else if (!this.#isInOrder(pin, sound) || (queues[5]?.length !== maxBacklog && mayRebalance?.(pin) === true)) {
+          assess(pin)
+        }
+      }
+      if (requests === undefined || unchecked.length < checkBatch) continue
+      await this.#check(requests, unchecked, assess, options)
+      unchecked = []
+    }
+    // A peer that has just started does not know all holders yet, and must ask again.
+    if ((view.connectedFor ?? 0) >= this.#timing.scan) this.#newest = newest
+    if (requests !== undefined) await this.#check(requests, unchecked, assess, options)
+    const floors = new Map<string, number>()
+    for (const root of roots) {
+      const assessment = await this.#assessRoot(root, options, floors)
+      if (assessment === undefined) continue
+      pins++
+      count(root, assessment)
+    }
+    states.safe = pins - counts.under_replicated
+    for await (const { cid, kind } of conflictedPins(this.#host, options)) {
+      if (kind === 'overwritten') enqueue(0, cid)
+      else counts.reappeared++
+    }
+    view.statuses.sweep()
+    view.floors = floors
+    view.loads = loads
+    view.total = total
+    this.#shortSince = shortSince
+    const withLoads = (peers: Iterable<string>): ReadonlyMap<string, number> =>
+      new Map(Array.from(peers, (peer) => [peer, loads.get(peer) ?? 0]))
+    const [offline, draining] = [withLoads(view.offline()), withLoads(view.draining)]
+    return {
+      findings: {
+        scannedAt: this.#host.clock.now(),
+        pins,
+        counts,
+        states,
+        blocked,
+        overdue,
+        outOfSpace,
+        offline,
+        draining,
+        ...isOutdated && { isOutdated }
+      },
+      backlog: [...new Set(queues.flat())].slice(0, maxBacklog)
+    }
+  }
+
+  /** Lists the pins in a state. The list is computed on demand, because it may be as long as the pinset. */
+  async *list (
+    state: ReplicationState,
+    { prepare, decide, ...options }: Pick<ScanOptions, 'prepare' | 'decide' | 'signal'>
+  ): AsyncGenerator<PinReplication> {
+    if (state === 'reappeared') {
+      for await (const { cid, kind } of conflictedPins(this.#host, options)) {
+        const pin = kind === state ? (await this.#host.elements(cid, options))[0]?.pin : undefined
+        if (pin !== undefined) yield this.#describe(pin, this.#view.assess(pin), undefined)
+      }
+      return
+    }
+    const sound = this.#view.sound()
+    const now = this.#host.clock.now()
+    for await (const chunk of this.#host.pins(options)) {
+      await prepare?.(chunk)
+      for (const pin of chunk) {
+        const isAssessed = needsReplicas(pin, now) && !this.#isInOrder(pin, sound)
+        const assessment = isLiveRoot(pin, now)
+          ? await this.#assessRoot(pin, options)
+          : isAssessed
+          ? this.#view.assess(pin)
+          : undefined
+        if (assessment === undefined) continue
+        const decision = isAssessed ? decide?.(pin, this.#view.replicasOf(pin)) : undefined
+        if (this.#statesOf(assessment, decision).includes(state)) yield this.#describe(pin, assessment, decision)
+      }
+    }
+  }
+
+  /** Assesses sharded content that has a problem which the assessments of its parts do not show. */
+  async #assessRoot (
+    root: PinJson,
+    options: AbortOptions,
+    floors?: Map<string, number>
+  ): Promise<Assessment | undefined> {
+    const parts = await this.#view.assessParts(root, options, floors)
+    const short = parts.flatMap(({ assessment, isOwn }) => isOwn && assessment.state !== 'safe' ? assessment : [])
+    return short.length === 0 ? undefined : assessShards(short)
+  }
+
+  #statesOf (assessment: Assessment, decision: Decision | undefined): ReplicationState[] {
+    const isRefusing = (peer: string): boolean => assessment.missing[peer] === 'unverified' && this.#view.isUp(peer)
+    return statesOf(assessment, assessment.holders.some(isRefusing), decision)
+  }
+
+  #describe (pin: PinJson, { copies, minimum, holders }: Assessment, decision: Decision | undefined): PinReplication {
+    return {
+      cid: pin.cid,
+      name: pin.name,
+      healthy: copies,
+      minimum,
+      allocations: pin.allocations ?? [],
+      offline: holders.filter((peer) => !this.#view.isUp(peer)).slice(0, maxListedHolders),
+      ...decision?.rule === 'blocked' ? { reason: decision.reason } : {}
+    }
+  }
+
+  /** The fast path for healthy pins. If this returns true, only rebalancing can change the pin. */
+  #isInOrder (pin: PinJson, sound: ReadonlySet<string>): boolean {
+    const holders = this.#view.holdersOf(pin)
+    return (pin.replication_factor_min < 0 || this.#view.statuses.problemsOf(pin.cid) === undefined)
+      && holders.length >= this.#view.minimumOf(pin)
+      && (pin.replication_factor_max < 0 || holders.length <= pin.replication_factor_max)
+      && holders.every((peer, at) =>
+        sound.has(peer) && holders.indexOf(peer) === at && this.#host.audit?.(peer, pin.cid) !== 'failed'
+      )
+  }
+
+  /** Selects the pins whose slot has begun since the last scan. Slots follow the wall clock, to survive restarts. */
+  #dueToday (now: number): (cid: string) => boolean {
+    const slot = Math.floor(now * slots / this.#timing.day)
+    const passed = slot - (this.#lastSlot ?? slot - 1)
+    this.#lastSlot = slot
+    return (cid) => (slot % slots + slots - slotOf(cid)) % slots < passed
+  }
+
+  async #check (
+    requests: StatusRequests,
+    pins: readonly PinJson[],
+    assess: (pin: PinJson) => void,
+    options: AbortOptions
+  ): Promise<void> {
+    const view = this.#view
+    const replicas = pins.flatMap((pin) =>
+      [...view.holdersOf(pin), ...view.statuses.problemsOf(pin.cid)?.keys() ?? []]
+        .filter((peer) => view.isOnline(peer) && view.peers.get(peer)?.storageFailed !== true).map((peer) => ({
+          pin,
+          peer
+        }))
+    )
+    if (replicas.length > 0) await view.statuses.check(requests, replicas, options)
+    pins.forEach(assess)
+  }
+}

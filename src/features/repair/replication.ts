@@ -1,0 +1,387 @@
+/**
+ * The replication service of a server: runs the reconciler, provides the report and its gauge, and raises the alert.
+ */
+import type { CID } from 'multiformats/cid'
+import { TaskGroup } from '../../base/async/task-group.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { errorText } from '../../base/component.ts'
+import { parseJson } from '../../base/encoding/go/json.ts'
+import { peerIdFromText } from '../../base/encoding/peer-ids.ts'
+import { CodedError } from '../../base/error-codes.ts'
+import { FollowerModeError, InvalidValueError } from '../../base/errors.ts'
+import type { ReplicationComponents, ReplicationService } from '../../cluster/assembly/replication-service.ts'
+import { statusRequests } from '../../cluster/holders/status-requests.ts'
+import { type Timing, timingFor } from '../../cluster/holders/timing.ts'
+import { currentHeads } from '../../cluster/members/known-changes.ts'
+import { SpaceLedger } from '../../cluster/pins/space-ledger.ts'
+import type { Lag } from '../../model/log-progress.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import type { RpcHandlers } from '../../network/rpc/rpc.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
+import { conflictOf } from '../../pinset/consensus/conflicts.ts'
+import { CopyChecker } from './copy-checker.ts'
+import { Drains } from './drains/drains.ts'
+import type { BlockedPin } from './drains/status.ts'
+import { InventoryService } from './inventory-service.ts'
+import { HistoryGaps } from './lag/history-gaps.ts'
+import { LagWatch } from './lag/lag-watch.ts'
+import { PinsetLoss } from './lag/pinset-loss.ts'
+import { PeerHost } from './peer-host.ts'
+import { everywhereMinimum } from './reconciler/assessment.ts'
+import type { Reconciler } from './reconciler/reconciler.ts'
+import { pinReplicationJson, replicationJson } from './reconciler/report-json.ts'
+import type {
+  NamedPeer,
+  PeerPins,
+  PinReplication,
+  ReplicationCaveat,
+  ReplicationReport,
+  ReplicationState
+} from './reconciler/report.ts'
+import { isOutdated, replicationCaveats, replicationStates } from './reconciler/report.ts'
+import { Reporter, type ReporterFindings } from './reconciler/reporter.ts'
+import { Repair } from './repair.ts'
+import { ReplicationWarnings } from './replication-warnings.ts'
+
+/** The number of ping intervals after the start in which a holder that appears offline may just not have pinged yet. */
+const startupPings = 3
+
+const blockedCodes = {
+  'no source': 'no_source',
+  'no eligible peer': 'no_eligible_peer',
+  'too many failed replicas': 'too_many_failures'
+} as const
+
+const outdatedError = (): Error =>
+  new CodedError('this peer lacks changes of the pinset. Run the command on another server', {
+    errorCode: 'conflict'
+  })
+
+export class Replication implements ReplicationService {
+  readonly drains: Drains
+  readonly copies: CopyChecker
+  readonly gaps: HistoryGaps
+  readonly inventory: InventoryService
+  readonly lagWatch: LagWatch
+  readonly pinsetLoss: PinsetLoss
+  readonly space: SpaceLedger
+  readonly #components: ReplicationComponents
+  readonly #timing: Timing
+  readonly #tasks: TaskGroup
+  readonly #host: PeerHost
+  readonly #reporter: Reporter
+  readonly #repair: Repair | undefined
+  readonly #warnings: ReplicationWarnings
+  #startedAt = Infinity
+  #counts: ReplicationReport['counts'] | undefined
+  /** The result of the last request for the report of another peer. */
+  #fetched: { readonly from: string, readonly at: number, readonly report: ReplicationReport | undefined } | undefined
+
+  constructor (given: ReplicationComponents) {
+    this.lagWatch = new LagWatch(given)
+    const components = { ...given, lag: (): Lag | undefined => this.lagWatch.lag }
+    const { replicationGracePeriod, followerMode } = components.options
+    this.#components = components
+    this.#tasks = new TaskGroup(components)
+    this.#timing = timingFor(replicationGracePeriod)
+    this.drains = new Drains({
+      ...components,
+      lacksChanges: async () => {
+        // The changes may have arrived since the last periodic check.
+        if (this.lagWatch.lag !== undefined) await this.lagWatch.check()
+        return this.lagWatch.lag !== undefined
+      },
+      reconciler: {
+        active: () => this.active,
+        blocked: (options) => this.#blocked(options),
+        hasGap: () => this.gaps.overdue > 0,
+        isPaused: async () => this.active !== undefined && (await this.#report(false)).removalsPaused === true,
+        requestScan: () => this.requestScan()
+      }
+    })
+    this.#warnings = new ReplicationWarnings(components, this.#timing)
+    this.copies = new CopyChecker(components)
+    this.pinsetLoss = new PinsetLoss({ ...components, hasCaughtUp: () => this.lagWatch.hasCaughtUp })
+    this.space = new SpaceLedger(components)
+    this.gaps = new HistoryGaps(components, this.#timing)
+    const host = this.#host = new PeerHost({
+      ...components,
+      draining: () => this.drains.draining(),
+      isGapOverdue: () => this.gaps.overdue > 0,
+      isStarting: () => this.#isStarting()
+    })
+    const { self, clock, monotonic, pins, pinsetVersion, elements, contested, draining, isStarting, partsOf } = host
+    this.#reporter = new Reporter(
+      {
+        self,
+        clock,
+        monotonic,
+        pins,
+        pinsetVersion,
+        elements,
+        contested,
+        draining,
+        isStarting,
+        partsOf,
+        peers: host.presence
+      },
+      this.#timing,
+      this.#tasks.signal,
+      followerMode ? undefined : statusRequests(components)
+    )
+    this.inventory = new InventoryService(
+      {
+        ...components,
+        caveats: (wasLagging) => this.#caveats(wasLagging),
+        checkPinset: async () => await this.#checkPinset()
+      },
+      host,
+      this.#timing,
+      this.#tasks.signal
+    )
+    this.#repair = followerMode ? undefined : new Repair(components, host)
+  }
+
+  /**
+   * The counts of the last periodic check. Undefined until the pings of other peers have had time to arrive, and while
+   * they would come from a peer that lags.
+   */
+  get counts (): ReplicationReport['counts'] | undefined {
+    return this.#counts
+  }
+
+  get minimumOfAll (): number {
+    const { presence, isAccepted } = this.#host
+    const full = presence().filter(({ id, light, partial }) => !light && partial !== true && isAccepted?.(id) !== false)
+    return everywhereMinimum(full.length)
+  }
+
+  /** The peer ID of the active reconciler, if there is one. */
+  get active (): string | undefined {
+    return this.#host.active()
+  }
+
+  /** Serves the requests that other peers forward. They are never forwarded again. */
+  get handlers (): RpcHandlers {
+    const list = (state: ReplicationState, options: AbortOptions): AsyncIterable<PinReplication> =>
+      this.#ownList(state, options)
+    return {
+      ...this.inventory.handlers,
+      'Replication.Drains': async (records) => await this.drains.exchange(records),
+      'IPFSConnector.ExpectNoPin': async (roots) => {
+        for (const root of roots) this.#components.connector.expectNoPin(root)
+        return {}
+      },
+      'Replication.Heads': async () => await currentHeads(this.#components),
+      'Replication.Gaps': async () => this.gaps.givenUp,
+      'PinTracker.Check': async (request, call) => await this.copies.check(request, call),
+      'Replication.Report': async (isFresh) => {
+        const report = await this.#ownReport(isFresh)
+        // The caller then makes its own report. An earlier release would ignore the caveat.
+        if (isOutdated(report)) throw outdatedError()
+        return JSON.stringify(replicationJson.encode(report))
+      },
+      'Replication.Pins': async function* (states, { signal }) {
+        for await (const wanted of states) {
+          const state = replicationStates.find((each) => each === wanted)
+          if (state === undefined) throw new InvalidValueError('state', 'unknown replication state')
+          for await (const pin of list(state, { signal })) yield JSON.stringify(pin)
+          return
+        }
+      }
+    }
+  }
+
+  async start (): Promise<void> {
+    const { options } = this.#components
+    const interval = Math.max(this.#timing.tick, Math.min(options.monitorPingInterval, this.#timing.scan))
+    await this.gaps.load()
+    await this.lagWatch.start()
+    this.#startedAt = this.#host.monotonic()
+    this.#tasks.spawn('repair', async ({ signal }) => await this.#repair?.run(signal))
+    this.#tasks.repeat('the replication check', interval, async () => await this.#check())
+  }
+
+  async stop (): Promise<void> {
+    await Promise.all([this.#tasks.stop(), this.lagWatch.stop(), this.#reporter.idle(), this.inventory.idle()])
+  }
+
+  /**
+   * Returns the report of the active reconciler or, without one, of the server that asks the holders for all. If its
+   * scan takes long, the report is that of the previous one. Without `isFresh`, the last periodic scan is used.
+   */
+  async report (isFresh = true): Promise<ReplicationReport> {
+    return await this.#report(isFresh)
+  }
+
+  /** Lists the pins that `report` counts in a state. Rejects if the list would come from a peer that lags. */
+  async *list (state: ReplicationState, { signal }: AbortOptions = {}): AsyncGenerator<PinReplication> {
+    const from = this.#host.reporter()
+    if (isOutdated(await this.report())) throw outdatedError()
+    if (from === undefined || this.#fetched?.from !== from || this.#fetched.report === undefined) {
+      return yield* this.#ownList(state, { signal })
+    }
+    const lines = this.#components.rpc.stream(peerIdFromText(from), 'Replication.Pins', [state], { signal })
+    for await (const line of lines) yield pinReplicationJson.decode(parseJson(line), 'pin')
+  }
+
+  /** Makes this peer scan soon, if it is the active reconciler. */
+  requestScan (): void {
+    this.#repair?.reconciler.requestScan()
+  }
+
+  /** Removes a reappeared pin, which may be a shard. Returns undefined, and removes nothing, for any other CID. */
+  async removeReappeared (cid: CID, { signal }: AbortOptions = {}): Promise<Pin | undefined> {
+    const { consensus: { log }, options, acceptance } = this.#components
+    if (options.followerMode) throw new FollowerModeError()
+    await acceptance.require({ signal })
+    const pin = await log.pinset.get(cid, { signal })
+    if (conflictOf(await this.#host.elements(cid.toString(), { signal }))?.kind !== 'reappeared') return undefined
+    await log.delete(cid, { signal, unlessChanged: pin })
+    return pin
+  }
+
+  /**
+   * Lists the blocked pins, unless the last scan found none. Polling a drain thus causes no scans while it runs well.
+   */
+  async *#blocked (options: AbortOptions): AsyncGenerator<BlockedPin> {
+    if (this.active === undefined) return
+    const report = await this.#report(false)
+    if (isOutdated(report)) return
+    for (const state of (['blocked', 'unverified'] as const).filter((each) => report.counts[each] > 0)) {
+      for await (const { cid, reason } of this.list(state, options)) {
+        if (state === 'blocked') yield { cid, code: reason && blockedCodes[reason], reason: reason ?? 'unknown' }
+        else if (reason === undefined) yield { cid, code: 'status_refused', reason: 'a holder refuses status requests' }
+      }
+    }
+  }
+
+  async #report (isFresh: boolean): Promise<ReplicationReport> {
+    const from = this.#host.reporter()
+    const fetched = from === this.#host.self ? undefined : await this.#fetch(from, isFresh)
+    return fetched === undefined ? await this.#ownReport(isFresh) : this.#adopt(fetched)
+  }
+
+  /** Without a reconciler, the advice on repair and the caveats must be those of this peer. A loss always counts. */
+  #adopt (report: ReplicationReport): ReplicationReport {
+    const own = this.#caveats().filter((caveat) => report.reconciler === undefined || caveat === 'pinset_lost')
+    const caveats = replicationCaveats.filter((caveat) => own.includes(caveat) || report.caveats.includes(caveat))
+    if (report.reconciler !== undefined) return { ...report, caveats }
+    return { ...report, caveats, repair: this.#repairMode(), missingChanges: this.gaps.overdue }
+  }
+
+  async #ownReport (isFresh: boolean): Promise<ReplicationReport> {
+    await this.#checkPinset()
+    const { active } = this
+    if (isFresh && active === this.#host.self) await this.#repair?.scan()
+    const reconciler = this.#repair?.reconciler
+    return reconciler?.findings === undefined
+      ? this.#present(await this.#reporter.findings(isFresh ? 0 : this.#timing.scan), active)
+      : this.#present({ ...reconciler.findings, basis: 'statuses' }, this.#host.self, reconciler)
+  }
+
+  #ownList (state: ReplicationState, options: AbortOptions): AsyncIterable<PinReplication> {
+    if (this.lagWatch.lag !== undefined) throw outdatedError()
+    const reconciler = this.#repair?.reconciler
+    return (reconciler?.findings === undefined ? this.#reporter : reconciler).list(state, options)
+  }
+
+  #repairMode (): ReplicationReport['repair'] {
+    const { followerMode, replicationRepair } = this.#components.options
+    return followerMode ? 'follower' : replicationRepair ? 'on' : 'off'
+  }
+
+  /** Requests another peer's report. Periodic checks do so every minute, or every 5 minutes while it fails. */
+  async #fetch (from: string | undefined, isFresh: boolean): Promise<ReplicationReport | undefined> {
+    if (from === undefined) return undefined
+    const [last, at, { signal }] = [this.#fetched, this.#host.monotonic(), this.#tasks]
+    const maxAge = last?.report === undefined ? this.#timing.scan : this.#timing.scan / 5
+    if (!isFresh && last?.from === from && at - last.at < maxAge) return last.report
+    let report: ReplicationReport | undefined
+    try {
+      const text = await timedCall(this.#components, peerIdFromText(from), 'Replication.Report', isFresh, { signal })
+      report = replicationJson.decode(parseJson(text), 'report')
+      // A server that the holders refuse may know less than this peer can find out.
+      if (report.basis === 'pings') report = undefined
+    } catch (error) {
+      signal.throwIfAborted()
+      this.#components.log.debug('failed to get the replication report of %s: %s', from, errorText(error))
+    }
+    this.#fetched = { from, at, report }
+    return report
+  }
+
+  #present (
+    { offline, draining, isOutdated: wasLagging, ...findings }: ReporterFindings,
+    active: string | undefined,
+    source?: Reconciler
+  ): ReplicationReport {
+    const { members, monitor } = this.#components
+    const failed = new Set(this.#host.presence().flatMap(({ id, storageFailed }) => storageFailed === true ? id : []))
+    const known = new Map(members().map((member) => [member.id.toString(), member]))
+    const named = (id: string): NamedPeer => ({ id, name: known.get(id)?.name ?? '' })
+    const ranked = (counts: Iterable<readonly [string, number]>): PeerPins[] =>
+      Array.from(counts, ([id, pins]) => ({ ...named(id), pins })).sort((one, other) => other.pins - one.pins)
+    const transfers = Map.groupBy(source?.transfers ?? [], ({ peer }) => peer)
+    const behind = this.#host.presence().filter(({ lag }) => lag === 'behind')
+      .map(({ id }) => ({ ...named(id), cause: monitor.latestPing(peerIdFromText(id))?.lagCause }))
+    return {
+      ...findings,
+      ...behind.length > 0 && { behind },
+      reconciler: active === undefined ? undefined : named(active),
+      missingChanges: this.gaps.overdue,
+      gracePeriod: this.#timing.grace,
+      repair: this.#repairMode(),
+      caveats: this.#caveats(wasLagging),
+      offline: ranked(offline).map((peer) => ({
+        ...peer,
+        lastSeen: known.get(peer.id)?.lastSeen,
+        downtime: source?.downtimeOf(peer.id),
+        storageFailed: failed.has(peer.id) || undefined
+      })),
+      transfers: ranked(Array.from(transfers, ([id, { length }]) => [id, length])),
+      removalsPaused: this.#repair?.reconciler?.isPaused === true || undefined,
+      queued: source?.queued ?? 0,
+      repaired: source?.repaired,
+      draining: ranked(draining)
+    }
+  }
+
+  /** Updates the caveats about this peer's pinset. */
+  async #checkPinset (): Promise<void> {
+    await this.lagWatch.check()
+    await this.pinsetLoss.check()
+  }
+
+  #isStarting (): boolean {
+    return this.#host.monotonic() - this.#startedAt < startupPings * this.#components.options.monitorPingInterval
+  }
+
+  /** `wasLagging` marks a result that is older than the changes which this peer has applied since. */
+  #caveats (wasLagging = false): readonly ReplicationCaveat[] {
+    const others = this.#host.presence().filter(({ id, light }) => !light && id !== this.#host.self)
+    const starting = this.#isStarting()
+    const lag = this.lagWatch.lag?.state ?? (wasLagging ? 'catching_up' : undefined)
+    const applies = {
+      starting,
+      isolated: !starting && others.length > 0 && others.every(({ online }) => !online),
+      syncing: lag !== undefined || !this.#host.isSynchronized(),
+      catching_up: lag === 'catching_up',
+      behind: lag === 'behind',
+      pinset_lost: this.pinsetLoss.isActive
+    }
+    return replicationCaveats.filter((caveat) => applies[caveat])
+  }
+
+  async #check (): Promise<void> {
+    this.inventory.expire()
+    await this.gaps.update(this.#tasks)
+    await this.pinsetLoss.check()
+    if (this.#isStarting()) return
+    const report = await this.#report(false)
+    this.#counts = isOutdated(report) ? undefined : report.counts
+    if (this.#components.options.followerMode || isOutdated(report)) return
+    this.#warnings.alert(report)
+    if (this.#reporter.hasAllocations) this.#warnings.warnWithoutRepair(report)
+  }
+}

@@ -1,0 +1,78 @@
+/** Request handlers and access checks for the rewards protocol. */
+import { Backoff } from '../../base/async/backoff.ts'
+import { trackerStatusBits } from '../../model/pin/status.ts'
+import type { Auditor } from './audit/auditor.ts'
+import { troubledBits } from './audit/provers.ts'
+import type { SelfRepair } from './audit/self-repair.ts'
+import type { ClaimIntake } from './claim-intake.ts'
+import type { RewardsContext } from './context.ts'
+import { RewardsError } from './errors.ts'
+import { cidsInFrame, type Handlers } from './protocol.ts'
+import type { TreeStore } from './slices/tree-store.ts'
+
+/** Minimum interval between trial audits requested by one peer, in ms. */
+const auditPause = 10_000
+
+export interface HandlerComponents extends RewardsContext {
+  readonly auditor: Auditor
+  readonly intake: ClaimIntake
+  readonly selfRepair: SelfRepair
+  readonly trees: TreeStore
+  readonly isReady: () => boolean
+}
+
+export function rewardsHandlers (
+  { self, ledger, tracker, clock, auditor, intake, selfRepair, trees, isReady }: HandlerComponents
+): Handlers {
+  const cooldown = new Backoff(clock, auditPause, auditPause)
+  /**
+   * Throws unless the caller is the payer or an auditor. Auditors from any version of the reward policy are accepted,
+   * so that the check does not depend on this peer's clock.
+   */
+  const requireAuditor = async (caller: string): Promise<void> => {
+    const { policies } = await ledger.roster()
+    if (!policies.some(({ signer, body }) => signer === caller || body.auditors.includes(caller))) {
+      throw new RewardsError('the audited peer has not received a policy that lists this auditor')
+    }
+  }
+  return {
+    NotHeld: async function* (_, caller, options) {
+      await requireAuditor(caller)
+      if (!isReady()) throw new RewardsError('the peer is still starting')
+      const cids: string[] = []
+      // Report pins with the status `remote` as missing too. A peer with a storage budget uses this status for a pin
+      // that it should store but has no room for.
+      for await (const { cid, allocations } of tracker.statusAll(troubledBits | trackerStatusBits.remote, options)) {
+        const isExpected = allocations.length === 0 || allocations.some((peer) => peer.toString() === self)
+        if (isExpected && cid.bytes.length <= 100 && cids.push(cid.toString()) === cidsInFrame) yield cids.splice(0)
+      }
+      yield cids
+    },
+    PutClaim: async (bytes, caller) => await intake.take(bytes, caller).then(() => null),
+    Audits: async ({ peer, epoch }, caller) => {
+      if (peer !== caller) await requireAuditor(caller)
+      return await auditor.journal.auditsOf(epoch, peer)
+    },
+    AuditMe: async (_, caller, options) => {
+      const { admitted } = await ledger.roster()
+      if (ledger.policy === undefined || !ledger.writers.includes(self)) {
+        throw new RewardsError('this peer is not an auditor')
+      }
+      if (!admitted.has(caller)) throw new RewardsError('a peer must be admitted before it can be audited')
+      if (cooldown.isWaiting(caller)) throw new RewardsError(`wait ${auditPause / 1000} s between audits`)
+      cooldown.failed(caller)
+      return await auditor.auditNow(caller, ledger.policy, options)
+    },
+    Failed: async (audit, caller) => {
+      await requireAuditor(caller)
+      selfRepair.notice(caller, audit)
+      return null
+    },
+    TreeRoot: async (cid) => (await trees.get(cid))?.root ?? null,
+    Locate: async ({ cid, block }) => await trees.locate(cid, block) ?? null,
+    Piece: async ({ cid, index }, caller, options) => {
+      await requireAuditor(caller)
+      return await trees.prove(cid, index, options)
+    }
+  }
+}

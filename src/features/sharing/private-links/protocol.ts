@@ -1,0 +1,146 @@
+/** Both sides of `/pinswarm/links/1.0.0`, with which a server sends its private links and revocations to another. */
+import type { PeerId } from '@libp2p/interface'
+import { onAbort, withTimeout } from '../../../base/async/signals.ts'
+import type { AbortOptions } from '../../../base/component.ts'
+import { frame, framesOf } from '../../../base/encoding/frames.ts'
+import type { Codec } from '../../../base/encoding/json-codec.ts'
+import type { PeerContext } from '../../../cluster/components.ts'
+import { currentHeads, hasHeads, reachesHeads } from '../../../cluster/members/known-changes.ts'
+import type { ByteStream } from '../../../network/transport/transport.ts'
+import type { LinkSet } from './link-set.ts'
+import type { Greeting, LinkRecord } from './records.ts'
+import { decodeAs, encodeAs, greeting, linkRecord, position, receipt } from './records.ts'
+
+export const linksProtocol = '/pinswarm/links/1.0.0'
+/** The most active links that a server creates, and the most new ones that it takes from one stream. */
+export const maxLinks = 10_000
+const maxFrame = 512 * 1024
+/** The longest time without progress, in ms. */
+const idleTimeout = 10_000
+
+/** The ways in which a server publishes pins that are not shared. */
+export type Openness = Pick<Greeting, 'servesAll' | 'kubo'>
+
+export interface LinkProtocolComponents extends Pick<PeerContext, 'transport' | 'consensus' | 'clock'> {
+  readonly links: LinkSet
+  readonly openness: () => Openness
+}
+
+/** The response of a server. If it trusts the sender, it has stored all revocations. */
+export interface Delivery extends Omit<Greeting, 'digests'> {
+  /** True if it has also stored all active links. */
+  readonly hasLinks: boolean
+}
+
+interface Channel extends AbortOptions {
+  readonly write: <T>(codec: Codec<T>, value: T) => Promise<void>
+  /** Returns undefined at the end of the stream. */
+  readonly read: <T>(codec: Codec<T>) => Promise<T | undefined>
+  readonly end: () => Promise<void>
+}
+
+/** Exchanges messages on a stream, and closes it afterwards. */
+async function converse<T> (
+  { clock }: LinkProtocolComponents,
+  open: (options: AbortOptions) => ByteStream | Promise<ByteStream>,
+  options: AbortOptions,
+  work: (channel: Channel) => Promise<T>
+): Promise<T> {
+  return await withTimeout(clock, idleTimeout, options, async (limited, onProgress) => {
+    const stream = await open(limited)
+    const close = (): void => stream.abort(new Error('the exchange of private links has ended'))
+    const unsubscribe = onAbort(limited.signal, close)
+    const frames = framesOf(stream.source, maxFrame)
+    try {
+      return await work({
+        ...limited,
+        write: async (codec, value) => await stream.write(frame([encodeAs(codec, value)]), limited).then(onProgress),
+        read: async (codec) => {
+          const next = await frames.next()
+          onProgress()
+          return next.done === true ? undefined : decodeAs(codec, next.value)
+        },
+        end: async () => await stream.closeWrite(limited)
+      })
+    } catch (error) {
+      close()
+      throw error
+    } finally {
+      unsubscribe()
+    }
+  })
+}
+
+function expected<T> (message: T | undefined): T {
+  if (message === undefined) throw new Error('the stream ended early')
+  return message
+}
+
+export async function sendLinks (
+  components: LinkProtocolComponents,
+  peer: PeerId,
+  options: AbortOptions
+): Promise<Delivery> {
+  const open = async (limited: AbortOptions): Promise<ByteStream> =>
+    await components.transport.openStream(peer, linksProtocol, limited)
+  return await converse(components, open, options, async ({ read, write, end }) => {
+    const { digests, ...server } = expected(await read(greeting))
+    if (server.isTrusted) {
+      // The heads are read after the records, so they include the pin of each link.
+      const records = components.links.differingFrom(digests)
+      await write(position, { heads: await currentHeads(components) })
+      for (const record of records) await write(linkRecord, record)
+    }
+    await end()
+    const { hasLinks } = expected(await read(receipt))
+    if (await read(receipt) !== undefined) throw new Error('the server sent a second receipt')
+    return { ...server, hasLinks }
+  })
+}
+
+export async function receiveLinks (
+  components: LinkProtocolComponents,
+  stream: ByteStream,
+  options: AbortOptions
+): Promise<void> {
+  const { consensus, links, openness } = components
+  await converse(components, () => stream, options, async (channel) => {
+    await consensus.trust.policy?.released(stream.remotePeer, channel)
+    const isTrusted = consensus.trust.isTrusted(stream.remotePeer)
+    await channel.write(greeting, { ...openness(), isTrusted, digests: isTrusted ? links.digests() : [] })
+    if (!isTrusted && await channel.read(position) !== undefined) throw new Error('the sender is not trusted')
+    const hasLinks = isTrusted && await mergeRecords(components, channel)
+    await links.save()
+    await channel.write(receipt, { hasLinks })
+    await channel.end()
+  })
+}
+
+/**
+ * Merges revocations at once, and new links only when the local pinset has caught up with the sender's. From then on, a
+ * missing pin means that it was removed after the link was made. Returns false if links had to be left out.
+ */
+async function mergeRecords (components: LinkProtocolComponents, { read, signal }: Channel): Promise<boolean> {
+  const { links, consensus } = components
+  const { heads } = expected(await read(position))
+  const unknown: LinkRecord[] = []
+  for (let record = await read(linkRecord); record !== undefined; record = await read(linkRecord)) {
+    if (record.link === undefined) links.merge(record)
+    else if (links.get(record.id) === undefined && unknown.length < maxLinks) unknown.push(record)
+  }
+  const isCaughtUp = unknown.length === 0 || await reachesHeads(components, heads, { signal })
+  if (!isCaughtUp && !await hasHeads(consensus, heads, { signal })) return false
+  let hasAll = unknown.length < maxLinks
+  for (const record of unknown) {
+    // A gap in the history may never close, so it holds back only the links whose pins are missing.
+    if (isCaughtUp || (record.link && await consensus.log.pinset.has(record.link.pin))) await admit(components, record)
+    else hasAll = false
+  }
+  return hasAll
+}
+
+/** Adds a link, and revokes it if its pin is gone. In this order, no removal can pass unnoticed between the two steps. */
+export async function admit ({ links, consensus }: LinkProtocolComponents, record: LinkRecord): Promise<void> {
+  links.merge(record)
+  if (record.link !== undefined && !await consensus.log.pinset.has(record.link.pin)) links.merge({ id: record.id })
+}

@@ -1,0 +1,186 @@
+/** The requests and results of editing pins and of restoring removed pins. Times are in Unix ms. */
+import type { CID } from 'multiformats/cid'
+import type { AbortOptions } from '../../base/component.ts'
+import type { Pin } from './pin.ts'
+import type { PinConditions, PinSelection } from './selection.ts'
+
+/** The options to change. Omitted options keep their values. */
+export interface PinEdit {
+  /** An empty string removes the name. */
+  readonly name?: string | undefined
+  /** 0 = the cluster's default, -1 = everywhere. */
+  readonly replicationFactorMin?: number | undefined
+  /** 0 = the cluster's default, -1 = everywhere. */
+  readonly replicationFactorMax?: number | undefined
+  /** `null` removes the expiry. */
+  readonly expireAt?: number | null | undefined
+  /** The entries to set. `null` removes an entry, and other entries are kept. */
+  readonly metadata?: Readonly<Record<string, string | null>> | undefined
+}
+
+export interface EditOptions extends AbortOptions {
+  /** Reports the results without changing the pinset. @default false */
+  readonly dryRun?: boolean | undefined
+  /** Called with each pin before it is changed or restored. If it throws, that pin fails. */
+  readonly check?: ((pin: Pin) => void) | undefined
+}
+
+export interface RestoreOptions extends EditOptions {
+  /** Restores selected pins whose expiry has passed. Pins that are given by CID are always restored. @default false */
+  readonly includeExpired?: boolean | undefined
+}
+
+export const editOutcomes = ['changed', 'unchanged', 'failed'] as const
+
+export interface EditResult {
+  readonly cid: CID
+  /** `unchanged` means that the pin already had the values. */
+  readonly outcome: typeof editOutcomes[number]
+  /** The resulting pin. Undefined after a failure. */
+  readonly pin?: Pin | undefined
+  readonly error?: string | undefined
+}
+
+export interface RemovedPin {
+  readonly pin: Pin
+  /** The time at which this peer applied the removal. */
+  readonly removedAt: number
+}
+
+export interface RemovedSelection extends PinConditions {
+  /** Match the pins that were removed at or after this time. */
+  readonly since?: number | undefined
+  /** Maximum number of pins. @default unlimited */
+  readonly limit?: number | undefined
+}
+
+export const contentStates = ['present', 'missing', 'unknown'] as const
+/** Whether all blocks of a pin are stored. `unknown` if a peer is offline, cannot check, or takes too long. */
+export type ContentState = typeof contentStates[number]
+
+export const restoreOutcomes = ['restored', 'exists', 'expired', 'failed'] as const
+
+export interface RestoreResult {
+  readonly cid: CID
+  /** `exists` and `expired` mean that the pin was skipped. */
+  readonly outcome: typeof restoreOutcomes[number]
+  /** The restored pin. Undefined for other outcomes. */
+  readonly pin?: Pin | undefined
+  /** Whether a former holder still stores the content of a restored pin. */
+  readonly content?: ContentState | undefined
+  /** True if the pin was restored without its expiry, which had passed. */
+  readonly expiryCleared?: boolean | undefined
+  readonly error?: string | undefined
+}
+
+export const eraseOutcomes = ['erased', 'absent', 'incomplete', 'failed'] as const
+export const remainingReasons = [
+  'offline',
+  'kubo',
+  'unsupported',
+  'tab',
+  'untrusted',
+  'pinned',
+  'shared',
+  'error'
+] as const
+
+/** A peer on which erased content may remain. */
+export interface RemainingCopy {
+  /** The peer ID. */
+  readonly peer: string
+  /** The peer name, or an empty string if it is unknown. */
+  readonly name: string
+  readonly reason: typeof remainingReasons[number]
+  /** The cause and the remedy. */
+  readonly message: string
+}
+
+export interface EraseResult {
+  readonly cid: CID
+  /** `absent` means that no peer had the content, and `incomplete` that it may remain on some. */
+  readonly outcome: typeof eraseOutcomes[number]
+  readonly remaining: readonly RemainingCopy[]
+  readonly error?: string | undefined
+}
+
+export interface OrphanOptions extends AbortOptions {
+  /** Moves the pins to the bin. Fails while the pinset is not synchronized. @default false */
+  readonly drop?: boolean | undefined
+}
+
+/** A pin of any type, with its content. */
+export interface PinImport {
+  readonly pin: Pin
+  /** The size of the blocks in bytes, by which holders are chosen. */
+  readonly size: number
+  /** All blocks of the pin, root first. A `meta-pin` has none, and must be imported after its parts. */
+  readonly blocks: AsyncIterable<{ readonly cid: CID, readonly bytes: Uint8Array }>
+}
+
+export interface ImportResult {
+  /** The number of peers that have stored the blocks. It is below the pin's minimum if too few peers qualify. */
+  readonly copies: number
+}
+
+export interface BackupAccess {
+  /** Returns a block of the pin `root`. The embedded store never requests it from outside the cluster. */
+  readonly block: (root: CID, cid: CID, options?: AbortOptions) => Promise<Uint8Array>
+  /** Stores the blocks, and adds the pin without its share mark. An existing pin stays, and its holders get the blocks. */
+  readonly pinImport: (request: PinImport, options?: AbortOptions) => Promise<ImportResult>
+}
+
+/** Content of the embedded store that no record explains. @internal */
+export interface UnclaimedRoot {
+  readonly cid: CID
+  /** The bytes of its stored blocks. */
+  readonly size: number
+  /** True if no block is missing. */
+  readonly isComplete: boolean
+}
+
+/** The result of accepting a loss on one server. @internal */
+export interface AcceptedLoss {
+  readonly peer: string
+  readonly name: string
+  readonly paths: readonly string[]
+  readonly error?: string | undefined
+}
+
+/** @internal */
+export interface ForceOptions extends AbortOptions {
+  /** Proceeds although a peer that is offline, or changes that are missing, may show that this is wrong. @default false */
+  readonly force?: boolean | undefined
+}
+
+/** @internal */
+export interface Recovery {
+  readonly unclaimed: (options: AbortOptions) => AsyncIterable<UnclaimedRoot>
+  /** Turns this peer's unclaimed blocks into garbage. */
+  readonly releaseUnclaimed: (options: ForceOptions) => Promise<void>
+  /** Gives up the lost blocks of a pin on all online servers. Yields those that had any, or that failed. */
+  readonly acceptLoss: (cid: CID, options: ForceOptions) => AsyncIterable<AcceptedLoss>
+}
+
+export interface PinEditing {
+  /** @internal */
+  readonly recovery?: Recovery | undefined
+  /** Reads content for a backup, and restores it from one. */
+  readonly backup?: BackupAccess | undefined
+  /**
+   * Changes the given options of the pins with these CIDs, or of all selected pins, and yields one result per pin. A
+   * pin that is changed or removed concurrently is left alone, and fails. The work advances as results are consumed.
+   */
+  pinSet: (pins: readonly CID[] | PinSelection, edit: PinEdit, options?: EditOptions) => AsyncIterable<EditResult>
+  /** Lists the pins that were removed in the last 30 days and are not pinned again, latest first. */
+  removedPins: (selection?: RemovedSelection & AbortOptions) => AsyncIterable<RemovedPin>
+  /**
+   * Adds removed pins again with their options, and yields one result per pin. Never replaces an existing pin. The work
+   * advances as results are consumed.
+   */
+  pinRestore: (pins: readonly CID[] | RemovedSelection, options?: RestoreOptions) => AsyncIterable<RestoreResult>
+  /** Deletes the content and the records of removed pins on every peer. A CID that is in the pinset fails. */
+  pinErase?: ((cids: readonly CID[], options?: AbortOptions) => AsyncIterable<EraseResult>) | undefined
+  /** Lists the pins of this peer's embedded store that are not in the pinset. Lists nothing with kubo. */
+  orphanedPins?: ((options?: OrphanOptions) => AsyncIterable<CID>) | undefined
+}

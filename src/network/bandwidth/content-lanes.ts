@@ -1,0 +1,32 @@
+/**
+ * A server's clients of the content protocol. Responses on a stream arrive in order, so reads have streams of their
+ * own. Under a limit on either side, they would otherwise wait for minutes behind the blocks of pins.
+ */
+import { replacing } from '../../base/collections/override-methods.ts'
+import type { Startable } from '../../base/component.ts'
+import type { FetchOptions } from '../../model/blocks/block-exchange.ts'
+import type { MemberBlocks } from '../../model/blocks/block-sources.ts'
+import { type ContentComponents, ContentExchange } from '../exchange/content.ts'
+import type { BandwidthLimits } from './limits.ts'
+
+export interface ContentLanes {
+  /** For the IPFS connector. Only its pins name the peers to fetch from. */
+  readonly members: MemberBlocks
+  readonly reads: MemberBlocks
+  /** For short checks whether the cluster has a block. They never wait for the download limit. */
+  readonly probes: MemberBlocks
+  readonly services: readonly Startable[]
+}
+
+export function contentLanes (components: ContentComponents, limits: BandwidthLimits): ContentLanes {
+  const transport = replacing(components.transport, { handle: async () => {}, unhandle: async () => {} })
+  const client = (): ContentExchange => new ContentExchange({ ...components, transport })
+  const [server, reader, probes] = [new ContentExchange(components), client(), client()]
+  const [pins, reads] = [limits.members(server), limits.members(reader)]
+  const laneOf = (options?: FetchOptions): MemberBlocks => options?.from === undefined ? reads : pins
+  const members: MemberBlocks = {
+    fetch: async (cid, options) => await laneOf(options).fetch(cid, options),
+    fetchNow: async (cid, options) => await laneOf(options).fetchNow(cid, options)
+  }
+  return { members, reads, probes, services: [server, reader, probes] }
+}

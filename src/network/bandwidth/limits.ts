@@ -1,0 +1,88 @@
+/** A server's upload and download limits, and the wrappers that apply them to each path of content. */
+import type { PeerId } from '@libp2p/interface'
+import { replacing } from '../../base/collections/override-methods.ts'
+import type { Clock } from '../../base/component.ts'
+import type { ContentNetwork, MemberBlocks } from '../../model/blocks/block-sources.ts'
+import { maxBlockSize } from '../../model/blocks/block.ts'
+import { contentProtocol } from '../exchange/content-frames.ts'
+import { rpcProtocol } from '../rpc/rpc.ts'
+import type { ByteStream, Transport } from '../transport/transport.ts'
+import { FetchGate } from './fetch-gate.ts'
+import { pacedCall, pacedIncomingCall, pacedWrites } from './streams.ts'
+import { Throttle } from './throttle.ts'
+
+/** In bytes per second. 0 means no limit. */
+export interface Rates {
+  readonly uploadLimit: number
+  readonly downloadLimit: number
+}
+
+/**
+ * The bytes at the start of an auditor's stream that are not limited. Each challenge reads one path of a DAG on a new
+ * stream. The rest is limited, because an auditor may also store copies.
+ */
+const auditBytes = maxBlockSize
+
+export class BandwidthLimits {
+  readonly upload: Throttle
+  readonly #download: Throttle
+  readonly #gates: FetchGate[] = []
+
+  constructor (clock: Clock, { uploadLimit, downloadLimit }: Rates) {
+    this.upload = new Throttle(clock, uploadLimit)
+    this.#download = new Throttle(clock, downloadLimit)
+  }
+
+  set ({ uploadLimit, downloadLimit }: Rates): void {
+    this.upload.rate = uploadLimit
+    this.#download.rate = downloadLimit
+  }
+
+  async stop (): Promise<void> {
+    await Promise.all(this.#gates.map(async (gate) => await gate.stop()))
+  }
+
+  /** Limits the responses of the content protocol, and the block streams of `add` in both directions. */
+  transport (inner: Transport, isAuditor: (peer: PeerId) => boolean): Transport {
+    const incoming = (protocol: string, stream: ByteStream): ByteStream => {
+      if (protocol === rpcProtocol) return pacedIncomingCall(stream, this.#download)
+      if (protocol !== contentProtocol) return stream
+      return pacedWrites(stream, this.upload, isAuditor(stream.remotePeer) ? auditBytes : 0)
+    }
+    return replacing(inner, {
+      handle: async (protocol, handler, options) =>
+        await inner.handle(protocol, (stream) => handler(incoming(protocol, stream)), options),
+      openStream: async (peer, protocol, options) => {
+        const stream = await inner.openStream(peer, protocol, options)
+        return protocol === rpcProtocol ? pacedCall(stream, this.upload) : stream
+      }
+    })
+  }
+
+  /** Limits an outgoing Bitswap stream. */
+  readonly wrapStream = (stream: ByteStream): ByteStream => pacedWrites(stream, this.upload)
+
+  /** Limits the blocks that are fetched from cluster peers. Each result has a queue of its own. */
+  members (inner: MemberBlocks): MemberBlocks {
+    const gate = this.#gate()
+    return {
+      fetchNow: async (cid, options = {}) => await gate.run(options, async () => await inner.fetchNow(cid, options)),
+      // `fetch` polls for a block that no peer had, so it must not hold up the queue.
+      fetch: async (cid, options) => gate.count(await inner.fetch(cid, options))
+    }
+  }
+
+  /** Limits the blocks that are fetched from kubo nodes and the public network, over Bitswap or HTTP. */
+  network (inner: ContentNetwork): ContentNetwork {
+    const gate = this.#gate()
+    return replacing(inner, {
+      fetch: async (cid, options) => await gate.run(options, async () => await inner.fetch(cid, options))
+    })
+  }
+
+  #gate (): FetchGate {
+    const gate = new FetchGate(this.#download)
+    this.#gates.push(gate)
+    return gate
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * Remembers the peers whose last request failed, so that an unresponsive peer does not delay every block. Such a peer
+ * may be the only source of a block, so it is probed whenever no other peer has one.
+ */
+import type { PeerId } from '@libp2p/interface'
+import { within } from '../../base/async/signals.ts'
+import { type Clock, timeSince } from '../../base/component.ts'
+
+/** How long callers wait for a probe, and the minimum time between two probes of one peer, in ms. */
+const probeTime = 2_000
+
+interface Skip {
+  since: number
+  /** False if a response would not show that the peer is usable again. */
+  canProbe: boolean
+  probe?: { readonly at: number, readonly waited: Promise<unknown> }
+  isProbing?: boolean
+}
+
+export class SkippedPeers {
+  readonly #clock: Clock
+  readonly #skipTime: number
+  readonly #skips = new Map<string, Skip>()
+
+  constructor (clock: Clock, skipTime: number) {
+    this.#clock = clock
+    this.#skipTime = skipTime
+  }
+
+  has (name: string): boolean {
+    return timeSince(this.#clock, this.#skips.get(name)?.since ?? -Infinity) < this.#skipTime
+  }
+
+  add (name: string, canProbe: boolean): void {
+    this.#skips.set(name, Object.assign(this.#skips.get(name) ?? {}, { since: this.#clock.now(), canProbe }))
+  }
+
+  delete (name: string): void {
+    this.#skips.delete(name)
+  }
+
+  /**
+   * Resolves with true if the peer is usable again. `responds` sends it a request, and must not reject. All callers
+   * share one request, and wait only for its first `probeTime` ms. A later response still ends the skip.
+   */
+  async probe (peer: PeerId, responds: () => Promise<boolean>): Promise<boolean> {
+    const name = peer.toString()
+    const skip = this.#skips.get(name)
+    const isDue = timeSince(this.#clock, skip?.probe?.at ?? -Infinity) >= probeTime
+    if (skip?.canProbe === true && skip.isProbing !== true && isDue) {
+      skip.isProbing = true
+      const waited = within(this.#clock, probeTime, {}, async () => {
+        if (await responds()) this.delete(name)
+        skip.isProbing = false
+      })
+      skip.probe = { at: this.#clock.now(), waited: waited.catch(() => {}) }
+    }
+    await skip?.probe?.waited
+    return !this.has(name)
+  }
+}

@@ -1,0 +1,90 @@
+/** The newcomer's side of an invitation: dials the issuer with the key, and receives the cluster's settings. */
+import type { Connection } from '@libp2p/interface'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { lpStream } from '@libp2p/utils'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { withTimeout } from '../../base/async/signals.ts'
+import { systemClock } from '../../base/component.ts'
+import { isLoopback, withoutPeer } from '../transport/addresses.ts'
+import type { Libp2pComponents } from '../transport/libp2p-options.ts'
+import { parseSecret } from '../transport/pnet/secret.ts'
+import { Membership } from '../transport/webrtc/membership.ts'
+import { nameOnlyProtocol, welcomeProtocol, welcomeTimeout, withWelcomeNode } from './welcome-node.ts'
+import type { Introduction, Welcome } from './welcome.ts'
+import { decodeWelcome, encodeIntroduction, encodeName, InvitationError, maxResponse, refusalError } from './welcome.ts'
+
+export type Newcomer = Pick<Libp2pComponents, 'privateKey' | 'transports' | 'dns'>
+
+/** Dial timeout per address, in ms. */
+const dialTimeout = 10_000
+
+/** Connects to the issuer with an invitation key, and runs `use`. Throws InvitationError if either fails. */
+export async function withIssuer<T> (
+  { privateKey, transports, dns }: Newcomer,
+  key: string,
+  addresses: readonly Multiaddr[],
+  use: (connection: Connection) => Promise<T>
+): Promise<T> {
+  const refusedBy: Multiaddr[] = []
+  const report = (address: Multiaddr): void => {
+    // If the issuer is on another machine, its loopback address may lead to an unrelated peer.
+    if (!isLoopback(address) || addresses.every(isLoopback)) refusedBy.push(address)
+  }
+  const membership = new Membership({
+    secret: parseSecret(key),
+    self: peerIdFromPrivateKey(privateKey),
+    watch: { report, reportPrevious: () => {} }
+  })
+  const { guards } = membership
+  try {
+    return await withWelcomeNode({
+      privateKey,
+      ...dns && { dns },
+      ...guards,
+      transports: transports.map((create) => membership.guard(create)),
+      // By default, libp2p in a browser dials no private address.
+      connectionGater: { ...guards.connectionGater, denyDialMultiaddr: () => false },
+      connectionManager: {
+        dialTimeout: dialTimeout * addresses.length,
+        addressDialTimeout: dialTimeout,
+        addressSorter: () => 0
+      }
+    }, async (node) => await use(await node.dial([...addresses])))
+  } catch (cause) {
+    if (refusedBy.length > 0) throw refusalError('invalid')
+    throw new InvitationError(
+      'unreachable',
+      `cannot reach the machine that created the invitation. Check that it is running, and that no firewall blocks ${
+        addresses.map(withoutPeer).join(' or ')
+      }`,
+      { cause }
+    )
+  }
+}
+
+/**
+ * Exchanges an invitation key for the cluster's settings. Throws InvitationError. The caller must have stored the
+ * identity, because only the same peer ID can retry an invitation that has been used.
+ */
+export async function redeem (
+  newcomer: Newcomer,
+  { key, addresses, ...introduction }: Introduction & { readonly key: string, readonly addresses: readonly Multiaddr[] }
+): Promise<Welcome> {
+  const response = await withIssuer(
+    newcomer,
+    key,
+    addresses,
+    async (connection) =>
+      await withTimeout(systemClock, welcomeTimeout, {}, async (options) => {
+        const raw = await connection.newStream([welcomeProtocol, nameOnlyProtocol], options)
+        const stream = lpStream(raw, { maxDataLength: maxResponse, maxBufferSize: maxResponse })
+        await stream.write(
+          raw.protocol === welcomeProtocol ? encodeIntroduction(introduction) : encodeName(introduction.name),
+          options
+        )
+        return (await stream.read(options)).subarray()
+      })
+  )
+  const { link, members } = decodeWelcome(response)
+  return { link: { ...link, addresses }, members }
+}

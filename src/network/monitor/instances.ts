@@ -1,0 +1,50 @@
+/**
+ * Detects two processes that use one peer identity, as happens with a cloned machine or a copied folder. Each process
+ * puts its own instance ID in its pings. After a restart, the old instance ID stops appearing, whereas two running
+ * processes keep sending both IDs.
+ */
+import type { PeerId } from '@libp2p/interface'
+import { LruMap } from '../../base/collections/bounded-map.ts'
+
+interface Span {
+  readonly first: number
+  readonly last: number
+}
+
+const maxPeers = 1024
+const maxInstances = 4
+/**
+ * How long two processes must both send pings with the same peer ID before the ID counts as duplicated, in ms. A
+ * shorter overlap can be a restart, because pings from a stopped process can arrive seconds late.
+ */
+const overlap = 15_000
+/** Time in ms without a ping after which an instance counts as stopped. */
+const silence = 300_000
+
+export class Instances {
+  readonly #seen = new LruMap<string, { readonly peer: PeerId, readonly spans: LruMap<string, Span> }>(maxPeers)
+
+  record (peer: PeerId, instance: string, now: number): void {
+    const key = peer.toString()
+    const { spans } = this.#seen.get(key) ?? { spans: new LruMap<string, Span>(maxInstances) }
+    spans.set(instance, { first: spans.get(instance)?.first ?? now, last: now })
+    this.#seen.set(key, { peer, spans })
+  }
+
+  /** Clears all observations, after the local clock changed or this process was suspended. */
+  restart (): void {
+    this.#seen.clear()
+  }
+
+  /** Returns the peers whose identity is used by two processes. */
+  doubled (now: number): readonly PeerId[] {
+    return this.#seen.values().filter(({ spans }) => {
+      const running = spans.values().filter(({ last }) => now - last < silence)
+      return running.some((one, index) =>
+        running.slice(index + 1).some((other) =>
+          Math.min(one.last, other.last) - Math.max(one.first, other.first) >= overlap
+        )
+      )
+    }).map(({ peer }) => peer)
+  }
+}

@@ -1,0 +1,86 @@
+/** A metric is a named value that a peer publishes. It has a weight and an expiry time. */
+import type { PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
+import type { LagCause, LagState } from '../../model/log-progress.ts'
+
+export interface Metric {
+  readonly name: string
+  readonly peer: PeerId
+  readonly value: string
+  /** Unix nanoseconds. */
+  readonly expire: bigint
+  readonly valid: boolean
+  /** Allocator weight, higher is better. */
+  readonly weight: bigint
+  /** If true, the allocator puts peers with the same value into one partition. */
+  readonly partitionable: boolean
+  /** Unix nanoseconds, set by the receiver when it stores the metric. */
+  readonly receivedAt: bigint
+}
+
+/**
+ * Names of the alerts that are not caused by an expired metric. The `value` of such an alert describes the peer's
+ * problem.
+ */
+export const problemAlertNames: ReadonlySet<string> = new Set([
+  'clock',
+  'identity',
+  'replication',
+  'audit',
+  'rewards',
+  'untrusted',
+  'diverged'
+])
+
+/** An alert for a metric that expired without a new value, or for a problem in `problemAlertNames`. */
+export interface Alert extends Metric {
+  /** Unix time in ms. */
+  readonly triggeredAt: number
+}
+
+/** The changes of the pinset that a peer has applied. */
+export interface LogPosition {
+  /** Identifies the pinset, because clusters with different names can share a secret, and so their pings. */
+  readonly log: string
+  /** The number of merged CRDT blocks, or the index of the last applied Raft entry. */
+  readonly applied: number
+  /** The highest CRDT heads. */
+  readonly heads: readonly CID[]
+}
+
+/** The JSON value of a `ping` metric. Absent fields are unknown. */
+export interface PingValue {
+  readonly peerName: string
+  readonly ipfsId?: PeerId | undefined
+  readonly ipfsAddresses: readonly Multiaddr[]
+  /**
+   * Whether this is a browser tab, which may vanish at any moment. Go neither writes nor reads this field.
+   * @default false
+   */
+  readonly light?: boolean | undefined
+  /** Distinguishes this process from others with the same identity. Go neither writes nor reads this field. */
+  readonly instance?: string | undefined
+  /**
+   * The TTL of this ping in ms. It is set only if it differs from the sender's usual TTL. A ping with this field is not
+   * used to estimate clock skew. The Go implementation neither writes nor reads this field.
+   */
+  readonly life?: number | undefined
+  /** Whether the peer offers to be the active reconciler. Go neither writes nor reads this field. @default false */
+  readonly reconciler?: boolean | undefined
+  /** Whether the peer has a storage budget, so that it may lack pins with factor -1. @default false */
+  readonly partial?: boolean | undefined
+  /** Whether the peer's disk or IPFS node does not work, so that none of its copies can be read. @default false */
+  readonly storageFailed?: boolean | undefined
+  /** Whether the peer checks its blocks on request, and serves its replication report. @default false */
+  readonly verifies?: boolean | undefined
+  /** The public key and the hash of the peer's member list, separated by a space. */
+  readonly memberList?: string | undefined
+  /** The hashed ID of the peer's machine. */
+  readonly host?: string | undefined
+  /** Go peers, tabs and releases up to 0.4.0 report no position, and therefore no lag. */
+  readonly position?: LogPosition | undefined
+  /** Set while the peer lacks changes that another server has applied. */
+  readonly lag?: LagState | undefined
+  readonly lagCause?: LagCause | undefined
+}

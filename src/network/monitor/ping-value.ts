@@ -1,0 +1,120 @@
+/** Encodes and decodes the JSON value of a `ping` metric. Absent fields are unknown. */
+import type { PeerId } from '@libp2p/interface'
+import { CID } from 'multiformats/cid'
+import { stringifyGo } from '../../base/encoding/go/json.ts'
+import { nilList } from '../../base/encoding/go/nil.ts'
+import { isAmount, isObject } from '../../base/encoding/object-fields.ts'
+import { addressesAmong, peerIdOfText } from '../../base/encoding/parse-address.ts'
+import { DecodeError } from '../../base/errors.ts'
+import { lagCauses, lagStates } from '../../model/log-progress.ts'
+import type { LogPosition, PingValue } from './metric.ts'
+
+const maxPingLength = 256 * 1024
+const maxAddresses = 1024
+/** Maximum length of an instance ID or a host ID, in UTF-16 code units. */
+export const maxInstance = 64
+export const maxPositionHeads = 8
+const maxHeadLength = 128
+
+/** Encodes a ping value as JSON, omitting empty fields. */
+export const encodePingValue = (
+  {
+    peerName,
+    ipfsId,
+    ipfsAddresses,
+    light,
+    instance,
+    life,
+    reconciler,
+    partial,
+    storageFailed,
+    verifies,
+    host,
+    memberList,
+    position,
+    lag,
+    lagCause
+  }: PingValue
+): string =>
+  stringifyGo({
+    ...(peerName === '' ? {} : { peer_name: peerName }),
+    ...(ipfsId === undefined ? {} : { ipfs_id: ipfsId.toString() }),
+    ...(ipfsAddresses.length === 0 ? {} : { ipfs_addresses: ipfsAddresses.map(String) }),
+    ...(light === true ? { light: true } : {}),
+    ...(instance === undefined ? {} : { instance }),
+    ...(life === undefined ? {} : { life }),
+    ...(reconciler === true ? { reconciler } : {}),
+    ...(partial === true ? { partial } : {}),
+    ...(storageFailed === true ? { storage_failed: true } : {}),
+    ...(verifies === true ? { verifies } : {}),
+    ...(memberList === undefined ? {} : { member_list: memberList }),
+    ...(host === undefined ? {} : { host }),
+    ...(position === undefined ? {} : { position: { ...position, heads: position.heads.map(String) } }),
+    ...(lag === undefined ? {} : { lag }),
+    ...(lagCause === undefined ? {} : { lag_cause: lagCause })
+  })
+
+/**
+ * Reads the value of a ping. Throws DecodeError when it is not a JSON object. An ID, an address or a position that
+ * does not parse counts as absent.
+ */
+export function decodePingValue (text: string): PingValue {
+  if (text.length > maxPingLength) throw new DecodeError(`ping value is too long (${text.length} characters)`)
+  const value = parse(text)
+  if (!isObject(value)) throw new DecodeError('ping value is not a JSON object')
+  const { peer_name: peerName, ipfs_id: ipfsId, ipfs_addresses: addresses, light, instance, life, reconciler } = value
+  const { host, member_list: memberList } = value
+  const position = parsePosition(value['position'])
+  // A state from a later release must not read as "no lag".
+  const lag = typeof value['lag'] === 'string'
+    ? lagStates.find((each) => each === value['lag']) ?? 'catching_up'
+    : undefined
+  const lagCause = lagCauses.find((each) => each === value['lag_cause'])
+  return {
+    peerName: typeof peerName === 'string' ? peerName : '',
+    ipfsId: typeof ipfsId === 'string' ? parsePeerId(ipfsId) : undefined,
+    ipfsAddresses: Array.isArray(addresses) ? addressesAmong(addresses.slice(0, maxAddresses)) : nilList,
+    ...light === true ? { light } : {},
+    ...typeof instance === 'string' && instance.length <= maxInstance ? { instance } : {},
+    ...isAmount(life) ? { life } : {},
+    ...reconciler === true ? { reconciler } : {},
+    ...value['partial'] === true ? { partial: true } : {},
+    ...value['storage_failed'] === true ? { storageFailed: true } : {},
+    ...value['verifies'] === true ? { verifies: true } : {},
+    ...typeof memberList === 'string' ? { memberList } : {},
+    ...typeof host === 'string' && host !== '' && host.length <= maxInstance ? { host } : {},
+    ...position && { position },
+    ...lag && { lag },
+    ...lagCause && { lagCause }
+  }
+}
+
+function parsePosition (value: unknown): LogPosition | undefined {
+  if (!isObject(value)) return undefined
+  const { log, applied, heads } = value
+  if (typeof log !== 'string' || log.length > maxInstance || !isAmount(applied)) return undefined
+  if (!Array.isArray(heads) || heads.length > maxPositionHeads) return undefined
+  if (!heads.every((head): head is string => typeof head === 'string' && head.length <= maxHeadLength)) return undefined
+  try {
+    return { log, applied, heads: heads.map((head) => CID.parse(head)) }
+  } catch {
+    return undefined
+  }
+}
+
+function parse (text: string): unknown {
+  try {
+    return JSON.parse(text) as unknown
+  } catch (error) {
+    throw new DecodeError('ping value is not JSON', { cause: error })
+  }
+}
+
+/** Parses a peer ID. Returns undefined if it is invalid. */
+export function parsePeerId (text: string): PeerId | undefined {
+  try {
+    return peerIdOfText(text)
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,316 @@
+/** Defines the argument type, reply type and access level of every RPC method. */
+import type { PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
+import type { IpfsId, RepoGcKey, RepoStat } from '../../model/blocks/connector.ts'
+import type { Block } from '../../model/blocks/connector.ts'
+import type { PinInfo } from '../../model/pin/pin-info.ts'
+import type { Pin } from '../../model/pin/pin.ts'
+import type { StatusFilter } from '../../model/pin/status.ts'
+
+/** An empty argument or reply, encoded like Go's `struct{}`. */
+export type Empty = Record<string, never>
+/**
+ * Argument of a garbage collection call. The Go implementation and pinswarm 0.2.0 read it as an empty struct and ignore
+ * `force`.
+ */
+export interface RepoGcRequest {
+  readonly force?: boolean | undefined
+}
+/** A DAG, down to `maxDepth` links from its root. -1 means all of it. */
+export type DagRoot = Pick<Pin, 'cid' | 'maxDepth'> & {
+  /** In `HasContent`: the DAG is about to be pinned again, so its holder should keep it. */
+  readonly isRestored?: boolean | undefined
+}
+/** A block to store in IPFS. `cumulativeSize` is the value computed by the adder. */
+export interface NodeWithMeta extends Block {
+  readonly cumulativeSize: bigint
+}
+
+/** The newest change of a peer's drain. `state` is a string, so that a peer can skip the states of newer versions. */
+export interface DrainRecord {
+  readonly peer: PeerId
+  readonly state: string
+  /** Unix time in ms, or one more than the time of the record that it replaces. */
+  readonly time: number
+}
+
+/** Asks a holder to check that all blocks of a pin exist and, with `hash`, that they match their hashes. */
+export interface CopyRequest {
+  readonly cid: CID
+  readonly hash: boolean
+  /** A check or a fetch that has ended within this many ms need not be repeated. */
+  readonly maxAge: number
+}
+export interface CopyReply {
+  /** `hashed`, `complete`, `checking` or `missing`. Any other value confirms nothing. */
+  readonly state: string
+  /** The bytes that the running check has read. */
+  readonly bytes: number
+}
+
+/** A part of a publish: either the JSON of the request or of an entry, or some content of the last entry. */
+export interface PublishPart {
+  readonly json: string
+  readonly data: Uint8Array
+}
+export interface PublishReply {
+  /** `published`, `unchanged` or `heads_changed`. */
+  readonly outcome: string
+  /** The resulting version, or the actual heads, as JSON. */
+  readonly versions: readonly string[]
+}
+
+export interface Call<Kind extends 'unary' | 'stream', Argument, Reply> {
+  readonly kind: Kind
+  readonly argument: Argument
+  readonly reply: Reply
+}
+export type Unary<Argument, Reply> = Call<'unary', Argument, Reply>
+export type Stream<Argument, Reply> = Call<'stream', Argument, Reply>
+
+/**
+ * The methods that other peers may call (access level `open` or `trusted`). Methods with the access level `closed` are
+ * listed in `ClosedMethodName` instead.
+ */
+export interface RpcMethods {
+  'Cluster.ID': Unary<Empty, PeerInfo>
+  'Cluster.IDStream': Stream<never, PeerInfo>
+  'Cluster.Version': Unary<Empty, string>
+  'Cluster.PeerAdd': Unary<PeerId, PeerInfo>
+  'Cluster.PeerRemove': Unary<PeerId, Empty>
+  'Cluster.Peers': Stream<never, PeerInfo>
+  'Cluster.RecoverAllLocal': Stream<never, PinInfo>
+  'Cluster.RecoverLocal': Unary<CID, PinInfo>
+  /** The reply is a single wire value, but callers and handlers process it in parts (see `gc-report.ts`). */
+  'Cluster.RepoGCLocal': Stream<RepoGcRequest, RepoGc>
+  'PinTracker.Status': Unary<CID, PinInfo>
+  'PinTracker.StatusAll': Stream<StatusFilter, PinInfo>
+  /** pinswarm only: returns one status per CID, in order. */
+  'PinTracker.StatusMany': Stream<CID, PinInfo>
+  /**
+   * pinswarm only: returns whether the CID's status is `pinned`. Untrusted peers may call it too, because a follower
+   * peer uses it to verify that another peer has taken over a pin.
+   */
+  'PinTracker.Holds': Unary<CID, boolean>
+  /** Only on peers whose ping has `verifies`. Untrusted peers may call it too, but their checks run last. */
+  'PinTracker.Check': Unary<CopyRequest, CopyReply>
+  /** pinswarm only: lists the CIDs of the retained copies. */
+  'PinTracker.Retained': Stream<never, CID>
+  'PinTracker.Recover': Unary<CID, PinInfo>
+  /**
+   * pinswarm only: checks whether another process uses the caller's peer ID. The argument is the random ID of the
+   * caller's process. It is needed because the called peer may receive pings from only one of the two processes.
+   */
+  'PeerMonitor.IsDoubled': Unary<string, boolean>
+  /**
+   * pinswarm only: returns the replication report as JSON, as in the REST API. If the argument is true, the peer scans
+   * first. Earlier releases respond only while they are the active reconciler.
+   */
+  'Replication.Report': Unary<boolean, string>
+  /** pinswarm only: lists the pins in a replication state as JSON, as in the REST API. */
+  'Replication.Pins': Stream<string, string>
+  /** pinswarm servers only: returns the inventory as JSON, as in the REST API. */
+  'Replication.Inventory': Unary<Empty, string>
+  /** pinswarm servers only: lists the entries of the inventory that have changed after a version, as JSON. */
+  'Replication.Files': Stream<string, string>
+  /** pinswarm servers only: returns the kind and size of each CID whose root block the callee has. */
+  'Replication.Sizes': Unary<readonly string[], readonly string[]>
+  /** pinswarm only: merges the caller's drain records, and returns all records of the callee. */
+  'Replication.Drains': Unary<readonly DrainRecord[], readonly DrainRecord[]>
+  /** Only on peers whose ping has `verifies`: lists the missing CRDT blocks that an operator has given up. */
+  'Replication.Gaps': Unary<Empty, readonly string[]>
+  /** Only on peers whose ping has `verifies`: returns the CRDT heads, once all acknowledged changes are committed. */
+  'Replication.Heads': Unary<Empty, readonly CID[]>
+  /** Only on peers whose ping has `verifies`: reports that the uploads of these roots will not be pinned. */
+  'IPFSConnector.ExpectNoPin': Unary<readonly CID[], Empty>
+  'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
+  /** pinswarm servers only: returns `present`, `missing` or `unknown` for each DAG, whether it is pinned or not. */
+  'IPFSConnector.HasContent': Unary<readonly DagRoot[], readonly string[]>
+  /** pinswarm servers only: erases removed content, each given as its root and parts, and returns the state of each. */
+  'IPFSConnector.Erase': Unary<ReadonlyArray<readonly DagRoot[]>, readonly string[]>
+  /** pinswarm servers only: gives up the blocks of a pin that no peer has, and returns their paths. */
+  'IPFSConnector.AcceptLoss': Unary<CID, readonly string[]>
+  'IPFSConnector.RepoStat': Unary<Empty, RepoStat>
+  'IPFSConnector.SwarmPeers': Unary<Empty, readonly PeerId[]>
+  /** pinswarm servers only, like all `Names` methods: fails unless the callee can change names now. */
+  'Names.Ready': Unary<Empty, Empty>
+  /** Publishes a version, and sends one reply. */
+  'Names.Publish': Stream<PublishPart, PublishReply>
+  /** Takes a name and optionally a version, and returns the removed versions as JSON. */
+  'Names.Remove': Unary<readonly string[], readonly string[]>
+  /** Takes a name, and returns the versions that were shared as JSON. */
+  'Names.Unshare': Unary<string, readonly string[]>
+  'Consensus.LogPin': Unary<Pin, Empty>
+  'Consensus.LogUnpin': Unary<Pin, Empty>
+  'Consensus.AddPeer': Unary<PeerId, Empty>
+  'Consensus.RmPeer': Unary<PeerId, Empty>
+}
+
+export type RpcMethodName = keyof RpcMethods
+export type OfKind<Kind> = { [M in RpcMethodName]: RpcMethods[M]['kind'] extends Kind ? M : never }[RpcMethodName]
+export type RpcUnaryName = OfKind<'unary'>
+export type RpcStreamName = OfKind<'stream'>
+/**
+ * The methods that send a single reply. This includes `Cluster.RepoGCLocal`, whose report can be read whole with `call`
+ * or in parts with `stream`.
+ */
+export type RpcCallName = RpcUnaryName | 'Cluster.RepoGCLocal'
+
+/**
+ * Methods that a Go peer may only call on itself. pinswarm implements them as plain function calls and refuses RPC
+ * calls to them.
+ */
+export type ClosedMethodName =
+  | 'Cluster.Pin'
+  | 'Cluster.Unpin'
+  | 'Cluster.PinPath'
+  | 'Cluster.UnpinPath'
+  | 'Cluster.PinGet'
+  | 'Cluster.Pins'
+  | 'Cluster.PeersWithFilter'
+  | 'Cluster.ConnectGraph'
+  | 'Cluster.Join'
+  | 'Cluster.Status'
+  | 'Cluster.Recover'
+  | 'Cluster.StatusAll'
+  | 'Cluster.StatusAllLocal'
+  | 'Cluster.StatusLocal'
+  | 'Cluster.RecoverAll'
+  | 'Cluster.BlockAllocate'
+  | 'Cluster.RepoGC'
+  | 'Cluster.SendInformerMetrics'
+  | 'Cluster.SendInformersMetrics'
+  | 'Cluster.Alerts'
+  | 'Cluster.BandwidthByProtocol'
+  | 'Cluster.IPFSID'
+  | 'PinTracker.Track'
+  | 'PinTracker.Untrack'
+  | 'PinTracker.RecoverAll'
+  | 'PinTracker.PinQueueSize'
+  | 'IPFSConnector.Pin'
+  | 'IPFSConnector.Unpin'
+  | 'IPFSConnector.PinLsCid'
+  | 'IPFSConnector.PinLs'
+  | 'IPFSConnector.ConfigKey'
+  | 'IPFSConnector.BlockGet'
+  | 'IPFSConnector.Resolve'
+  | 'Consensus.Peers'
+  | 'PeerMonitor.LatestMetrics'
+  | 'PeerMonitor.MetricNames'
+
+export type Access = 'open' | 'trusted' | 'closed'
+
+/** The trusted methods that only report on content or add to it. Uploads and health checks depend on them. */
+const harmless = /^(PinTracker\.|Replication\.(?!Drains)|IPFSConnector\.(BlockStream|HasContent|RepoStat)$)/
+
+/** Returns true if a call must wait while this peer may have missed the revocation of the caller. */
+export const isHeld = (method: keyof typeof rpcPolicy): boolean =>
+  rpcPolicy[method] === 'trusted' && !harmless.test(method)
+
+/** The access level of every RPC method. A missing entry is a compile error, and unknown methods are refused. */
+export const rpcPolicy = {
+  'Cluster.ID': 'open',
+  'Cluster.IDStream': 'open',
+  'Cluster.Version': 'open',
+  'Cluster.PeerAdd': 'open',
+  'PeerMonitor.IsDoubled': 'open',
+  'PinTracker.Holds': 'open',
+  'PinTracker.Check': 'open',
+  'Replication.Gaps': 'open',
+  'Replication.Heads': 'trusted',
+  'IPFSConnector.ExpectNoPin': 'trusted',
+  'Cluster.PeerRemove': 'trusted',
+  'Cluster.Peers': 'trusted',
+  'Cluster.RecoverAllLocal': 'trusted',
+  'Cluster.RecoverLocal': 'trusted',
+  'Cluster.RepoGCLocal': 'trusted',
+  'PinTracker.Status': 'trusted',
+  'PinTracker.StatusAll': 'trusted',
+  'PinTracker.StatusMany': 'trusted',
+  'PinTracker.Retained': 'trusted',
+  'PinTracker.Recover': 'trusted',
+  'Replication.Report': 'trusted',
+  'Replication.Pins': 'trusted',
+  'Replication.Drains': 'trusted',
+  'Replication.Inventory': 'trusted',
+  'Replication.Files': 'trusted',
+  'Replication.Sizes': 'trusted',
+  'IPFSConnector.BlockStream': 'trusted',
+  'IPFSConnector.HasContent': 'trusted',
+  'IPFSConnector.Erase': 'trusted',
+  'IPFSConnector.AcceptLoss': 'trusted',
+  'IPFSConnector.RepoStat': 'trusted',
+  'IPFSConnector.SwarmPeers': 'trusted',
+  'Names.Ready': 'trusted',
+  'Names.Publish': 'trusted',
+  'Names.Remove': 'trusted',
+  'Names.Unshare': 'trusted',
+  'Consensus.LogPin': 'trusted',
+  'Consensus.LogUnpin': 'trusted',
+  'Consensus.AddPeer': 'trusted',
+  'Consensus.RmPeer': 'trusted',
+  'Cluster.Pin': 'closed',
+  'Cluster.Unpin': 'closed',
+  'Cluster.PinPath': 'closed',
+  'Cluster.UnpinPath': 'closed',
+  'Cluster.PinGet': 'closed',
+  'Cluster.Pins': 'closed',
+  'Cluster.PeersWithFilter': 'closed',
+  'Cluster.ConnectGraph': 'closed',
+  'Cluster.Join': 'closed',
+  'Cluster.Status': 'closed',
+  'Cluster.Recover': 'closed',
+  'Cluster.StatusAll': 'closed',
+  'Cluster.StatusAllLocal': 'closed',
+  'Cluster.StatusLocal': 'closed',
+  'Cluster.RecoverAll': 'closed',
+  'Cluster.BlockAllocate': 'closed',
+  'Cluster.RepoGC': 'closed',
+  'Cluster.SendInformerMetrics': 'closed',
+  'Cluster.SendInformersMetrics': 'closed',
+  'Cluster.Alerts': 'closed',
+  'Cluster.BandwidthByProtocol': 'closed',
+  'Cluster.IPFSID': 'closed',
+  'PinTracker.Track': 'closed',
+  'PinTracker.Untrack': 'closed',
+  'PinTracker.RecoverAll': 'closed',
+  'PinTracker.PinQueueSize': 'closed',
+  'IPFSConnector.Pin': 'closed',
+  'IPFSConnector.Unpin': 'closed',
+  'IPFSConnector.PinLsCid': 'closed',
+  'IPFSConnector.PinLs': 'closed',
+  'IPFSConnector.ConfigKey': 'closed',
+  'IPFSConnector.BlockGet': 'closed',
+  'IPFSConnector.Resolve': 'closed',
+  'Consensus.Peers': 'closed',
+  'PeerMonitor.LatestMetrics': 'closed',
+  'PeerMonitor.MetricNames': 'closed'
+} as const satisfies Record<RpcMethodName | ClosedMethodName, Access>
+
+/** A peer as shown by `id` and `peers ls`. For a peer that did not respond, only `id` and `error` are set. */
+export interface PeerInfo {
+  readonly id: PeerId
+  readonly addresses: readonly Multiaddr[]
+  /** The cluster members that this peer knows, including itself. */
+  readonly clusterPeers: readonly PeerId[]
+  readonly clusterPeersAddresses: readonly Multiaddr[]
+  readonly version: string
+  readonly commit: string
+  readonly rpcProtocolVersion: string
+  readonly error: string
+  readonly ipfs?: IpfsId | undefined
+  readonly peerName: string
+  /**
+   * Whether the peer is a browser tab, whose replicas are not durable because it may close at any time.
+   * @default false
+   */
+  readonly light?: boolean | undefined
+}
+
+export interface RepoGc {
+  readonly peer: PeerId
+  readonly peerName: string
+  readonly keys: readonly RepoGcKey[]
+  readonly error: string
+}

@@ -1,0 +1,267 @@
+/** Configures gossipsub and adapts it to the PubSub interface. */
+import type { GossipSub, GossipsubOpts, Message, SignedMessage, SubscriptionChangeData } from '@libp2p/gossipsub'
+import { StrictSign, TopicValidatorResult } from '@libp2p/gossipsub'
+import type { Connection, PeerId, Stream } from '@libp2p/interface'
+import type { Clock, Logger } from '../../../base/component.ts'
+import { errorText } from '../../../base/component.ts'
+import type { PubSubOptions } from '../libp2p-options.ts'
+import { needMembers } from '../private-members.ts'
+import type { PubSub, PubSubMessage } from '../transport.ts'
+import { messageId, prefixLength } from './message-id.ts'
+import { GossipGuard } from './patches/gossip-guard.ts'
+
+/** Maximum size of a pubsub frame, in bytes. Same as in Go. */
+const maxFrame = 1_048_576
+/**
+ * A threshold below any possible peer score. It disables score-based filtering, because the Go implementation does not
+ * score peers.
+ */
+const never = -Number.MAX_SAFE_INTEGER
+
+export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOpts> {
+  const {
+    heartbeatInterval = 10_000,
+    dFactor = 4,
+    historyLength = 6,
+    historyGossip = 2,
+    seenTtl = 1_800_000,
+    floodPublish = false,
+    peerExchange = true
+  } = options
+  return {
+    globalSignaturePolicy: StrictSign,
+    msgIdFn: (message: Message) => {
+      if (message.type !== 'signed') throw new Error('unsigned message')
+      return messageId(message.from, message.sequenceNumber)
+    },
+    // Computes a message ID before the signature is verified, so that duplicates are dropped cheaply. Most received
+    // messages are duplicates.
+    fastMsgIdFn: ({ from, seqno }) =>
+      from === undefined || seqno === undefined
+        ? ''
+        : String.fromCharCode(...from.subarray(0, prefixLength), ...seqno.subarray(0, 9)),
+    emitSelf: false,
+    allowPublishToZeroTopicPeers: true,
+    fallbackToFloodsub: true,
+    floodPublish,
+    doPX: peerExchange,
+    heartbeatInterval,
+    mcacheLength: historyLength,
+    mcacheGossip: historyGossip,
+    seenTTL: seenTtl,
+    // Keep the backoff after unsubscribing short, so that a restarted peer can rejoin its topic meshes. With the
+    // default backoff, Go peers would exclude it for a minute, during which it would receive no pings.
+    unsubcribeBackoff: 1_000,
+    D: 6 * dFactor,
+    Dlo: 5 * dFactor,
+    Dhi: 12 * dFactor,
+    Dscore: 4 * dFactor,
+    Dout: 2 * dFactor,
+    Dlazy: 6 * dFactor,
+    maxInboundDataLength: maxFrame,
+    // Process the messages of each connected peer sequentially (see gossip-guard.ts).
+    awaitRpcHandler: true,
+    awaitRpcMessageHandler: true,
+    maxTopicBytesPerPeer: 131_072,
+    maxInboundStreams: 16,
+    maxOutboundStreams: 64,
+    gossipsubIWantFollowupMs: 3 * heartbeatInterval,
+    // Scoring is not used, so the scores of disconnected peers need not be retained.
+    scoreParams: { retainScore: 1, IPColocationFactorWeight: 0, behaviourPenaltyWeight: 0, appSpecificWeight: 0 },
+    scoreThresholds: {
+      gossipThreshold: never,
+      publishThreshold: never,
+      graylistThreshold: never,
+      acceptPXThreshold: 0,
+      opportunisticGraftThreshold: 0
+    }
+  }
+}
+
+interface Subscription {
+  readonly handler: (message: PubSubMessage) => void
+  readonly validate: ((message: PubSubMessage) => boolean) | undefined
+}
+
+/** Callbacks through which the transport observes and restricts gossiping peers. */
+export interface GossipPolicy {
+  /** Called with the author of each delivered message. */
+  readonly onAuthor: (author: PeerId) => void
+  readonly isRefused: (author: PeerId) => boolean
+  readonly penalize: (peer: PeerId, offence: string, points: number) => void
+  readonly clock: Clock
+  /** Called whenever data is received. */
+  readonly onBytes: () => void
+  /** Returns one connection for each connected peer. */
+  readonly neighbours: () => readonly Connection[]
+}
+
+interface Internals {
+  readonly streamsOutbound: Map<string, { readonly rawStream: Stream, close: () => Promise<void> }>
+  /**
+   * Opens the outbound stream to a peer. Does nothing until the identify protocol has reported which protocols the peer
+   * supports. Never rejects.
+   */
+  createOutboundStream: (peer: PeerId, connection: Connection) => Promise<void>
+}
+
+/** Private gossipsub properties that are used to reopen an outbound stream. */
+export const outboundMembers = ['streamsOutbound', 'createOutboundStream'] as const
+
+const plain = ({ from, topic, data, sequenceNumber, signature, key }: SignedMessage): PubSubMessage => ({
+  from,
+  topic,
+  data,
+  signed: { sequenceNumber, signature, key }
+})
+
+/**
+ * PubSub that supports several subscribers per topic. A message is accepted only if every subscriber's validator
+ * accepts it.
+ */
+export class GossipPubSub implements PubSub {
+  readonly #gossip: GossipSub
+  readonly #log: Logger
+  readonly #subscriptions = new Map<string, Set<Subscription>>()
+  readonly #policy: Pick<GossipPolicy, 'isRefused'>
+  readonly #guard: GossipGuard
+  /** Peers whose outbound stream is being reopened. */
+  readonly #opening = new Set<string>()
+  #running = false
+
+  constructor (
+    gossip: GossipSub,
+    log: Logger,
+    { onAuthor, isRefused, penalize, clock, onBytes, neighbours }: GossipPolicy
+  ) {
+    needMembers('@libp2p/gossipsub', gossip, outboundMembers)
+    this.#gossip = gossip
+    this.#log = log
+    this.#policy = { isRefused }
+    this.#guard = new GossipGuard(gossip, {
+      clock,
+      log,
+      penalize,
+      onBytes,
+      isSubscribed: (topic) => this.#subscriptions.has(topic)
+    })
+    gossip.addEventListener('message', ({ detail }) => {
+      if (detail.type !== 'signed') return
+      onAuthor(detail.from)
+      this.#deliver(plain(detail))
+    })
+    gossip.addEventListener('gossipsub:heartbeat', () => {
+      this.#dropDeadStreams()
+      for (const connection of neighbours()) void this.#reopenStream(connection)
+    })
+  }
+
+  /**
+   * Removes the outbound streams that gossipsub would keep although they are useless:
+   *
+   * - A stream that closed before gossipsub began to listen for its `close` event.
+   * - A stream whose other side the remote peer has closed. It does that when it forgets this peer's subscriptions,
+   *   for example after an error on an older connection. Subscriptions are sent again only on a new stream.
+   */
+  #dropDeadStreams (): void {
+    const { streamsOutbound } = this.#gossip as unknown as Internals
+    for (const [name, stream] of streamsOutbound) {
+      if (stream.rawStream.remoteWriteStatus !== 'closed') continue
+      streamsOutbound.delete(name)
+      // This never rejects. A reset instead of a close would make the remote peer forget the subscriptions again.
+      void stream.close()
+    }
+  }
+
+  /**
+   * Reopens a missing outbound stream to a peer. Gossipsub opens only one stream per peer. Without this method, a peer
+   * would receive no more messages once that stream's connection closes, even if other connections remain.
+   */
+  async #reopenStream (connection: Connection): Promise<void> {
+    const { remotePeer } = connection
+    const inner = this.#gossip as unknown as Internals
+    const name = remotePeer.toString()
+    if (inner.streamsOutbound.has(name) || this.#opening.has(name)) return
+    this.#opening.add(name)
+    await inner.createOutboundStream(remotePeer, connection)
+    this.#opening.delete(name)
+  }
+
+  start (): void {
+    this.#running = true
+    for (const topic of this.#subscriptions.keys()) this.#gossip.subscribe(topic)
+  }
+
+  stop (): void {
+    this.#running = false
+    this.#guard.stop()
+  }
+
+  async publish (topic: string, data: Uint8Array): Promise<void> {
+    await this.#gossip.publish(topic, data)
+  }
+
+  subscribe (topic: string, handler: Subscription['handler'], validate?: Subscription['validate']): () => void {
+    const subscription = { handler, validate }
+    const subscriptions = this.#subscriptions.get(topic) ?? new Set<Subscription>()
+    subscriptions.add(subscription)
+    if (!this.#subscriptions.has(topic)) {
+      this.#subscriptions.set(topic, subscriptions)
+      this.#gossip.topicValidators.set(topic, (_, message) => this.#check(message))
+      if (this.#running) this.#gossip.subscribe(topic)
+    }
+    return () => {
+      subscriptions.delete(subscription)
+      if (subscriptions.size > 0 || this.#subscriptions.get(topic) !== subscriptions) return
+      this.#subscriptions.delete(topic)
+      this.#gossip.topicValidators.delete(topic)
+      if (this.#running) this.#gossip.unsubscribe(topic)
+    }
+  }
+
+  /**
+   * Calls `listener` for each current and future subscriber of the topic. Returns a function that removes the listener.
+   */
+  onHearer (topic: string, listener: (peer: PeerId) => void): () => void {
+    const onChange = ({ detail: { peerId, subscriptions } }: CustomEvent<SubscriptionChangeData>): void => {
+      if (
+        subscriptions.some((change) => change.subscribe && change.topic === topic)
+        && this.#guard.allowsSubscribe(peerId)
+      ) {
+        listener(peerId)
+      }
+    }
+    this.#gossip.addEventListener('subscription-change', onChange)
+    for (const peer of this.#gossip.getSubscribers(topic)) listener(peer)
+    return () => {
+      this.#gossip.removeEventListener('subscription-change', onChange)
+    }
+  }
+
+  #check (message: Message): TopicValidatorResult {
+    if (message.type !== 'signed') return TopicValidatorResult.Reject
+    // Ignore the message instead of rejecting it, because the peer that forwarded it is not at fault: it cannot know
+    // this peer's bans and rate limits.
+    if (this.#policy.isRefused(message.from) || !this.#guard.allows(message.from)) return TopicValidatorResult.Ignore
+    try {
+      return [...this.#subscriptions.get(message.topic) ?? []].every(({ validate }) =>
+          validate?.(plain(message)) !== false
+        )
+        ? TopicValidatorResult.Accept
+        : TopicValidatorResult.Reject
+    } catch (error) {
+      this.#log.debug('failed to validate a message on topic %s: %s', message.topic, errorText(error))
+      return TopicValidatorResult.Reject
+    }
+  }
+
+  #deliver (message: PubSubMessage): void {
+    for (const { handler } of this.#subscriptions.get(message.topic) ?? []) {
+      try {
+        handler(message)
+      } catch (error) {
+        this.#log.error('failed to handle a message on topic %s: %s', message.topic, errorText(error))
+      }
+    }
+  }
+}

@@ -1,0 +1,51 @@
+/** Measures the memory of a daemon whose gateway has as many stalled downloads as it admits. */
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtemp, readFile } from 'node:fs/promises'
+import type { IncomingMessage } from 'node:http'
+import { get } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, it, onTestFinished } from 'vitest'
+import { createPeerProcess } from '../../../processes.ts'
+
+it.runIf(process.platform === 'linux')(
+  '512 stalled downloads need less than 150 MB, and block no visitor',
+  async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'pinswarm-gateway-'))
+    // With TCP on loopback, the kernel would buffer several megabytes for each download.
+    const socketPath = join(folder, 'gateway.sock')
+    const env = { CLUSTER_GATEWAY_LISTENMULTIADDRESS: `/unix${socketPath}`, CLUSTER_GATEWAY_SERVE: 'all' }
+    const peer = await createPeerProcess({ name: 'gateway', secret: 'ab'.repeat(32), ipfs: 'helia', folder, env })
+    onTestFinished(async () => {
+      await peer.stop()
+      await peer.remove()
+    })
+    await peer.start()
+    const [content, body] = [randomBytes(10 << 20), new FormData()]
+    body.set('file', new Blob([content]))
+    const added = await fetch(`${peer.base}/add?chunker=size-1048576&raw-leaves=true`, { method: 'POST', body })
+    const { cid } = await added.json() as { cid: string }
+    const visit = async (client: string): Promise<IncomingMessage> => {
+      const request = get({ socketPath, path: `/ipfs/${cid}`, headers: { 'x-forwarded-for': client }, agent: false })
+      onTestFinished(() => void request.destroy())
+      const [response] = await once(request, 'response') as [IncomingMessage]
+      return response
+    }
+    const isComplete = async (response: IncomingMessage): Promise<boolean> => (await buffer(response)).equals(content)
+    const memory = async (): Promise<number> =>
+      1024 * Number(/VmRSS:\s*(\d+)/.exec(await readFile(`/proc/${peer.pid()}/status`, 'utf8'))?.[1])
+
+    const before = await memory()
+    const video = await visit('video')
+    const stalled = await Promise.all(Array.from({ length: 511 }, async (_, at) => await visit(`client-${at % 4}`)))
+    expect(new Set(stalled.map(({ statusCode }) => statusCode))).toEqual(new Set([200]))
+    // Wait until the downloads count as stalled.
+    await sleep(6000)
+    expect(await isComplete(await visit('new'))).toBe(true)
+    expect(await memory() - before).toBeLessThan(150e6)
+    expect(await isComplete(video)).toBe(true)
+  }
+)

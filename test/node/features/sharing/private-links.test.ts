@@ -1,0 +1,344 @@
+/** Tests private links, `unshare` and the gateway's live setting with real peers. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { join } from 'node:path'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { runClient } from '../../../../node/commands/client.ts'
+import { folderAt } from '../../../../node/folder/folder.ts'
+import { changeTokens } from '../../../../node/folder/tokens.ts'
+import { redactUrl } from '../../../../node/http/access-log.ts'
+import type { NodePeer } from '../../../../node/peer.ts'
+import { createNodePeer } from '../../../../node/peer.ts'
+import { type Grant, newToken } from '../../../../src/api/auth/tokens.ts'
+import { ClusterClient } from '../../../../src/api/client.ts'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { JsonClient } from '../../../../src/api/client/json-client.ts'
+import { nameCalls } from '../../../../src/api/client/names.ts'
+import { linksApi } from '../../../../src/api/definitions/links.ts'
+import type { Config } from '../../../../src/config/config.ts'
+import { readConfig } from '../../../../src/config/decode.ts'
+import { encodeConfig } from '../../../../src/config/encode.ts'
+import type { JsonObject } from '../../../../src/config/json.ts'
+import { defaultsOf } from '../../../../src/config/schema/schema.ts'
+import { raftSchema } from '../../../../src/config/sections/raft.ts'
+import { collect } from '../../../contract/values.ts'
+import { file } from '../../../src/content/adder/fake-cluster.ts'
+import { runCtlAt } from '../../commands/ctl/peer.ts'
+import { failure } from '../../commands/ctl/publish/publisher.ts'
+import { runInProcess } from '../../commands/run-in-process.ts'
+import { temporaryFolder } from '../../temporary-folder.ts'
+
+const anyPort = '/ip4/127.0.0.1/tcp/0'
+const withGateway = { CLUSTER_GATEWAY_LISTENMULTIADDRESS: anyPort }
+
+async function start (
+  more: Record<string, string>,
+  through?: NodePeer,
+  consensus: 'crdt' | 'raft' = 'crdt',
+  existing?: string
+): Promise<NodePeer & { readonly folder: string }> {
+  const environment = {
+    CLUSTER_SECRET: 'ab'.repeat(32),
+    CLUSTER_MDNSINTERVAL: '0s',
+    CLUSTER_LISTENMULTIADDRESS: anyPort,
+    CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: anyPort,
+    CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS: anyPort,
+    CLUSTER_IPFSPROXY_LISTENMULTIADDRESS: anyPort,
+    ...more
+  }
+  const folder = existing ?? join(await temporaryFolder(), 'peer')
+  const configure = (config: Config): Config =>
+    consensus === 'raft' ? { ...config, consensus: { ...config.consensus, raft: defaultsOf(raftSchema) } } : config
+  const peer = await createNodePeer({ folder, environment, configure, bootstrap: through?.addresses() })
+  onTestFinished(async () => await peer.stop())
+  await peer.start()
+  await peer.ready()
+  const peers = through === undefined ? [peer] : [peer, through]
+  for (const each of peers) {
+    const client = new ClusterClient({ url: apiOf(each), credentials: { user: 'user', password: 'password' } })
+    for (const name of ['ping', 'freespace']) {
+      await vi.waitFor(async () => expect(await client.metrics(name)).toHaveLength(peers.length), 30_000)
+    }
+  }
+  return Object.assign(peer, { folder })
+}
+
+const ctl = async (peer: NodePeer, ...args: string[]) => await runCtlAt(peer.restAddresses()[0] ?? '', args)
+const apiOf = (peer: NodePeer): string =>
+  `http://127.0.0.1:${multiaddr(peer.restAddresses()[0]).getComponents()[1]?.value}`
+const statusOf = async (url: string): Promise<number> => (await fetch(url, { method: 'HEAD' })).status
+const textOf = async (url: string): Promise<string> => await (await fetch(url)).text()
+const gatewayOf = async (peer: NodePeer): Promise<string> =>
+  (JSON.parse(await textOf(`${apiOf(peer)}/sharing`)) as { url: string }).url
+
+async function share (peer: NodePeer, ...args: string[]): Promise<string> {
+  const { code, out, error } = await ctl(peer, 'share', ...args)
+  expect(code, error + out).toBe(0)
+  return out.trim()
+}
+
+/** Adds a folder that only this peer holds. Returns its CID, and that of its subfolder. */
+async function addPhotos (peer: NodePeer): Promise<readonly [root: string, trip: string]> {
+  const folders = ['photos', 'photos/trip'].map((path) => ({ kind: 'directory', path }) as const)
+  const pin = { name: 'photos', replicationFactorMin: 1, replicationFactorMax: 1 }
+  const added = await collect(
+    peer.add([...folders, file('photos/trip/a.txt', 'beach'), file('photos/z.txt', 'secret')], { pin })
+  )
+  return [String(added.at(-1)?.cid), String(added.find(({ name }) => name === 'photos/trip')?.cid)]
+}
+
+const pinswarm = async (peer: NodePeer, ...args: string[]) =>
+  await runInProcess(runClient, ['--host', peer.restAddresses()[0] ?? '', ...args])
+
+/** Publishes files that contain their own names, and returns `NAME@VERSION`. */
+async function publish (peer: NodePeer, name: string, paths: readonly string[], isShared = false): Promise<string> {
+  const client = new JsonClient({ url: apiOf(peer), credentials: { user: 'user', password: 'password' } })
+  const entries = paths.map((path) => ({ kind: 'file', path, content: new TextEncoder().encode(path) }) as const)
+  const { version } = await nameCalls(client).publish(name, { kind: 'folder', entries }, { share: isShared })
+  return `${name}@${version.cid.slice(-6)}`
+}
+
+it.for(['crdt', 'raft'] as const)(
+  'serves only the linked path on every gateway, until it is revoked (%s)',
+  async (consensus) => {
+    const stopped = await start(withGateway, undefined, consensus)
+    const [root, trip] = await addPhotos(stopped)
+    const { pathname: first } = new URL(await share(stopped, '--label', 'Ana', `${root}/trip`))
+    await stopped.stop()
+    const holder = await start(withGateway, undefined, consensus, stopped.folder)
+    const other = await start(withGateway, holder, consensus)
+    const { pathname: second } = new URL(await share(holder, '--expire-in', '1d', `${root}/trip/a.txt`))
+    const gateways = [await gatewayOf(holder), await gatewayOf(other)]
+    for (const gateway of gateways) {
+      const response = await fetch(`${gateway}${first}/a.txt`)
+      expect([await response.text(), await textOf(gateway + second)]).toEqual(['beach', 'beach'])
+      expect(
+        ['cache-control', 'referrer-policy', 'x-robots-tag', 'x-ipfs-roots'].map((name) => response.headers.get(name))
+      )
+        .toEqual(['private, no-store', 'no-referrer', 'noindex, nofollow', null])
+      expect(await textOf(`${gateway}${first}?format=car`)).not.toContain('z.txt')
+      for (const path of [`/ipfs/${root}`, `/ipfs/${trip}`, `${first}/..%2Fz.txt`, `${first}x`]) {
+        expect(await statusOf(gateway + path), path).toBe(404)
+      }
+    }
+    expect(redactUrl(`${first}/a.txt`)).toBe('/s/pwl_hidden/a.txt')
+    expect(await share(other, '--links')).toMatch(
+      /\nphotos\/trip +\w{12} +never +Ana +\S+\nphotos\/trip\/a.txt +\w{12} +20/
+    )
+
+    expect(await ctl(other, 'unshare', `http://any.example${first}`)).toMatchObject({ code: 0 })
+    for (const gateway of gateways) {
+      expect([await statusOf(gateway + first), await statusOf(gateway + second)]).toEqual([404, 200])
+    }
+    expect((await ctl(holder, 'pin', 'rm', '--no-status', root)).code).toBe(0)
+    expect((await ctl(holder, 'pin', 'restore', root)).code).toBe(0)
+    for (const gateway of gateways) {
+      await vi.waitFor(async () => expect(await statusOf(gateway + second)).toBe(404), 30_000)
+    }
+  }
+)
+
+it('names the shared parent that keeps a folder public, also on a peer that does not hold it', async () => {
+  const holder = await start(withGateway)
+  const [root, trip] = await addPhotos(holder)
+  await ctl(holder, 'pin', 'add', '--no-status', '--name', 'trip', trip)
+  await share(holder, root, trip)
+  const other = await start({ CLUSTER_GATEWAY_URL: await gatewayOf(holder) }, holder)
+  await vi.waitFor(async () => expect((await share(other)).split('\n')).toHaveLength(2), 30_000)
+  const stillPublic = { code: 1, out: '', error: expect.stringContaining('still public, because it is part of photos') }
+  expect(await ctl(other, 'unshare', trip)).toMatchObject(stillPublic)
+  expect(await ctl(holder, 'unshare', trip)).toMatchObject(stillPublic)
+  expect(await ctl(other, 'unshare', `${root}/z.txt`)).toMatchObject(stillPublic)
+  expect(await ctl(other, 'share', '--private', trip)).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('through photos')
+  })
+  expect(await ctl(other, 'unshare', trip, root)).toMatchObject({ code: 0 })
+
+  const link = await share(other, '--private', root)
+  expect(await ctl(other, 'unshare', `${root}/trip`)).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('--link')
+  })
+  expect(await ctl(other, 'unshare', root)).toMatchObject({ code: 0 })
+  expect(await statusOf(link)).toBe(404)
+})
+
+it('changes links only for a token with the scope `share` and a matching prefix', async () => {
+  const peer = await start({ CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'user:password' })
+  const body = { cid: (await addPhotos(peer))[0] }
+  const callsWith = async (grant: Omit<Grant, 'owner'>) => {
+    const { token, record } = await newToken({ owner: 'ana', ...grant }, Date.now())
+    await changeTokens(folderAt(peer.folder), (tokens) => [...tokens, record])
+    return clientOf(linksApi, new JsonClient({ url: apiOf(peer), credentials: { token } }))
+  }
+  const { id } = await (await callsWith({ scopes: ['read', 'share'], namePrefix: 'pho' })).linkCreate({ body })
+  const creator = { id: peer.peerId.toString(), name: peer.name, token: 'ana' }
+  expect(await collect((await callsWith({ scopes: ['read'] })).links())).toMatchObject([{ id, creator }])
+  for (const grant of [{ scopes: ['read', 'pin', 'unpin'] }, { scopes: ['read', 'share'], namePrefix: 'x' }] as const) {
+    const calls = await callsWith(grant)
+    await expect(calls.linkCreate({ body })).rejects.toMatchObject({ code: 403 })
+    await expect(calls.linkRevoke({ id })).rejects.toMatchObject({ code: 403 })
+  }
+})
+
+it('refuses a link if any server serves all pins', async () => {
+  const holder = await start(withGateway)
+  const [root] = await addPhotos(holder)
+  await start({ ...withGateway, CLUSTER_GATEWAY_SERVE: 'all', CLUSTER_PEERNAME: 'mirror' }, holder)
+  expect(await ctl(holder, 'share', '--private', root)).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('mirror serves every')
+  })
+  expect(await share(holder, '--links')).toBe('')
+})
+
+it('shares the content of a name, and never its record', async () => {
+  const peer = await start(withGateway)
+  const entries = [{ kind: 'file', path: 'a.txt', content: new TextEncoder().encode('one') }] as const
+  const { version: { cid } } = await nameCalls(new JsonClient({ url: apiOf(peer) })).publish('notes', {
+    kind: 'folder',
+    entries
+  })
+  const whole = await share(peer, '--private', cid)
+  const links = [`${whole}/a.txt`, await share(peer, `${cid}/content/a.txt`)]
+  expect(await statusOf(`${whole}/record.json`)).toBe(404)
+  for (const path of ['record.json', 'content/../record.json']) {
+    const body = JSON.stringify({ cid, path })
+    expect((await fetch(`${apiOf(peer)}/sharing/links`, { method: 'POST', body })).status).toBe(400)
+  }
+  links.push(`${await share(peer, cid)}/a.txt`)
+  expect(await share(peer)).toBe(`${await gatewayOf(peer)}/name/notes | notes`)
+  expect(await Promise.all(links.map(textOf))).toEqual(['one', 'one', 'one'])
+  expect(await ctl(peer, 'unshare', cid)).toMatchObject({ code: 0 })
+  expect(await Promise.all(links.map(statusOf))).toEqual([404, 404, 404])
+})
+
+it('warns that a link to a folder also opens its dotfiles', async () => {
+  const peer = await start(withGateway)
+  await publish(peer, 'app', ['.env', '.well-known/a', 'src/.git/.keep', 'src/main.js', 'public/index.html'])
+  expect((await pinswarm(peer, 'share', '--private', 'app')).stderr).toContain('secrets: .env, src/.git. If')
+  expect((await pinswarm(peer, 'share', '--private', 'app/public')).stderr).not.toContain('hidden')
+})
+
+it('starts and stops the gateway while it runs, and closes the API to its pages for good', async () => {
+  const peer = await start({})
+  const configure = (gateway: JsonObject) =>
+    peer.reconfigure(readConfig({ ...encodeConfig(peer.config), gateway }, {}, { peername: 'a' }).config)
+  const allowedOrigin = async (): Promise<string | null> =>
+    (await fetch(`${apiOf(peer)}/health`, { headers: { origin: 'http://localhost' } })).headers.get(
+      'access-control-allow-origin'
+    )
+  expect((await fetch(`${apiOf(peer)}/sharing/gateway`, { method: 'DELETE' })).status).toBe(403)
+  expect(configure({ listen_multiaddress: anyPort, serve: 'all' }).waiting).toEqual(['gateway'])
+  expect(await allowedOrigin()).toBe('http://localhost')
+
+  configure({ listen_multiaddress: anyPort })
+  expect(await allowedOrigin()).toBeNull()
+  await vi.waitFor(async () => expect(await gatewayOf(peer)).not.toBe(''), 30_000)
+  const link = await share(peer, (await addPhotos(peer))[0])
+  expect(await textOf(`${link}/z.txt`)).toBe('secret')
+
+  configure({})
+  await vi.waitFor(async () => await expect(statusOf(link)).rejects.toThrow('fetch failed'), 30_000)
+  expect(await allowedOrigin()).toBeNull()
+  expect((await ctl(peer, 'share', '--private', (await addPhotos(peer))[0])).error).toMatch(
+    /become public:\n {2}photos\n.*--gateway on/
+  )
+})
+
+it('ends all links to a name, however it is given, also those to a file that it no longer has', async () => {
+  const peer = await start(withGateway)
+  const linkTo = async (...args: string[]): Promise<string> => (await pinswarm(peer, 'share', ...args)).stdout.trim()
+  await publish(peer, 'trip', ['cat.txt', 'dog.txt'])
+  for (const args of [['name', 'unshare', 'trip'], ['unshare', `${await gatewayOf(peer)}/name/trip/`]]) {
+    const links = [await linkTo('--private', 'trip'), await linkTo('trip')]
+    expect(await pinswarm(peer, ...args)).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('\ntrip is no longer')
+    })
+    expect(await Promise.all(links.map(statusOf))).toEqual([404, 404])
+  }
+  const link = await linkTo('trip/cat.txt')
+  await publish(peer, 'trip', ['dog.txt'])
+  expect([await statusOf(link), (await pinswarm(peer, 'unshare', 'trip/cat.txt')).code, await statusOf(link)]).toEqual([
+    200,
+    0,
+    404
+  ])
+  for (const command of ['share', 'unshare']) {
+    expect(await pinswarm(peer, command, 'trip/cat.txt')).toMatchObject(failure('trip has no file cat.txt\n'))
+  }
+
+  await publish(peer, 'site:a.example', ['.env'])
+  expect(await pinswarm(peer, 'share', 'site:a.example')).toMatchObject(failure('pinswarm name set'))
+  await pinswarm(peer, 'name', 'set', 'site:a.example', '--share', '--allow-hidden', '.env')
+  expect(await linkTo('site:a.example')).toBe('https://a.example/')
+  expect((await pinswarm(peer, 'unshare', 'https://a.example/')).stdout).toBe('site:a.example is no longer shared\n')
+})
+
+it('unshares a name with a scoped token, and says what it cannot check without `read`', async () => {
+  const peer = await start({ ...withGateway, CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'user:password' })
+  const client = new JsonClient({ url: apiOf(peer), credentials: { user: 'user', password: 'password' } })
+  const current = async () => (await nameCalls(client).get('trip'))?.current
+  await publish(peer, 'trip', ['a'])
+  await clientOf(linksApi, client).linkCreate({ body: { cid: (await current())?.cid ?? '' } })
+  for (const [scopes, text] of [[['pin'], 'were not checked'], [['read', 'pin', 'share'], 'Revoked']] as const) {
+    await publish(peer, 'trip', ['a'], true)
+    const { token, record } = await newToken({ owner: 'ana', scopes, namePrefix: 'trip' }, Date.now())
+    await changeTokens(folderAt(peer.folder), (tokens) => [...tokens, record])
+    const { code, out, error } = await ctl(peer, '--force-http', '--basic-auth', token, 'name', 'unshare', 'trip')
+    expect([code, out + error, (await current())?.shared]).toEqual([0, expect.stringContaining(text), false])
+  }
+})
+
+it('fails a revocation if the content stays public, or if a server has not confirmed it', async () => {
+  const peer = await start(withGateway)
+  const [root] = await addPhotos(peer)
+  const other = await start({ CLUSTER_PEERNAME: 'attic' }, peer)
+  const [first, second] = [await share(peer, `${root}/z.txt`), await share(peer, `${root}/trip`)]
+  await other.stop()
+  expect(await pinswarm(peer, 'unshare', first)).toMatchObject(failure('has not reached attic'))
+  expect(await statusOf(first)).toBe(404)
+  await share(peer, root)
+  const { stderr } = await pinswarm(peer, 'unshare', second)
+  expect(stderr).toMatch(/photos\/trip is still public, because it is part of photos[^]*another link still opens/)
+})
+
+it('shows browsers the name of a linked folder, and one page for all invalid links', async () => {
+  const peer = await start(withGateway)
+  const link = await share(peer, `${(await addPhotos(peer))[0]}/trip`)
+  const visit = async (url: string) => {
+    const response = await fetch(url, { headers: { accept: 'text/html' } })
+    return { status: response.status, html: await response.text() }
+  }
+  const { html } = await visit(link)
+  expect(html).toContain('<title>trip</title>')
+  expect(html.replaceAll(/href=".*?"/g, '')).not.toMatch(/pwl_|photos/)
+  await ctl(peer, 'unshare', link)
+  expect(await visit(link)).toEqual({ status: 404, html: expect.stringContaining('for a new link') })
+  expect(await visit(`${link}x`)).toEqual(await visit(link))
+})
+
+it('restores and erases by name, and warns on a terminal that a removal revokes links', async () => {
+  const peer = await start(withGateway)
+  const run = async (line: string) => await pinswarm(peer, ...line.split(' '))
+  await share(peer, '--private', (await addPhotos(peer))[0])
+  const { isTTY } = process.stdout
+  process.stdout.isTTY = true
+  const removal = await run('pin rm --no-status photos').finally(() => Object.assign(process.stdout, { isTTY }))
+  expect(removal.stderr).toContain('revokes 1 private link for good')
+  expect(await run('pin erase photos/z.txt')).toMatchObject(failure('no removed file'))
+  expect(await run('pin restore photos')).toMatchObject({ code: 0, stderr: expect.stringContaining('not shared') })
+
+  const secret = await publish(peer, 'trip', ['.env', 'a'])
+  for (const path of ['a', 'b']) await publish(peer, 'trip', [path])
+  await run(`pin rm --no-status ${secret}`)
+  expect(await run('pin erase trip')).toMatchObject(failure(`give "${secret}"`))
+  const [undo = ''] = /pin restore --since .*/.exec((await run('pin rm --yes trip')).stderr) ?? []
+  expect(await run('pin erase trip')).toMatchObject(failure('3 files are named'))
+  const twoVersions = /^(?:\w+ \| trip@\w{6} .*\n){2}2 restored\n$/
+  expect((await run(undo)).stdout).toMatch(twoVersions)
+  expect(await run(`pin erase ${secret}`)).toMatchObject(failure('only this pin used are gone'))
+  await run('name rm --yes trip')
+  expect((await run('pin restore trip')).stdout).toMatch(twoVersions)
+})

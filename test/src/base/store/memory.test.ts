@@ -1,0 +1,4 @@
+import { MemoryStore } from '../../../../src/base/store/memory.ts'
+import { storeContract } from '../../../contract/store.ts'
+
+storeContract('memory', async () => new MemoryStore())

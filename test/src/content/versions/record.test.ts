@@ -1,0 +1,53 @@
+import { expect, it } from 'vitest'
+import { hasUnknownFormat, versionOf } from '../../../../src/content/versions/record.ts'
+import { parseName, recordKey } from '../../../../src/content/versions/syntax.ts'
+import { guardVersion } from '../../../../src/content/versions/version-guard.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { isShared, shareKey } from '../../../../src/model/pin/sharing.ts'
+import { testCid, testPeer } from '../../../contract/values.ts'
+import { added, sampleRecord, versionPin } from './versions.ts'
+
+const pin = versionPin()
+const shared = { ...pin, metadata: { ...pin.metadata, [shareKey]: pin.cid.toString() } }
+
+it('stores format 1 as a folder with the content and the record', async () => {
+  const text =
+    `{"format":1,"name":"notes","content":"${sampleRecord.content}","size":4,"author":"a","number":2000,"seen":{"b":1000},"request":"first","keep":10,"keepFor":0,"hidden":[".well-known"]}`
+  expect(pin).toMatchObject({ name: 'pinswarm/names/notes', metadata: { 'pinswarm.record': text } })
+  const cid = (await added({ content: null, 'record.json': text })).cid.toString()
+  expect(versionOf(pin)).toEqual({ ...sampleRecord, cid, shared: false })
+})
+
+it('accepts fields that a later release adds to format 1', () => {
+  expect(versionOf(versionPin({}, (text) => text.replace('{', '{"note":1,')))).toMatchObject(sampleRecord)
+})
+
+it.for<readonly [string, Pin]>([
+  ['was copied to another CID', { ...pin, cid: testCid(1) }],
+  ['has another name', { ...pin, name: 'pinswarm/names/other' }],
+  ['is not JSON', { ...pin, metadata: { [recordKey]: '{' } }],
+  ['replaces its own number', versionPin({ seen: { a: 2000 } })],
+  ['keeps nothing', versionPin({ keep: 0 })],
+  ['has a number that is not a time', versionPin({ number: 2 ** 53 })],
+  ['has an invalid name', versionPin({ name: '..' })],
+  ['is too long', versionPin({}, (text) => text.padEnd(70_000))]
+])('ignores a record that %s', ([, invalid]) => {
+  expect([versionOf(invalid), hasUnknownFormat(invalid)]).toEqual([undefined, false])
+})
+
+it('normalizes names, and rejects invalid ones', () => {
+  expect(['Zu\u0308rich/a b', 'site:Blog.Example.com'].map(parseName)).toEqual(['Zürich/a b', 'site:blog.example.com'])
+  for (
+    const name of ['', '.', '..', 'a\n', '\ud800', 'é'.repeat(128), 'site:', 'site:https://a.example', 'site:a:80']
+  ) {
+    expect(() => parseName(name)).toThrow('name: ')
+  }
+})
+
+it('lets the pin routes change only the factors and holders of a version, and remove its mark', () => {
+  const moved = { ...pin, replicationFactorMin: 2, replicationFactorMax: 3, allocations: [testPeer(1)] }
+  expect(guardVersion(moved, shared)).toBe(moved)
+  const changes = [{ name: '' }, { metadata: {} }, { expireAt: 1 }, { pinUpdate: testCid(1) }, shared]
+  for (const change of changes) expect(() => guardVersion({ ...pin, ...change }, pin)).toThrow('a version of a name')
+  expect(isShared(guardVersion(shared, undefined))).toBe(false)
+})

@@ -1,0 +1,226 @@
+/** Tests the pace, the resumption and the error handling of the scrub, on a manual clock. */
+import { expect, it, onTestFinished } from 'vitest'
+import { newMeasures } from '../../../../../src/base/observations/measures.ts'
+import { MemoryStore } from '../../../../../src/base/store/memory.ts'
+import { IpfsError, IpfsTimeoutError, IpfsUnreachableError } from '../../../../../src/content/ipfs/kubo/http.ts'
+import { peerConnector } from '../../../../../src/content/ipfs/peer-connector.ts'
+import type { ScrubComponents } from '../../../../../src/features/repair/scrub/scrub.ts'
+import { Scrub } from '../../../../../src/features/repair/scrub/scrub.ts'
+import type { Block } from '../../../../../src/model/blocks/connector.ts'
+import { cidKey } from '../../../../../src/model/pin/keys.ts'
+import type { Pin } from '../../../../../src/model/pin/pin.ts'
+import { pinWith } from '../../../../../src/model/pin/pin.ts'
+import type { PinsFilter } from '../../../../../src/pinset/reader/pinset.ts'
+import { nodeBlock, rawBlock } from '../../../../contract/ipfs-connector.ts'
+import { ManualClock, testPeer } from '../../../../contract/values.ts'
+import { MemoryConnector } from '../../../../doubles/memory-connector.ts'
+
+const minute = 60_000
+const interval = 100 * minute
+const self = testPeer(1)
+
+/** Creates `count` pins, each with a root and `width` leaves. */
+async function open (count: number, width: number) {
+  const clock = new ManualClock()
+  const store = new MemoryStore()
+  const measures = newMeasures()
+  const pins = new Map<string, Pin>()
+  const marked: string[] = []
+  const logged: string[] = []
+  const connector = Object.assign(new MemoryConnector(), {
+    markDamaged: (root: unknown) => marked.push(String(root))
+  })
+  const dags: Array<{ readonly pin: Pin, readonly root: Block, readonly leaves: readonly Block[] }> = []
+  for (let index = 0; index < count; index++) {
+    const leaves = await Promise.all(Array.from({ length: width }, (_, at) => rawBlock(`${index} ${at}`.padEnd(1000))))
+    const root = await nodeBlock(leaves)
+    for (const block of [root, ...leaves]) connector.addBlock(block)
+    const pin = { ...pinWith(root.cid, { replicationFactorMin: 1, replicationFactorMax: 1 }), allocations: [self] }
+    pins.set(cidKey(pin.cid), pin)
+    await connector.pin(pin)
+    dags.push({ pin, root, leaves })
+  }
+  const pinset = {
+    count: () => pins.size,
+    get: async (cid: Pin['cid']) => pins.get(cidKey(cid)),
+    async *pins ({ after }: PinsFilter) {
+      const from = after === undefined ? '' : cidKey(after)
+      yield* [...pins].filter(([key]) => key > from).sort(([a], [b]) => a < b ? -1 : 1).map(([, pin]) => pin)
+    }
+  }
+  const record = (message: string, ...values: unknown[]): void => {
+    logged.push(message.replaceAll(/%[sd]/g, () => String(values.shift())))
+  }
+  const wall = { now: clock.now }
+  const reads = (): string[] => connector.calls.filter((call) => call.startsWith('blockGet'))
+  return {
+    clock,
+    wall,
+    store,
+    measures,
+    connector,
+    pins,
+    marked,
+    logged,
+    dags,
+    reads,
+    passes: () => logged.filter((line) => line.startsWith('scrub completed')),
+    /** Starts a scrub. Returns a function that stops it like `kill -9`, without a final write. */
+    start: async (): Promise<() => Promise<void>> => {
+      let isKilled = false
+      const scrub = new Scrub({
+        self,
+        connector: peerConnector(connector),
+        measures,
+        store: {
+          get: async (key: string) => await store.get(key),
+          batch: async (...args: Parameters<typeof store.batch>) => isKilled || await store.batch(...args)
+        },
+        clock: { now: () => wall.now(), sleep: clock.sleep },
+        consensus: { log: { pinset } },
+        tracker: { track: () => {} },
+        log: { debug: record, info: record, warn: record, error: record },
+        ready: async () => {}
+      } as unknown as ScrubComponents, interval)
+      onTestFinished(() => scrub.stop())
+      await scrub.start()
+      return async () => {
+        isKilled = true
+        await scrub.stop()
+      }
+    }
+  }
+}
+
+const shapes = [['many small pins', 100, 1], ['one large pin', 1, 199]] as const
+
+it.each(shapes)('reads each block once per interval, spread over time: %s', async (_, count, width) => {
+  const { clock, start, reads, passes, measures } = await open(count, width)
+  await start()
+  await clock.advance(interval / 5)
+  expect(reads().length).toBeGreaterThan(30)
+  expect(reads().length).toBeLessThan(100)
+  await clock.advance(interval * 0.79)
+  expect([reads().length, new Set(reads()).size]).toEqual([200, 200])
+  expect(passes()).toEqual([expect.stringMatching(`: ${count} pins and \\d+ bytes checked, 0 damaged, 0 skipped`)])
+  expect(measures.scrubCompletedAt).toBeGreaterThan(clock.now() - interval)
+  await clock.advance(interval)
+  expect([reads().length, passes().length]).toEqual([400, 2])
+})
+
+it.each(shapes)('finds damage within the interval, even right after a check: %s', async (_, count, width) => {
+  const { clock, start, connector, dags, reads, marked } = await open(count, width)
+  await start()
+  await clock.advance(interval / 4)
+  const leaves = dags.flatMap(({ leaves }) => leaves)
+  const checked = reads().flatMap((call) => leaves.find(({ cid }) => call.includes(cid.toString())) ?? [])
+  connector.loseBlock(checked.at(-1)?.cid ?? expect.unreachable())
+  await clock.advance(interval * 0.9)
+  expect(marked).toEqual([])
+  await clock.advance(interval * 0.1)
+  expect(marked).toHaveLength(1)
+})
+
+const clocks: Readonly<Record<string, (now: number, uptime: number) => number>> = {
+  correct: (now) => now,
+  stopped: () => 5000,
+  'reset at each start': (_, uptime) => uptime,
+  'running backwards': (now) => 4e12 - now
+}
+
+it.each(shapes.flatMap((shape) => Object.keys(clocks).map((name) => [name, ...shape] as const)))(
+  'finishes on a peer that is killed ten times per interval, with a clock that is %s: %s',
+  async (name, _, count, width) => {
+    const { clock, wall, start, reads, passes } = await open(count, width)
+    for (let run = 0; run < 10; run++) {
+      const startedAt = clock.now()
+      wall.now = () => clocks[name]?.(clock.now(), clock.now() - startedAt) ?? 0
+      const kill = await start()
+      await clock.advance(interval / 10 - 1)
+      await kill()
+    }
+    expect([new Set(reads()).size, passes().length]).toEqual([200, 1])
+    expect(reads().length).toBeLessThan(260)
+  }
+)
+
+it('catches up after downtime, and remembers the last completed pass', async () => {
+  const { clock, start, passes, measures } = await open(20, 1)
+  let kill = await start()
+  await clock.advance(minute)
+  await kill()
+  await clock.advance(interval * 0.95)
+  kill = await start()
+  await clock.advance(0)
+  await kill()
+  measures.scrubCompletedAt = 0
+  await start()
+  await clock.advance(0)
+  expect([passes().length, measures.scrubCompletedAt]).toEqual([1, clock.now()])
+})
+
+it('starts a new pass if the stored progress is damaged, and runs on a full disk', async () => {
+  const { clock, store, start, passes } = await open(2, 1)
+  await store.batch([{ type: 'put', key: '/scrub', value: new TextEncoder().encode('{"elapsed":-1') }])
+  store.batch = async () => await Promise.reject(new Error('no space left'))
+  await start()
+  await clock.advance(interval - 1)
+  expect(passes()).toEqual([expect.stringContaining('2 pins')])
+})
+
+it('reports a damaged pin once per pass, and ignores the pins of other peers', async () => {
+  const { clock, start, connector, dags, pins, marked, logged, measures } = await open(3, 2)
+  const [own, remote] = dags
+  if (own === undefined || remote === undefined) throw new Error('too few pins')
+  pins.set(cidKey(remote.pin.cid), { ...remote.pin, allocations: [testPeer(2)] })
+  for (const { cid } of [...own.leaves, ...remote.leaves]) connector.loseBlock(cid)
+  await start()
+  await clock.advance(interval - 1)
+  expect(new Set(marked)).toEqual(new Set([own.pin.cid.toString()]))
+  expect(logged).toEqual([
+    expect.stringContaining(`damage in pin ${own.pin.cid}`),
+    expect.stringContaining('1 damaged')
+  ])
+  expect(measures.scrubDamagedPins).toBe(1)
+})
+
+it('does not report a pin that is removed and collected during its walk', async () => {
+  const { clock, start, connector, dags, pins, marked, passes } = await open(1, 50)
+  await start()
+  await clock.advance(interval / 10)
+  pins.clear()
+  for (const { leaves } of dags) for (const { cid } of leaves) connector.loseBlock(cid)
+  await clock.advance(interval / 2)
+  expect([marked, passes().length]).toEqual([[], 1])
+})
+
+it.each([new IpfsUnreachableError('connection refused'), new IpfsError('block/get', 502, 'Bad Gateway')])(
+  'waits during an IPFS outage, and then reads the remaining blocks: %s',
+  async (error) => {
+    const { clock, start, connector, marked, passes, logged } = await open(5, 10)
+    const operations = ['id', 'blockGet', 'pinStatus', 'repoStat'] as const
+    await start()
+    await clock.advance(interval / 4)
+    for (const operation of operations) connector.fail(operation, error)
+    await clock.advance(interval / 2)
+    expect(logged).toEqual([expect.stringContaining('paused')])
+    for (const operation of operations) connector.fail(operation)
+    await clock.advance(interval / 5)
+    expect([marked, passes()]).toEqual([[], [expect.stringMatching(/5 pins .* 0 damaged, 0 skipped/)]])
+  }
+)
+
+it.each([
+  ['a temporary read error is not damage', new IpfsError('block/get', 500, 'too many open files'), 2, '0 damaged, 0'],
+  ['a lasting read error is damage', new IpfsError('block/get', 500, 'input/output error'), Infinity, '1 damaged, 0'],
+  ['a read that always times out skips the pin', new IpfsTimeoutError('block/get', 1000), Infinity, '0 damaged, 1']
+])('%s', async (_, error, times, totals) => {
+  const { clock, start, connector, dags, passes } = await open(2, 1)
+  let failures = 0
+  connector.before('blockGet', (cid) => {
+    if (cid?.equals(dags[0]?.root.cid) === true && failures++ < times) throw error
+  })
+  await start()
+  await clock.advance(interval - 1)
+  expect(passes()).toEqual([expect.stringContaining(totals)])
+})

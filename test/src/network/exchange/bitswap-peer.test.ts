@@ -1,0 +1,31 @@
+import { expect, it, onTestFinished } from 'vitest'
+import { silentLogger, systemClock } from '../../../../src/base/component.ts'
+import { BitswapPeer } from '../../../../src/network/exchange/bitswap-peer.ts'
+import { testCid, testPeer } from '../../../contract/values.ts'
+
+it('sends the block if a peer changes its request from want-have to want-block during the lookup', async () => {
+  const cid = testCid(1)
+  const { signal } = new AbortController()
+  let sent = 0
+  const stream = {
+    closed: signal,
+    write: async (bytes: Uint8Array) => sent += bytes.length,
+    closeWrite: async () => {}
+  }
+  const peer: BitswapPeer = new BitswapPeer(testPeer(1), {
+    transport: { openStream: async () => stream as never },
+    blocks: {
+      get: async () => {
+        peer.receive([{ cid, want: 'block' }], false)
+        return new Uint8Array(5000)
+      }
+    },
+    log: silentLogger.forComponent(''),
+    clock: systemClock,
+    signal
+  })
+  onTestFinished(() => peer.close())
+  peer.receive([{ cid, want: 'have' }], false)
+  await peer.idle()
+  expect(sent).toBeGreaterThan(5000)
+})

@@ -1,0 +1,86 @@
+/**
+ * pinswarm relies on private properties of some libp2p libraries. Checks that a missing property is reported at startup
+ * instead of causing a crash later.
+ */
+import type { GossipSub } from '@libp2p/gossipsub'
+import type { Transport } from '@libp2p/interface'
+import { expect, it } from 'vitest'
+import manifest from '../../../../package.json' with { type: 'json' }
+import { silentLogger } from '../../../../src/base/component.ts'
+import { datastoreOf, nodeMembers } from '../../../../src/network/transport/libp2p/node.ts'
+import { GossipGuard, guardedMembers } from '../../../../src/network/transport/libp2p/patches/gossip-guard.ts'
+import { batchWindowUpdates, windowMembers } from '../../../../src/network/transport/libp2p/patches/yamux-window.ts'
+import { GossipPubSub, outboundMembers } from '../../../../src/network/transport/libp2p/pubsub.ts'
+import { testedVersions } from '../../../../src/network/transport/private-members.ts'
+import type { RelayReservationsComponents } from '../../../../src/network/transport/relay-reservations.ts'
+import { relayMembers, relayReservations } from '../../../../src/network/transport/relay-reservations.ts'
+import { ManualClock } from '../../../contract/values.ts'
+
+/** Builds an object with all the given properties except `missing`. */
+function without (paths: readonly string[], missing: string): Record<string, unknown> {
+  const owner: Record<string, Record<string, unknown>> = {}
+  for (const path of paths) {
+    const [name = '', inner] = path.split('.')
+    const member = owner[name] ??= {}
+    if (inner !== undefined && path !== missing) member[inner] = () => {}
+    if (path === missing && inner === undefined) delete owner[name]
+  }
+  return owner
+}
+
+const log = silentLogger.forComponent('test')
+const named = (library: keyof typeof testedVersions, member: string): RegExp =>
+  new RegExp(
+    `^${library} is missing ${member.replace('.', '\\.')}, .*${testedVersions[library].replaceAll('.', '\\.')}`
+  )
+
+it.each(guardedMembers)('GossipGuard throws if gossipsub lacks %s', (member) => {
+  const gossip = without(guardedMembers, member) as unknown as GossipSub
+  expect(() => new GossipGuard(gossip, { clock: new ManualClock(), log, isSubscribed: () => true, penalize: () => {} }))
+    .toThrow(named('@libp2p/gossipsub', member))
+})
+
+it.each(outboundMembers)('GossipPubSub throws if gossipsub lacks %s', (member) => {
+  const gossip = without(outboundMembers, member) as unknown as GossipSub
+  expect(() =>
+    new GossipPubSub(gossip, log, {
+      clock: new ManualClock(),
+      onAuthor: () => {},
+      isRefused: () => false,
+      penalize: () => {},
+      onBytes: () => {},
+      neighbours: () => []
+    })
+  ).toThrow(named('@libp2p/gossipsub', member))
+})
+
+it.each(relayMembers)('throws if the relay client lacks %s', (member) => {
+  const transport = {
+    ...without(relayMembers, member),
+    [Symbol.toStringTag]: '@libp2p/circuit-relay-v2-transport'
+  } as unknown as Transport
+  const components = { transportManager: { getTransports: () => [transport] } }
+  const service = relayReservations()(components as unknown as RelayReservationsComponents)
+  expect(() => service.start()).toThrow(named('@libp2p/circuit-relay-v2', member))
+})
+
+it.each(windowMembers)('throws if a yamux stream lacks %s', (member) => {
+  expect(() =>
+    batchWindowUpdates(without(windowMembers, member) as unknown as Parameters<typeof batchWindowUpdates>[0], [])
+  ).toThrow(
+    named('@libp2p/yamux', member)
+  )
+})
+
+it.each(nodeMembers)('throws if libp2p lacks %s', (member) => {
+  expect(() => datastoreOf(without(nodeMembers, member))).toThrow(named('libp2p', member))
+})
+
+it('the tested library versions match package.json', () => {
+  const { devDependencies } = manifest
+  expect(
+    Object.fromEntries(
+      Object.keys(testedVersions).map((name) => [name, devDependencies[name as keyof typeof testedVersions]])
+    )
+  ).toEqual(testedVersions)
+})

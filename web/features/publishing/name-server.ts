@@ -1,0 +1,61 @@
+/** Selects the server through which a tab changes names. */
+import type { PeerId } from '@libp2p/interface'
+import { ApiError } from '../../../src/api/errors.ts'
+import { Backoff } from '../../../src/base/async/backoff.ts'
+import { type AbortOptions, errorText } from '../../../src/base/component.ts'
+import { CodedError, errorCodeOf } from '../../../src/base/error-codes.ts'
+import { FollowerModeError } from '../../../src/base/errors.ts'
+import type { PeerContext } from '../../../src/cluster/components.ts'
+import { isAuthorizationError } from '../../../src/cluster/errors.ts'
+import { timedCall } from '../../../src/network/rpc/timed-call.ts'
+
+/** Explains why no server can be used, given the error of each one. */
+function noServer (self: PeerId, failures: readonly unknown[]): Error {
+  if (failures.some(isAuthorizationError)) {
+    return new CodedError(
+      `this tab is not trusted, so it cannot change names. Add ${self.toString()} to consensus.crdt.trusted_peers on the servers`,
+      { errorCode: 'untrusted_peer' }
+    )
+  }
+  const cause = failures.find((error) => errorCodeOf(error) !== 'unknown_method')
+  if (cause === undefined && failures.length > 0) {
+    return new ApiError(501, 'the reachable servers run Go IPFS Cluster or a pinswarm without names. Upgrade one', {
+      errorCode: 'unknown_method'
+    })
+  }
+  const reason = cause === undefined ? 'none is connected' : errorText(cause)
+  return new ApiError(503, `changing a name needs a server: ${reason}. Try again later`, {
+    errorCode: 'peer_unreachable'
+  })
+}
+
+/**
+ * Returns a function that finds the usable server with the lowest peer ID. All tabs thus use the same server, which
+ * orders their updates. A server that has failed recently is tried last, so that it does not delay every change.
+ */
+export function nameServer (context: PeerContext): (options: AbortOptions) => Promise<PeerId> {
+  const { self, options, transport, monitor, consensus: { trust }, clock } = context
+  const backoff = new Backoff(clock, 5000, 300_000)
+  return async ({ signal }) => {
+    if (options.followerMode) throw new FollowerModeError()
+    // A tab that has just connected has not received any pings yet.
+    const servers = [...transport.connectedPeers(), ...monitor.latestValid('ping').map(({ peer }) => peer)]
+      .filter((peer) => !peer.equals(self) && trust.isTrusted(peer) && monitor.latestPing(peer)?.light !== true)
+    const ordered = [...new Map(servers.map((peer) => [peer.toString(), peer]))].sort(([one], [other]) =>
+      Number(backoff.isWaiting(one)) - Number(backoff.isWaiting(other)) || (one < other ? -1 : 1)
+    )
+    const failures: unknown[] = []
+    for (const [id, peer] of ordered) {
+      try {
+        await timedCall(context, peer, 'Names.Ready', {}, { signal })
+        backoff.succeeded(id)
+        return peer
+      } catch (error) {
+        signal?.throwIfAborted()
+        if (!backoff.isWaiting(id)) backoff.failed(id)
+        failures.push(error)
+      }
+    }
+    throw noServer(self, failures)
+  }
+}

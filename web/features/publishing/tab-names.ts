@@ -1,0 +1,78 @@
+/**
+ * The names of a tab. A server makes every change, because a closed tab could otherwise leave a current version that
+ * nobody can read. Uploads are streamed to that server, so they never occupy the tab's storage.
+ */
+import { ApiError } from '../../../src/api/errors.ts'
+import { errorText } from '../../../src/base/component.ts'
+import { parseJson } from '../../../src/base/encoding/go/json.ts'
+import { DecodeError, RpcError } from '../../../src/base/errors.ts'
+import type { ClusterPeer } from '../../../src/cluster/peer.ts'
+import { HeadsChangedError, type Names, type NameVersion } from '../../../src/content/versions/names.ts'
+import { parseName } from '../../../src/content/versions/syntax.ts'
+import { versionJson } from '../../../src/content/versions/version-json.ts'
+import { endPart, publishParts } from '../../../src/features/publishing/publish-encoder.ts'
+import type { PublishPart } from '../../../src/network/rpc/methods.ts'
+import { nameServer } from './name-server.ts'
+import { ownChanges } from './own-changes.ts'
+
+const decoded = (versions: readonly string[]): readonly NameVersion[] =>
+  versions.map((text) => versionJson.decode(parseJson(text), 'version'))
+
+/**
+ * Returns the error for a failed change. The change is never repeated on another server, which may not know yet that
+ * the first one has made it.
+ */
+function failure (cause: unknown, isSent: boolean): unknown {
+  const isRefusal = cause instanceof HeadsChangedError || (cause instanceof RpcError && cause.kind !== 'client')
+  if (isRefusal || (!isSent && cause instanceof DecodeError)) return cause
+  const advice = isSent ? 'Check whether the name has changed' : 'Nothing was published'
+  return new ApiError(503, `the request to the server was interrupted: ${errorText(cause)}. ${advice}`, {
+    errorCode: isSent ? 'outcome_unknown' : 'peer_unreachable'
+  })
+}
+
+export function tabNames (peer: ClusterPeer): Names {
+  const { rpc } = peer.context
+  const findServer = nameServer(peer.context)
+  const { record, ...reader } = ownChanges(peer)
+
+  const changedBy = async (call: Promise<readonly string[]>, isRemoval: boolean): Promise<readonly NameVersion[]> => {
+    const versions = await call.then(decoded, (error: unknown) => {
+      throw failure(error, true)
+    })
+    await record(versions, isRemoval)
+    return versions
+  }
+
+  return {
+    ...reader,
+    publish: async (name, source, options = {}) => {
+      const server = await findServer(options)
+      let isSent = false
+      async function* parts (): AsyncGenerator<PublishPart> {
+        yield* publishParts(name, source, options)
+        isSent = true
+        yield endPart
+      }
+      try {
+        // A refusal can arrive before the upload is complete. Leaving the loop ends the upload.
+        for await (const { outcome, versions } of rpc.stream(server, 'Names.Publish', parts(), options)) {
+          if (outcome === 'heads_changed') throw new HeadsChangedError(decoded(versions))
+          const [version] = decoded(versions)
+          if (version === undefined) break
+          await record([version])
+          return { version, changed: outcome === 'published' }
+        }
+        throw new Error('no result was received')
+      } catch (error) {
+        throw failure(error, isSent)
+      }
+    },
+    remove: async (name, options = {}) => {
+      const target = [parseName(name), ...options.version === undefined ? [] : [options.version]]
+      return await changedBy(rpc.call(await findServer(options), 'Names.Remove', target, options), true)
+    },
+    unshare: async (name, options = {}) =>
+      await changedBy(rpc.call(await findServer(options), 'Names.Unshare', parseName(name), options), false)
+  }
+}
