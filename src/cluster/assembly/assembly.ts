@@ -31,6 +31,7 @@ import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
 import { Acceptance } from '../members/acceptance.ts'
 import { Members } from '../members/members.ts'
 import { PeerDiscovery } from '../members/peer-discovery.ts'
+import { onlinePeers, profileOf } from '../members/peer-profile.ts'
 import { PeersService } from '../members/peers.ts'
 import { PinPipeline } from '../pins/pin-pipeline.ts'
 import { StatusService } from '../status/status.ts'
@@ -236,10 +237,7 @@ function createContext (
       store,
       clock,
       logger,
-      onlinePeers: () =>
-        monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
-          monitor.latestPing(peer)?.storageFailed !== true
-        ),
+      onlinePeers: () => onlinePeers(monitor).filter((peer) => monitor.latestPing(peer)?.storageFailed !== true),
       reasonToRetain: async (pin, abort, isSpare) =>
         lag() === undefined
           ? await holders.reasonToRetain(pin, abort, isSpare)
@@ -292,7 +290,7 @@ const adderComponents = (
   isPinned: async (cid, options) => await log.pinset.has(cid, options),
   expectNoPin: async (roots, peers) => {
     await Promise.allSettled(
-      peers.filter((peer) => !peer.equals(self) && monitor.latestPing(peer)?.verifies === true).map(async (peer) => {
+      peers.filter((peer) => !peer.equals(self) && profileOf(monitor, peer).verifies).map(async (peer) => {
         for (let at = 0; at < roots.length; at += 100) {
           await timedCall({ rpc, clock }, peer, 'IPFSConnector.ExpectNoPin', roots.slice(at, at + 100), {})
         }

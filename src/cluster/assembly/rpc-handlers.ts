@@ -6,6 +6,7 @@ import type { BlockPutOptions } from '../../model/blocks/connector.ts'
 import type { NodeWithMeta } from '../../network/rpc/methods.ts'
 import type { RpcHandlers } from '../../network/rpc/rpc.ts'
 import { repoGcHere } from '../ipfs/repo-gc.ts'
+import { profileOf } from '../members/peer-profile.ts'
 import type { PeersService } from '../members/peers.ts'
 import { type RemovalComponents, removePeer } from '../members/remove-peer.ts'
 import type { StatusService } from '../status/status.ts'
@@ -79,9 +80,8 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
     },
     'Consensus.RmPeer': async (peer, call) => {
       const remove = async (): Promise<void> => await consensus.peerset.remove(peer, call)
-      // A pinswarm peer has checked or forced the removal that it forwards. The ping of a Go peer has no instance ID.
-      const ping = monitor.latestPing(call.caller)
-      await (drains !== undefined && ping !== undefined && ping.instance === undefined
+      // A pinswarm peer has checked or forced the removal that it forwards.
+      await (drains !== undefined && profileOf(monitor, call.caller).kind === 'go'
         ? drains.removeForGo(peer, remove)
         : remove())
       return {}

@@ -10,6 +10,7 @@ import type { DagRoot } from '../../network/rpc/methods.ts'
 import { responseTimeout } from '../../network/rpc/rpc.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
+import { onlinePeers } from '../members/peer-profile.ts'
 import { requestStatuses } from './status-requests.ts'
 
 type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'log'>
@@ -60,7 +61,7 @@ export class HolderQueries {
     holders: (root: Root) => readonly PeerId[],
     options: AbortOptions
   ): Promise<ReadonlyMap<Root, readonly Copy[]>> {
-    const online = new Set(this.#components.monitor.latestValid('ping').map(({ peer }) => peer.toString()))
+    const online = new Set(onlinePeers(this.#components.monitor).map(String))
     const copyOn = (peer: PeerId): Copy => ({ peer, isOnline: online.has(peer.toString()), state: 'unknown' })
     const copies = new Map(roots.map((root) => [root, holders(root).map(copyOn)]))
     const queries = [...copies].flatMap(([root, each]) => each.flatMap((copy) => copy.isOnline ? { root, copy } : []))

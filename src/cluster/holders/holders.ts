@@ -12,6 +12,7 @@ import type { CopyReply, CopyRequest } from '../../network/rpc/methods.ts'
 import { responseTimeout } from '../../network/rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
+import { isOnline, isTab, onlineServers, profileOf } from '../members/peer-profile.ts'
 import { confirmationLifetime } from './timing.ts'
 
 type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'random' | 'log'>
@@ -72,16 +73,13 @@ export class Holders {
 
   /** Returns true if the peer checks its blocks on request, and keeps its own copies until others have done so. */
   verifies (peer: PeerId): boolean {
-    return this.#components.monitor.latestPing(peer)?.verifies === true
+    return profileOf(this.#components.monitor, peer).verifies
   }
 
   /** Returns the online servers that are asked about a pin with factor -1, those without a storage budget first. */
   servers (isWanted: (peer: PeerId) => boolean = () => true): readonly PeerId[] {
     const { monitor, random } = this.#components
-    const online = new Map(
-      monitor.latestValid('ping').filter(({ peer }) => monitor.latestPing(peer)?.light !== true)
-        .map(({ peer }) => [peer.toString(), peer])
-    )
+    const online = new Map(onlineServers(monitor).map((peer) => [peer.toString(), peer]))
     const order = this.#order
     order.ids = [...new Set([...order.ids.filter((id) => online.has(id)), ...shuffled([...online.keys()], random)])]
     const isPartial = (peer: PeerId): number => Number(monitor.latestPing(peer)?.partial === true)
@@ -161,10 +159,10 @@ export class Holders {
     const { monitor, rpc, clock, log } = this.#components
     const [key, ping] = [peer.toString(), monitor.latestPing(peer)]
     // A placeholder ping does not tell whether the peer can check its blocks.
-    if (ping === undefined || !monitor.latestValid('ping').some((each) => each.peer.equals(peer))) {
+    if (ping === undefined || !isOnline(monitor, peer)) {
       return { unknown: 'is offline' }
     }
-    if (ping.light === true) return { unknown: 'is a browser tab' }
+    if (isTab(monitor, peer)) return { unknown: 'is a browser tab' }
     if (ping.storageFailed === true) return { unknown: 'has a failed storage' }
     // One of the changes that it has yet to apply may make it unpin the content.
     if (ping.lag !== undefined) return { unknown: 'lacks changes of the pinset' }

@@ -12,6 +12,7 @@ import { matchesFilter, trackerStatusBits as bits } from '../../model/pin/status
 import { responseTimeout } from '../../network/rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
+import { profileOf } from '../members/peer-profile.ts'
 import type { HolderStatus, StatusRequests, StatusResponse } from './holder-status.ts'
 
 type Components = Pick<PeerContext, 'rpc' | 'monitor' | 'consensus' | 'clock' | 'log'>
@@ -27,22 +28,22 @@ const maxCompared = 20_000
 /** A peer with a storage budget reports `remote` for a pin with factor -1 that it has skipped. */
 const isSkipped = ({ status, allocations }: PinInfo): boolean => status === 'remote' && allocations.length === 0
 
-/** Yields a peer's status of each CID, in order. Go peers, whose pings have no instance ID, take one CID per call. */
+/** Yields a peer's status of each CID, in order. Go peers take one CID per call. */
 export const requestStatuses = (
   { rpc, monitor }: Pick<Components, 'rpc' | 'monitor'>,
   peer: PeerId,
   cids: readonly CID[],
   options: AbortOptions
 ): AsyncIterable<PinInfo> =>
-  monitor.latestPing(peer)?.instance === undefined
-    ? mapInOrder(cids, async (cid) => await rpc.call(peer, 'PinTracker.Status', cid, options))
-    : rpc.stream(peer, 'PinTracker.StatusMany', cids, options)
+  profileOf(monitor, peer).hasExtensions
+    ? rpc.stream(peer, 'PinTracker.StatusMany', cids, options)
+    : mapInOrder(cids, async (cid) => await rpc.call(peer, 'PinTracker.Status', cid, options))
 
 export function statusRequests ({ rpc, monitor, consensus, clock, log }: Components): StatusRequests {
   const statusOf = (info: PinInfo, peer: PeerId): HolderStatus => {
     const { cid, allocations, created, status, timestamp, blocks } = info
     // Without a count of blocks, the age of the attempt shows progress, because `pin_timeout` ends one that has none.
-    const progress = monitor.latestPing(peer)?.verifies === true ? blocks : clock.now() - timestamp
+    const progress = profileOf(monitor, peer).verifies ? blocks : clock.now() - timestamp
     return {
       cid: cid.toString(),
       allocations: allocations.map(String),
@@ -83,15 +84,15 @@ export function statusRequests ({ rpc, monitor, consensus, clock, log }: Compone
       const filter = bits.pin_error | bits.pinning | bits.pin_queued | (isCompared ? bits.unexpectedly_unpinned : 0)
         | (withPinned ? bits.pinned : 0)
       // The ping of a Go peer or an earlier release does not say whether its IPFS node works.
-      if (!isCompared && monitor.latestPing(peer)?.verifies !== true) {
+      if (!isCompared && !profileOf(monitor, peer).verifies) {
         await rpc.call(peer, 'IPFSConnector.RepoStat', {}, limited)
       }
       const infos = rpc.stream(peer, 'PinTracker.StatusAll', [filter | (withSkipped ? bits.remote : 0)], limited)
       // Go lists direct pins, such as a list of shards, as lost. Its status of a single CID is correct.
-      const isGo = monitor.latestPing(peer)?.instance === undefined
+      const mayBeGo = !profileOf(monitor, peer).hasExtensions
       const doubtful: CID[] = []
       for await (const info of infos) {
-        const isDoubtful = isGo && info.status === 'unexpectedly_unpinned'
+        const isDoubtful = mayBeGo && info.status === 'unexpectedly_unpinned'
           && (await consensus.log.pinset.get(info.cid, limited))?.maxDepth === 0
         if (isDoubtful) doubtful.push(info.cid)
         else if (matchesFilter(info.status, filter) || isSkipped(info)) yield info

@@ -15,6 +15,7 @@ import type { Metric } from '../../network/monitor/metric.ts'
 import { decodePingValue } from '../../network/monitor/ping-value.ts'
 import { withPeer } from '../../network/transport/addresses.ts'
 import type { PeerContext } from '../components.ts'
+import { profileOf } from '../members/peer-profile.ts'
 
 /** Interval in ms between checks for new peers and for kubo nodes to reconnect to. */
 const pollInterval = 2_000
@@ -108,8 +109,8 @@ export class KuboFeeder {
    */
   async #kuboOf (peer: PeerId, ping: string, options: AbortOptions): Promise<Member['kubo']> {
     const { monitor, rpc, clock, log } = this.#components
-    const latest = monitor.latestPing(peer)
-    if (latest?.light === true || latest?.instance !== undefined) return 'none'
+    const { kind } = profileOf(monitor, peer)
+    if (kind === 'tab' || kind === 'server') return 'none'
     try {
       const { version, ipfs } = await within(
         clock,

@@ -7,6 +7,7 @@ import type { RepoStat } from '../../model/blocks/connector.ts'
 import { responseTimeout } from '../../network/rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
+import { isTab } from '../members/peer-profile.ts'
 
 type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'>
 
@@ -36,7 +37,7 @@ export async function peerStorage (
   { signal }: AbortOptions = {}
 ): Promise<ReadonlyMap<string, RepoStat>> {
   const { consensus, monitor } = components
-  const servers = (await consensus.peerset.peers()).filter((peer) => monitor.latestPing(peer)?.light !== true)
+  const servers = (await consensus.peerset.peers()).filter((peer) => !isTab(monitor, peer))
   return await statsOf(components, servers, { signal, timeout: storageTimeout })
 }
 

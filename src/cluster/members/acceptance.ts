@@ -9,6 +9,7 @@ import { PinRefusedError } from '../../base/errors.ts'
 import type { Store } from '../../base/store/store.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
+import { onlinePeers } from './peer-profile.ts'
 
 type Components = Pick<PeerContext, 'self' | 'transport' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'> & {
   readonly store?: Store | undefined
@@ -47,7 +48,7 @@ export class Acceptance {
     const { self, transport, monitor, consensus: { trust }, rpc, clock } = this.#components
     if (trust.includesSelf?.() !== false) return 'accepted'
     if (trust.policy?.isMember(self) === false) return 'refused'
-    const reachable = [...transport.connectedPeers(), ...monitor.latestValid('ping').map(({ peer }) => peer)]
+    const reachable = [...transport.connectedPeers(), ...onlinePeers(monitor)]
     const listed = new Map(
       reachable.filter((peer) => !peer.equals(self) && trust.isTrusted(peer)).map((peer) => [peer.toString(), peer])
     )

@@ -8,6 +8,7 @@ import type { Consensus } from '../../pinset/consensus/consensus.ts'
 import type { CrdtConsensus } from '../../pinset/consensus/crdt/crdt-consensus.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
+import { profileOf } from './peer-profile.ts'
 
 const pollInterval = 250
 const maxPolls = 12
@@ -26,10 +27,10 @@ export async function currentHeads ({ consensus }: Pick<PeerContext, 'consensus'
  */
 export async function hasChangesOf (components: PeerContext, peer: PeerId, options: AbortOptions): Promise<boolean> {
   const { consensus, monitor } = components
-  const ping = monitor.latestPing(peer)
+  const { kind, verifies } = profileOf(monitor, peer)
   if (!isCrdt(consensus) || !consensus.trust.isTrusted(peer)) return true
   // A peer whose ping has not arrived is the most likely to have unknown pins.
-  if (ping !== undefined && ping.verifies !== true) return true
+  if (kind !== 'unknown' && !verifies) return true
   let heads: readonly CID[]
   try {
     heads = await timedCall(components, peer, 'Replication.Heads', {}, options)

@@ -17,6 +17,7 @@ import { isAuthorizationError } from '../errors.ts'
 import type { Member } from '../types.ts'
 import { agreeingPeers } from './clock-skew.ts'
 import { decodeMember, encodeMember, maxName } from './member-records.ts'
+import { isTab } from './peer-profile.ts'
 
 interface KnownMember extends Member {
   readonly state: 'present' | 'awaited' | 'silent'
@@ -177,7 +178,7 @@ export class Members {
       this.#put(key, {
         id: peer,
         name: (ping?.peerName ?? before?.name ?? '').slice(0, maxName),
-        kind: ping === undefined ? before?.kind ?? 'server' : ping.light === true ? 'tab' : 'server',
+        kind: ping === undefined ? before?.kind ?? 'server' : isTab(monitor, peer) ? 'tab' : 'server',
         state: 'present',
         lastSeen: at,
         host: ping?.host,

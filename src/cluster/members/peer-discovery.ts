@@ -14,6 +14,7 @@ import { errorText, timeSince } from '../../base/component.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { AddressBook } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
+import { isTab, onlineServers } from './peer-profile.ts'
 
 /** Interval in ms between checks for peers that are not connected. */
 export const discoveryInterval = 1_000
@@ -67,8 +68,8 @@ export class PeerDiscovery {
   #unconnected (connected: readonly PeerId[]): readonly PeerId[] {
     const { self, monitor } = this.#components
     const connectedIds = new Set(connected.map(String))
-    const unconnected = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
-      !peer.equals(self) && !connectedIds.has(peer.toString()) && !this.#isLight(peer)
+    const unconnected = onlineServers(monitor).filter((peer) =>
+      !peer.equals(self) && !connectedIds.has(peer.toString())
     )
     const names = new Set(unconnected.map(String))
     for (const name of this.#attempts.keys()) if (!names.has(name)) this.#attempts.delete(name)
@@ -89,18 +90,14 @@ export class PeerDiscovery {
     })
   }
 
-  #isLight (peer: PeerId): boolean {
-    return this.#components.monitor.latestPing(peer)?.light === true
-  }
-
   /** Queries a few connected peers for the addresses of `wanted`. Prefers servers over tabs. */
   async #lookUp (
     connected: readonly PeerId[],
     wanted: ReadonlySet<string>,
     options: AbortOptions
   ): Promise<readonly Multiaddr[]> {
-    const { random, log } = this.#components
-    const ranked = shuffled(connected, random).toSorted((a, b) => Number(this.#isLight(a)) - Number(this.#isLight(b)))
+    const { monitor, random, log } = this.#components
+    const ranked = shuffled(connected, random).toSorted((a, b) => Number(isTab(monitor, a)) - Number(isTab(monitor, b)))
     const responses = await Promise.all(
       ranked.slice(0, maxQueries).map(async (peer) => {
         try {

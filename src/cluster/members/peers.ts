@@ -13,6 +13,7 @@ import { responseTimeout, rpcProtocol } from '../../network/rpc/rpc.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
+import { isTab } from './peer-profile.ts'
 
 /** Maximum number of IPFS addresses dialed per peer. Peers can announce any number. */
 const maxIpfsAddresses = 32
@@ -71,7 +72,7 @@ export class PeersService {
       waiting.delete(key)
       options.signal?.throwIfAborted()
       if (info !== undefined) {
-        yield this.#components.monitor.latestPing(info.id)?.light === true ? { ...info, light: true } : info
+        yield isTab(this.#components.monitor, info.id) ? { ...info, light: true } : info
       }
     }
     if (members.length < 2) {

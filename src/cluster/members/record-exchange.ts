@@ -9,6 +9,7 @@ import { LruMap } from '../../base/collections/bounded-map.ts'
 import { type AbortOptions, errorText, timeSince } from '../../base/component.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
+import { onlinePeers, profileOf } from './peer-profile.ts'
 
 type Components = Pick<PeerContext, 'self' | 'options' | 'monitor' | 'clock' | 'log'>
 type Result = 'accepted' | 'refused' | 'failed'
@@ -62,14 +63,12 @@ export class RecordExchange {
     await Promise.all(due.map(async (peer) => await this.#exchange(peer, options)))
   }
 
-  /** Returns the online servers. Go peers, whose pings have no instance ID, are left out. */
+  /** Returns the other online servers that run pinswarm. */
   #servers (): readonly PeerId[] {
     const { self, monitor } = this.#components
-    return monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) => {
-      const ping = monitor.latestPing(peer)
-      return !peer.equals(self) && this.#records.isFor?.(peer) !== false && ping?.instance !== undefined
-        && ping.light !== true
-    })
+    return onlinePeers(monitor).filter((peer) =>
+      !peer.equals(self) && this.#records.isFor?.(peer) !== false && profileOf(monitor, peer).kind === 'server'
+    )
   }
 
   #stampOf (peer: PeerId): string {

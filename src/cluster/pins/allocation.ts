@@ -7,6 +7,7 @@ import { isEverywhere } from '../../model/pin/pin.ts'
 import type { AllocationRequest } from '../allocator/allocator.ts'
 import type { PeerContext } from '../components.ts'
 import type { Holders as HolderService } from '../holders/holders.ts'
+import { isTab } from '../members/peer-profile.ts'
 import { candidatesFor, exclusionOf, noSpace } from './candidates.ts'
 
 export interface AllocationComponents
@@ -78,7 +79,7 @@ export class PinAllocation {
     const admission = this.#components.admission?.()
     const unwanted = isEverywhere(pin) || allowLightPeers
       ? undefined
-      : pin.userAllocations.find((peer) => monitor.latestPing(peer)?.light === true)
+      : pin.userAllocations.find((peer) => isTab(monitor, peer))
     if (unwanted !== undefined) {
       throw new PinRefusedError(
         `${unwanted.toString()} is a light peer (a browser tab), which may go offline at any time. Set cluster.allow_light_peers to true to allocate pins to it`

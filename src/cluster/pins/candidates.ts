@@ -4,6 +4,7 @@ import type { Candidates } from '../../base/errors.ts'
 import type { Monitor } from '../../network/monitor/monitor.ts'
 import type { AllocationRequest, Allocator } from '../allocator/allocator.ts'
 import type { PeerContext } from '../components.ts'
+import { isTab, onlinePeers } from '../members/peer-profile.ts'
 
 interface Components {
   readonly monitor: Pick<Monitor, 'newest' | 'latestValid' | 'latestPing'>
@@ -24,7 +25,7 @@ export function exclusionOf (
   >,
   peer: PeerId
 ): string | undefined {
-  if (!options.allowLightPeers && monitor.latestPing(peer)?.light === true) return 'light peer (a browser tab)'
+  if (!options.allowLightPeers && isTab(monitor, peer)) return 'light peer (a browser tab)'
   if (options.pinOnlyOnTrustedPeers && !trust.isTrusted(peer)) return 'not trusted'
   return options.pinOnlyOnUntrustedPeers && trust.isTrusted(peer)
     ? 'trusted'
@@ -54,7 +55,7 @@ export function candidatesFor (
   const [gone, holding, alive] = [
     idsOf(blacklist),
     idsOf(current),
-    idsOf(monitor.latestValid('ping').map(({ peer }) => peer))
+    idsOf(onlinePeers(monitor))
   ]
   const measured = allocator.metricNames.map((name) =>
     [name, idsOf((metrics.get(name) ?? []).map(({ peer }) => peer))] as const

@@ -6,6 +6,7 @@ import type { CID } from 'multiformats/cid'
 import { closestAmong } from '../../model/pin/distance.ts'
 import type { PeerContext } from '../components.ts'
 import { wrongClocks } from '../members/clock-skew.ts'
+import { isTab } from '../members/peer-profile.ts'
 
 /**
  * Returns a function that tests whether this peer is responsible for a CID. The trusted peer that is closest to the CID
@@ -21,7 +22,7 @@ export async function closestFor (
   return closestAmong(
     self,
     (await peerset.peers()).filter((peer) =>
-      !peer.equals(self) && trust.isTrusted(peer) && monitor.latestPing(peer)?.light !== true
+      !peer.equals(self) && trust.isTrusted(peer) && !isTab(monitor, peer)
       && monitor.latestPing(peer)?.lag === undefined && !wrong.some((each) => each.peer.equals(peer))
     )
   )

@@ -22,6 +22,7 @@ import { isEverywhere, pinWith } from '../../model/pin/pin.ts'
 import { unshared } from '../../model/pin/sharing.ts'
 import type { ChangeOptions } from '../../pinset/consensus/consensus.ts'
 import type { PeerContext } from '../components.ts'
+import { isTab, onlinePeers } from '../members/peer-profile.ts'
 import { type AllocationComponents, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
 import { invalidPin, preparePin } from './pin-rules.ts'
@@ -203,8 +204,8 @@ export class PinPipeline {
     // Do not send the blocks to other browser tabs, which fetch content themselves. A tab that adds content does store
     // the blocks itself. With rewards, a copy on a peer that is not admitted does not count.
     const { monitor, options, self, admission } = this.#components
-    const alive = monitor.latestValid('ping').map(({ peer }) => peer).filter((peer) =>
-      peer.equals(self) || (!this.#isLight(peer) && admission?.()?.exclusionOf(peer.toString()) === undefined)
+    const alive = onlinePeers(monitor).filter((peer) =>
+      peer.equals(self) || (!isTab(monitor, peer) && admission?.()?.exclusionOf(peer.toString()) === undefined)
     )
     if (alive.length === 0) {
       // If this peer is a browser tab, let it store the blocks itself. It may not have published its first ping yet,
@@ -259,10 +260,6 @@ export class PinPipeline {
     } catch (error) {
       throw new InvalidValueError('path', errorText(error), { cause: error })
     }
-  }
-
-  #isLight (peer: PeerId): boolean {
-    return this.#components.monitor.latestPing(peer)?.light === true
   }
 
   #refuseFollower (): void {

@@ -13,6 +13,7 @@ import type { RepoStat } from '../../model/blocks/connector.ts'
 import { fit } from '../../model/pin/fit.ts'
 import { isAllocatedTo, isEverywhere, type Pin, type PinOptions } from '../../model/pin/pin.ts'
 import type { PeerContext } from '../components.ts'
+import { isOnline } from '../members/peer-profile.ts'
 import type { PinAllocation } from './allocation.ts'
 import { exclusionOf } from './candidates.ts'
 
@@ -51,7 +52,7 @@ export class SpaceLedger {
   withHolders (pin: Pin, existing: Pin | undefined, allocation: Pick<PinAllocation, 'isEligible'>): readonly PeerId[] {
     const skipped = existing?.allocations.filter((peer) =>
       !isAllocatedTo(pin, peer) && allocation.isEligible(peer)
-      && this.#context.monitor.latestValid('ping').some((ping) => ping.peer.equals(peer))
+      && isOnline(this.#context.monitor, peer)
     ) ?? []
     return [...pin.allocations, ...skipped].slice(0, Math.max(pin.replicationFactorMax, pin.allocations.length))
   }

@@ -5,6 +5,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { PeerContext } from '../components.ts'
+import { isTab } from '../members/peer-profile.ts'
 
 type Monitor = Pick<PeerContext['monitor'], 'latestPing'>
 
@@ -20,10 +21,9 @@ export function reportedFailures<T> (
   failed: Iterable<readonly [PeerId, T]>,
   responses: () => Iterable<readonly [PeerId, string | undefined]>
 ): ReadonlyArray<readonly [PeerId, T]> {
-  const isTab = (peer: PeerId): boolean => monitor.latestPing(peer)?.light === true
   const all = [...failed]
-  const servers = all.filter(([peer]) => !isTab(peer))
+  const servers = all.filter(([peer]) => !isTab(monitor, peer))
   if (servers.length === all.length) return all
-  for (const [peer, status] of responses()) if (!elsewhere.has(status) && !isTab(peer)) return servers
+  for (const [peer, status] of responses()) if (!elsewhere.has(status) && !isTab(monitor, peer)) return servers
   return all
 }

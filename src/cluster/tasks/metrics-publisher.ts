@@ -9,6 +9,7 @@ import { encodePingValue } from '../../network/monitor/ping-value.ts'
 import { isReachable } from '../../network/transport/addresses.ts'
 import type { PeerContext } from '../components.ts'
 import type { Informer } from '../informer/informer.ts'
+import { isOnline } from '../members/peer-profile.ts'
 
 /**
  * Fallback TTL in ms for an informer that has no metric TTL. It determines how often the informer's metrics are
@@ -131,7 +132,7 @@ export class MetricsPublisher {
 
   /** Stores a placeholder ping for a peer, so that the peer counts as live until its real ping arrives. */
   logFakePing (peer: PeerId): void {
-    if (this.#components.monitor.latestValid('ping').some((metric) => metric.peer.equals(peer))) return
+    if (isOnline(this.#components.monitor, peer)) return
     this.#components.monitor.log(this.#ping(peer, '', this.#defaultTtl))
   }
 

@@ -8,6 +8,7 @@ import { TaskGroup } from '../../base/async/task-group.ts'
 import type { Startable } from '../../base/component.ts'
 import { peerIdFromText } from '../../base/encoding/peer-ids.ts'
 import type { PeerContext } from '../../cluster/components.ts'
+import { isTab } from '../../cluster/members/peer-profile.ts'
 import type { MemberList } from './member-list.ts'
 
 /** A hold is reviewed at this interval in ms, and ends after `maxSteps` of them. */
@@ -124,7 +125,7 @@ export class ChangeHold implements Startable {
     const { transport, monitor } = this.#context
     const connected = transport.connectedPeers()
     if (this.#hold !== undefined && connected.length > 0) return
-    if (connected.every((peer) => monitor.latestPing(peer)?.light === true)) this.#begin(connected)
+    if (connected.every((peer) => isTab(monitor, peer))) this.#begin(connected)
   }
 
   /** After a sleep, dead connections still look open for a while. */

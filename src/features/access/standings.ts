@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromText } from '../../base/encoding/peer-ids.ts'
 import type { PeerContext } from '../../cluster/components.ts'
+import { isTab, onlinePeers, profileOfPing } from '../../cluster/members/peer-profile.ts'
 import type { Member } from '../../cluster/types.ts'
 import type { ListSync } from './list-sync.ts'
 import type { MemberList } from './member-list.ts'
@@ -19,7 +20,7 @@ export function standingsOf (
 ): readonly PeerStanding[] {
   const known = new Map(members.map((member) => [member.id.toString(), member]))
   // A peer that has just joined has a ping before it is among the members.
-  const pinging = new Set(monitor.latestValid('ping').map(({ peer }) => peer.toString()))
+  const pinging = new Set(onlinePeers(monitor).map(String))
   return Array.from(new Set([...known.keys(), ...pinging, ...list.peers().map(({ id }) => id)]), (id) => {
     const member = known.get(id)
     const peer = member?.id ?? peerIdFromText(id)
@@ -31,7 +32,7 @@ export function standingsOf (
       name: member?.name || list.get(id)?.name || (ping?.peerName ?? ''),
       role: list.roleOf(id),
       access: list.refuses(id) ? 'none' : mayWrite(trust, peer) ? 'write' : 'read',
-      kind: member?.kind ?? (ping && (ping.light === true ? 'tab' : 'server')),
+      kind: member?.kind ?? (ping && (isTab(monitor, peer) ? 'tab' : 'server')),
       online: member === undefined ? pinging.has(id) : member.state === 'present',
       list: list.sharesKeyWith(version) ? withKey : (version ?? ping) === undefined ? 'unknown' : 'none'
     }
@@ -53,10 +54,10 @@ export function remainingAccess (
     && (state === 'none' || (state === 'unknown' && kind === 'server'))
   )
   const peers = [...inside, ...outside.map((peer) => ({ ...peer, access: 'none' as const }))]
-  // The ping of a Go peer has no instance ID, and that of a private embedded store has no IPFS addresses.
+  // The ping of a private embedded store has no IPFS addresses.
   const kubo = !connector.properties.restrictsReaders || admitted.some(({ id }) => {
     const ping = monitor.latestPing(peerIdFromText(id))
-    return ping !== undefined && (ping.instance === undefined || ping.ipfsAddresses.length > 0)
+    return ping !== undefined && (profileOfPing(ping).kind === 'go' || ping.ipfsAddresses.length > 0)
   })
   return {
     read: list.mode !== 'closed' ? 'yes' : inside.length > 0 ? 'through_peers' : 'no',

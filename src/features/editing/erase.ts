@@ -7,6 +7,7 @@ import type { AbortOptions } from '../../base/component.ts'
 import { errorText } from '../../base/component.ts'
 import { errorCodeOf } from '../../base/error-codes.ts'
 import { isAuthorizationError } from '../../cluster/errors.ts'
+import { isTab } from '../../cluster/members/peer-profile.ts'
 import { catchUp, distinct, failure, hasAllChanges } from '../../cluster/pins/bulk.ts'
 import type { EraseResult, RemainingCopy } from '../../model/pin/editing.ts'
 import { remainingReasons } from '../../model/pin/editing.ts'
@@ -46,7 +47,7 @@ async function holdersOf (components: EraseComponents, cids: readonly CID[]): Pr
   const holders = new Map<string, Holder>()
   for (const id of [...await consensus.peerset.peers(), ...records.flatMap((each) => each?.pin.allocations ?? [])]) {
     const ping = monitor.latestPing(id)
-    holders.set(id.toString(), { id, name: ping?.peerName ?? '', isTab: ping?.light === true })
+    holders.set(id.toString(), { id, name: ping?.peerName ?? '', isTab: isTab(monitor, id) })
   }
   for (const { id, name, kind } of members?.() ?? []) holders.set(id.toString(), { id, name, isTab: kind === 'tab' })
   return [...holders.values()]

@@ -7,6 +7,7 @@ import { candidatesIn, candidatesText, PinRefusedError } from '../../base/errors
 import type { PinEditorComponents } from '../../cluster/components.ts'
 import { HolderQueries } from '../../cluster/holders/holder-queries.ts'
 import { awaitConfirmation, Holders } from '../../cluster/holders/holders.ts'
+import { isTab, onlinePeers } from '../../cluster/members/peer-profile.ts'
 import { VersionHolders } from '../../content/versions/version-holders.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { isEverywhere } from '../../model/pin/pin.ts'
@@ -42,9 +43,7 @@ export class HolderChoice {
   async confirmed (pins: readonly Pin[], options: AbortOptions): Promise<ReadonlyMap<Pin, readonly PeerId[]>> {
     const { monitor, consensus, isEligible } = this.#components
     if (pins.length === 0) return new Map()
-    const servers = (await consensus.peerset.peers()).filter((peer) =>
-      isEligible(peer) && monitor.latestPing(peer)?.light !== true
-    )
+    const servers = (await consensus.peerset.peers()).filter((peer) => isEligible(peer) && !isTab(monitor, peer))
     const ids = new Set(servers.map(String))
     const holdersOf = (pin: Pin): readonly PeerId[] =>
       isEverywhere(pin) ? servers : pin.allocations.filter((peer) => ids.has(peer.toString()))
@@ -81,10 +80,10 @@ export class HolderChoice {
   ): Promise<void> {
     const [holders, { monitor, clock }] = [this.#holders, this.#components]
     if (!losesHolders(before, after)) return
-    const former = isEverywhere(before) ? monitor.latestValid('ping').map(({ peer }) => peer) : before.allocations
+    const former = isEverywhere(before) ? onlinePeers(monitor) : before.allocations
     const isUnprotected = (peer: PeerId): boolean =>
       !after.allocations.some((kept) => kept.equals(peer)) && !holders.verifies(peer)
-      && monitor.latestPing(peer)?.light !== true
+      && !isTab(monitor, peer)
     if (!after.allocations.some((peer) => holders.verifies(peer)) || !former.some(isUnprotected)) return
     const { isEnough, problems } = await awaitConfirmation({ holders, clock }, after.cid, after.allocations, options)
     if (isEnough) return
@@ -118,7 +117,7 @@ export class HolderChoice {
       )
     }
     const groups = new Map(monitor.latestValid('tag:group').map(({ peer, value }) => [peer.toString(), value]))
-    const online = new Set(monitor.latestValid('ping').map(({ peer }) => peer.toString()))
+    const online = new Set(onlinePeers(monitor).map(String))
     const others = before.allocations.filter((peer) => !confirmed.some((each) => each.equals(peer)))
     const isOnline = (peer: PeerId): boolean => online.has(peer.toString())
     const used = new Map<string | undefined, number>()

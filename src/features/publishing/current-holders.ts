@@ -6,6 +6,7 @@ import type { AbortOptions } from '../../base/component.ts'
 import { monotonicTime } from '../../base/component.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import { Holders } from '../../cluster/holders/holders.ts'
+import { onlinePeers } from '../../cluster/members/peer-profile.ts'
 import { isAllocatedTo, type Pin } from '../../model/pin/pin.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 
@@ -41,7 +42,7 @@ export async function unreachableHolders (
   holders: readonly PeerId[],
   abort: AbortOptions
 ): Promise<ReadonlySet<string>> {
-  const online = new Set(monitor.latestValid('ping').map(({ peer }) => peer.toString()))
+  const online = new Set(onlinePeers(monitor).map(String))
   const dialed = holders.filter((peer) => !peer.equals(self) && online.has(peer.toString()))
   const results = await Promise.allSettled(
     dialed.map(async (peer) =>

@@ -10,6 +10,7 @@ import { HolderQueries, retainedBy } from '../../cluster/holders/holder-queries.
 import type { StatusRequests, StatusResponse } from '../../cluster/holders/holder-status.ts'
 import { statusRequests } from '../../cluster/holders/status-requests.ts'
 import { clockLead } from '../../cluster/members/clock-skew.ts'
+import { profileOf } from '../../cluster/members/peer-profile.ts'
 import { exclusionOf } from '../../cluster/pins/candidates.ts'
 import type { Member } from '../../cluster/types.ts'
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
@@ -81,8 +82,7 @@ export class PeerHost implements ReconcilerHost {
   async #describe (peer: string, cids: readonly string[], options: AbortOptions): Promise<readonly string[]> {
     const id = peerIdFromText(peer)
     const started = this.monotonic()
-    // Go peers, whose pings have no instance ID, lack the method.
-    if (peer !== this.self && this.#components.monitor.latestPing(id)?.instance === undefined) return []
+    if (peer !== this.self && !profileOf(this.#components.monitor, id).hasExtensions) return []
     if (started - (this.#timedOutAt.get(peer) ?? -Infinity) < 20 * responseTimeout) return []
     return await timedCall(this.#components, id, 'Replication.Sizes', cids, options).catch((error: unknown) => {
       if (error instanceof Error && error.name === 'TimeoutError') this.#timedOutAt.set(peer, started)
@@ -231,8 +231,7 @@ export class PeerHost implements ReconcilerHost {
       const stat = await timedCall(this.#components, id, 'IPFSConnector.RepoStat', {}, options)
       // A storage budget makes the free space smaller than the repository allows. Without a budget, the metric
       // is ignored, because its age would make the capacity, and so the quota, vary with every transfer.
-      const { partial, verifies } = monitor.latestPing(id) ?? {}
-      const mayHaveBudget = partial === true || verifies !== true
+      const mayHaveBudget = monitor.latestPing(id)?.partial === true || !profileOf(monitor, id).verifies
       const free = mayHaveBudget ? monitor.latestValid('freespace').find((metric) => metric.peer.equals(id)) : undefined
       const available = freeSpaceOf(stat)
       const budget = free === undefined ? Infinity : Number(stat.storageMax - available) + bytesOf(free)

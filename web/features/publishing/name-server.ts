@@ -7,6 +7,7 @@ import { CodedError, errorCodeOf } from '../../../src/base/error-codes.ts'
 import { FollowerModeError } from '../../../src/base/errors.ts'
 import type { PeerContext } from '../../../src/cluster/components.ts'
 import { isAuthorizationError } from '../../../src/cluster/errors.ts'
+import { isTab, onlinePeers } from '../../../src/cluster/members/peer-profile.ts'
 import { timedCall } from '../../../src/network/rpc/timed-call.ts'
 
 /** Explains why no server can be used, given the error of each one. */
@@ -39,8 +40,8 @@ export function nameServer (context: PeerContext): (options: AbortOptions) => Pr
   return async ({ signal }) => {
     if (options.followerMode) throw new FollowerModeError()
     // A tab that has just connected has not received any pings yet.
-    const servers = [...transport.connectedPeers(), ...monitor.latestValid('ping').map(({ peer }) => peer)]
-      .filter((peer) => !peer.equals(self) && trust.isTrusted(peer) && monitor.latestPing(peer)?.light !== true)
+    const servers = [...transport.connectedPeers(), ...onlinePeers(monitor)]
+      .filter((peer) => !peer.equals(self) && trust.isTrusted(peer) && !isTab(monitor, peer))
     const ordered = [...new Map(servers.map((peer) => [peer.toString(), peer]))].sort(([one], [other]) =>
       Number(backoff.isWaiting(one)) - Number(backoff.isWaiting(other)) || (one < other ? -1 : 1)
     )

@@ -6,6 +6,7 @@ import { type AbortOptions, errorText, monotonicTime } from '../../../base/compo
 import { prefixRange, type Store } from '../../../base/store/store.ts'
 import type { PeerContext } from '../../../cluster/components.ts'
 import type { Timing } from '../../../cluster/holders/timing.ts'
+import { onlinePeers, profileOf } from '../../../cluster/members/peer-profile.ts'
 import { maxGaps } from '../../../network/rpc/method-schemas.ts'
 import { timedCall } from '../../../network/rpc/timed-call.ts'
 
@@ -80,8 +81,8 @@ export class HistoryGaps {
   /** Returns what some of the trusted servers have given up. Each round asks the next ones. */
   async #ask (options: AbortOptions): Promise<ReadonlySet<string>> {
     const { self, monitor, consensus: { trust }, log } = this.#components
-    const servers = monitor.latestValid('ping').map(({ peer }) => peer)
-      .filter((peer) => !peer.equals(self) && trust.isTrusted(peer) && monitor.latestPing(peer)?.verifies === true)
+    const servers = onlinePeers(monitor)
+      .filter((peer) => !peer.equals(self) && trust.isTrusted(peer) && profileOf(monitor, peer).verifies)
     const first = this.#round++ * maxAsked % Math.max(1, servers.length)
     const asked = [...servers.slice(first), ...servers.slice(0, first)].slice(0, maxAsked)
     const lists = await Promise.all(

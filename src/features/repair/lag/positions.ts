@@ -5,6 +5,7 @@ import { LruMap } from '../../../base/collections/bounded-map.ts'
 import { type AbortOptions, monotonicTime } from '../../../base/component.ts'
 import type { PeerContext } from '../../../cluster/components.ts'
 import { hasHeads, isCrdt } from '../../../cluster/members/known-changes.ts'
+import { isTab } from '../../../cluster/members/peer-profile.ts'
 import type { LogPosition, PingValue } from '../../../network/monitor/metric.ts'
 import { maxPositionHeads } from '../../../network/monitor/ping-value.ts'
 import { decodeBroadcast } from '../../../pinset/crdt/broadcast.ts'
@@ -77,7 +78,7 @@ export class Positions {
     return [...online].flatMap(([id, peer]) => {
       const ping = monitor.latestPing(peer)
       const isTrusted = trust.isTrusted(peer) && trust.policy?.holds(peer) !== true
-      if (peer.equals(self) || !isTrusted || ping?.light === true || consensus.peerset.has?.(peer) === false) return []
+      if (peer.equals(self) || !isTrusted || isTab(monitor, peer) || consensus.peerset.has?.(peer) === false) return []
       const reported = pinging.has(id) && ping?.position?.log === log ? ping.position : assumed
       const announced = this.#announced(id, ping)
       if (reported === undefined && announced.length === 0) return []

@@ -11,6 +11,7 @@ import { CodedError } from '../../../base/error-codes.ts'
 import { FollowerModeError, PinNotFoundError } from '../../../base/errors.ts'
 import type { Store } from '../../../base/store/store.ts'
 import type { ClusterEvents } from '../../../cluster/cluster.ts'
+import { isTab, onlinePeers, profileOf } from '../../../cluster/members/peer-profile.ts'
 import { RecordExchange } from '../../../cluster/members/record-exchange.ts'
 import type { ClusterPeer } from '../../../cluster/peer.ts'
 import type { Access } from '../public-content.ts'
@@ -199,17 +200,17 @@ export class PrivateLinks implements Startable {
   /** Includes offline servers, and new ones that are not in the list of members yet. */
   #otherServers (): ReadonlyArray<{ readonly id: PeerId, readonly name: string }> {
     const { self, monitor } = this.#peer.context
-    const online = monitor.latestValid('ping').map(({ peer: id }) => {
-      const { peerName: name = '', light } = monitor.latestPing(id) ?? {}
-      return { id, name, kind: light === true ? 'tab' : 'server' }
-    })
+    const online = onlinePeers(monitor).map((id) => ({
+      id,
+      name: monitor.latestPing(id)?.peerName ?? '',
+      kind: isTab(monitor, id) ? 'tab' : 'server'
+    }))
     const all = new Map([...online, ...this.#peer.members()].map((member) => [member.id.toString(), member]))
     return [...all.values()].filter(({ id, kind }) => kind === 'server' && !id.equals(self))
   }
 
   #isGoPeer (peer: PeerId): boolean {
-    const ping = this.#peer.context.monitor.latestPing(peer)
-    return ping !== undefined && ping.instance === undefined
+    return profileOf(this.#peer.context.monitor, peer).kind === 'go'
   }
 
   async #send (peer: PeerId, options: AbortOptions): Promise<void> {

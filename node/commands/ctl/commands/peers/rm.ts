@@ -6,6 +6,7 @@ import { drainJson, peersApi } from '../../../../../src/api/definitions/peers.ts
 import { every, systemClock } from '../../../../../src/base/component.ts'
 import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { profileOfPing } from '../../../../../src/cluster/members/peer-profile.ts'
 import type { DrainStatus } from '../../../../../src/features/repair/drains/status.ts'
 import { decodePingValue } from '../../../../../src/network/monitor/ping-value.ts'
 import { isPinswarm } from '../../../cli/command.ts'
@@ -44,8 +45,8 @@ async function withProgress (
 /** Returns true if a server is online that cannot check its blocks: a Go peer or an earlier release. */
 const hasStatusOnlyServers = async ({ client, signal }: CtlContext): Promise<boolean> =>
   (await client.metrics('ping', { signal })).some((metric) => {
-    const { verifies, light } = decodePingValue(asText(asObject(metric, 'metric')['value'], 'value'))
-    return verifies !== true && light !== true
+    const { kind, verifies } = profileOfPing(decodePingValue(asText(asObject(metric, 'metric')['value'], 'value')))
+    return kind !== 'tab' && !verifies
   })
 
 /** Returns a note on how to lock out a removed peer. `ipfs-cluster-ctl` prints it only if there is a member list. */
