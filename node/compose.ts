@@ -21,6 +21,7 @@ import { ListEnforcer, withoutRefused } from '../src/features/access/enforcer.ts
 import type { ListManager } from '../src/features/access/list-manager.ts'
 import type { ListSigner } from '../src/features/access/list-signer.ts'
 import { loadListedTabs } from '../src/features/access/listed-tabs.ts'
+import { peerProblems } from '../src/features/alerts/problem-sources.ts'
 import { Recorder } from '../src/features/alerts/recorder.ts'
 import { pinEditor } from '../src/features/editing/pin-editor.ts'
 import { Replication } from '../src/features/repair/replication.ts'
@@ -286,10 +287,11 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       beforeRevoking: async (id) => await invitations.issuer.expectRevocation(id)
     }, () => rewards)
     listManager = membership.manager
-    const alerting = serverAlerting(peer, history, gateway, options.config, {
-      divergence: membership.divergence,
-      diskProblems
-    })
+    const alerting = serverAlerting(peer, history, options.config, [
+      ...peerProblems(peer, diskProblems),
+      { name: 'diverged', find: membership.divergence },
+      { name: 'site', find: async (abort) => await gateway.unservedSites(abort) }
+    ])
     for (const service of [recorder, joinPage, live, ...membership.services, tabs.watching(peer), alerting]) {
       await stack.start(service, abort)
     }

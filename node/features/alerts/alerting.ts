@@ -1,11 +1,9 @@
 /** Connects the alerting service to a server's peer, its configuration and the network. */
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import type { Config } from '../../../src/config/config.ts'
-import { unclaimedProblem } from '../../../src/content/ipfs/space/errors.ts'
 import { Alerting } from '../../../src/features/alerts/alerting.ts'
 import type { History } from '../../../src/features/alerts/history.ts'
-import { machineName } from '../../../src/features/alerts/machines.ts'
-import type { ProblemSources } from '../../../src/features/alerts/problems.ts'
+import type { ProblemSource } from '../../../src/features/alerts/problem-sources.ts'
 import { maxResponseLength } from '../../../src/features/alerts/webhook-reason.ts'
 import type { WebhookComponents } from '../../../src/features/alerts/webhook.ts'
 import type { Replication } from '../../../src/features/repair/replication.ts'
@@ -33,22 +31,15 @@ const post: WebhookComponents['post'] = async (url, headers, body, { signal = nu
 export const serverAlerting = (
   peer: ClusterPeer<Replication>,
   history: History,
-  gateway: Required<Pick<ProblemSources, 'unservedSites'>>,
   config: () => Config,
-  sources: Pick<ProblemSources, 'divergence' | 'diskProblems'>
+  sources: readonly ProblemSource[]
 ): Alerting =>
   new Alerting({
     ...peer.context,
     history,
     events: peer,
-    ...sources,
-    unclaimed: () => {
-      const { self, options, connector } = peer.context
-      return unclaimedProblem(machineName(self, options.peername), connector.unclaimedBytes())
-    },
+    sources,
     members: () => peer.members(),
-    ignoredChanges: () => peer.ignoredChanges,
-    unservedSites: async (options) => await gateway.unservedSites(options),
     report: async (isFresh) => await peer.replication?.report(isFresh),
     url: () => config().cluster.alertWebhookUrl,
     post

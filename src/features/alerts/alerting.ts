@@ -5,12 +5,12 @@ import type { Cluster, ClusterEvents } from '../../cluster/cluster.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import { Alerts } from './alerts.ts'
 import type { History } from './history.ts'
-import { ProblemFinder, type ProblemSources } from './problems.ts'
+import { type ProblemComponents, ProblemFinder } from './problems.ts'
 import { repairRecorder } from './repairs.ts'
 import { Webhook, type WebhookComponents } from './webhook.ts'
 
 export type AlertingComponents =
-  & ProblemSources
+  & ProblemComponents
   & Pick<PeerContext, 'log'>
   & Pick<WebhookComponents, 'url' | 'post'>
   & { readonly history: History, readonly events: Pick<Cluster, 'addEventListener'> }

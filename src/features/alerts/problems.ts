@@ -11,27 +11,20 @@ import type { Member } from '../../cluster/types.ts'
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
 import type { RepoStat } from '../../model/blocks/connector.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
-import { lagAdvice, pinsetLossAdvice } from '../repair/lag/lag-advice.ts'
+import { lagAdvice } from '../repair/lag/lag-advice.ts'
 import { isOutdated, type ReplicationReport } from '../repair/reconciler/report.ts'
 import type { Problem, Survey } from './alerts.ts'
 import { hasAmpleSpace, isLowOnSpace, lacksSpace, machineName } from './machines.ts'
+import type { ProblemSource } from './problem-sources.ts'
 import { type AnnouncedSpace, StorageReadings } from './storage-readings.ts'
 import type { AlertName } from './types.ts'
 
-export interface ProblemSources
-  extends Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'hasLostChanges'>
+export interface ProblemComponents
+  extends Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'rpc' | 'clock'>
 {
   readonly members: () => readonly Member[]
-  /** Returns a text while no trusted peer takes this peer's changes. */
-  readonly ignoredChanges?: (() => string | undefined) | undefined
-  /** Returns a text while this reader has changes that no member has. */
-  readonly divergence?: (() => string | undefined) | undefined
-  /** Returns a text while this peer's gateway does not serve a configured website. */
-  readonly unservedSites?: (options: AbortOptions) => Promise<string | undefined>
-  /** Describes what needs attention in this peer's store, although it still works. */
-  readonly diskProblems?: (() => readonly string[]) | undefined
-  /** Returns a text while this peer's store has blocks that none of its records explains. */
-  readonly unclaimed?: (() => string | undefined) | undefined
+  /** The checks for the problems that only this server can see. */
+  readonly sources: readonly ProblemSource[]
   /** Returns the replication report. Unless `isFresh` is set, it may be several minutes old. */
   readonly report: (isFresh: boolean) => Promise<ReplicationReport | undefined>
 }
@@ -77,18 +70,18 @@ interface ServerState {
 const have = (count: number): string => plural(count, 'pin has', 'pins have')
 
 export class ProblemFinder {
-  readonly #sources: ProblemSources
+  readonly #components: ProblemComponents
   readonly #readings: StorageReadings
   #peerProblems = ''
   #freshLeft = 0
 
-  constructor (sources: ProblemSources) {
-    this.#sources = sources
-    this.#readings = new StorageReadings(sources.clock, async (peer, options) => await this.#repoStat(peer, options))
+  constructor (components: ProblemComponents) {
+    this.#components = components
+    this.#readings = new StorageReadings(components.clock, async (peer, options) => await this.#repoStat(peer, options))
   }
 
   async survey (options: AbortOptions): Promise<Survey> {
-    const { self, members, options: { followerMode } } = this.#sources
+    const { self, members, options: { followerMode } } = this.#components
     // A follower cannot fix other peers or the pinset, so it watches only itself.
     const servers = members().filter(({ id, kind }) => followerMode ? id.equals(self) : kind === 'server')
     const byId = new Map(servers.map((member) => [member.id.toString(), member]))
@@ -103,19 +96,12 @@ export class ProblemFinder {
     const behind = this.#behind(servers)
     const failures = [...ofServers.filter(({ name }) => name !== 'storage_low'), ...behind]
     const report = followerMode ? undefined : await raceSignal(this.#report(failures), options.signal)
-    const own = (name: AlertName, text: string | undefined): readonly Problem[] =>
-      text === undefined ? [] : [{ name, peer: self.toString(), text }]
     return {
       problems: [
         ...ofServers,
         ...behind,
         ...this.#misconfigured(byId),
-        ...this.#ofDisks(),
-        ...own('unclaimed', this.#sources.unclaimed?.()),
-        ...own('pinset_lost', this.#pinsetLoss()),
-        ...own('untrusted', this.#sources.ignoredChanges?.()),
-        ...own('diverged', this.#sources.divergence?.()),
-        ...own('site', await this.#sources.unservedSites?.(options)),
+        ...await this.#own(options),
         ...report === undefined ? [] : [...ofPins(report, failures), ...ofRepair(report)]
       ],
       resolution: ({ name, peer }) => {
@@ -131,7 +117,7 @@ export class ProblemFinder {
         if (name === 'storage_low' && state?.isAmple !== true) {
           return this.#readings.get(peer) === 'refused' ? `${shown} no longer reports its capacity` : undefined
         }
-        if (name === 'behind' && this.#sources.monitor.latestPing(member.id)?.lag !== undefined) return undefined
+        if (name === 'behind' && this.#components.monitor.latestPing(member.id)?.lag !== undefined) return undefined
         const isKnown = name.startsWith('storage_') || name === 'disk' || name === 'unclaimed'
           ? state?.isChecked === true
           : member.state === 'present'
@@ -146,7 +132,7 @@ export class ProblemFinder {
       return { problem: { name: 'offline', peer, text: `${shown} is offline` }, isChecked: false }
     }
     if (member.state !== 'present') return { isChecked: false }
-    const hasFailed = this.#sources.monitor.latestPing(member.id)?.storageFailed === true
+    const hasFailed = this.#components.monitor.latestPing(member.id)?.storageFailed === true
     if (!hasFailed && announcesSpace) {
       const stat = this.#readings.get(peer)
       return typeof stat === 'object' ? this.#ofSpace(member, stat) : { isChecked: true }
@@ -174,13 +160,13 @@ export class ProblemFinder {
   }
 
   async #repoStat (peer: PeerId, options: AbortOptions): Promise<RepoStat> {
-    return await timedCall(this.#sources, peer, 'IPFSConnector.RepoStat', {}, options)
+    return await timedCall(this.#components, peer, 'IPFSConnector.RepoStat', {}, options)
   }
 
   /** Returns the servers whose `freespace` metric shows that they are not full. The others are asked in each survey. */
   #announcedSpace (servers: ReadonlyMap<string, Member>): ReadonlyMap<string, AnnouncedSpace> {
     return new Map(
-      this.#sources.monitor.latestValid('freespace')
+      this.#components.monitor.latestValid('freespace')
         .map(({ peer, value }) => [peer.toString(), { id: peer, free: Number(value) || 0 }] as const)
         .filter(([peer, { free }]) => servers.get(peer)?.state === 'present' && !lacksSpace(free))
     )
@@ -188,13 +174,13 @@ export class ProblemFinder {
 
   /** A failed request alone may be a network problem. A peer whose storage has failed also stops its disk metric. */
   #hasStoppedAnnouncing (peer: PeerId): boolean {
-    const { monitor } = this.#sources
+    const { monitor } = this.#components
     return !['freespace', 'reposize'].some((name) => monitor.latestValid(name).some((each) => each.peer.equals(peer)))
   }
 
   #behind (servers: readonly Member[]): readonly Problem[] {
     return servers.flatMap(({ id, name, state }) => {
-      const { lag, lagCause } = this.#sources.monitor.latestPing(id) ?? {}
+      const { lag, lagCause } = this.#components.monitor.latestPing(id) ?? {}
       if (state !== 'present' || lag !== 'behind') return []
       const text = `${machineName(id, name)} is behind: it does not apply the changes of other servers. ${
         lagAdvice(lagCause)
@@ -203,13 +189,14 @@ export class ProblemFinder {
     })
   }
 
-  #ofDisks (): readonly Problem[] {
-    const { self, options, diskProblems } = this.#sources
-    const [first, ...others] = diskProblems?.() ?? []
-    if (first === undefined) return []
-    const more = others.length === 0 ? '' : ` (and ${plural(others.length, 'more problem')})`
-    const text = `A disk of ${machineName(self, options.peername)} needs attention: ${first}${more}`
-    return [{ name: 'disk', peer: self.toString(), text }]
+  async #own (options: AbortOptions): Promise<readonly Problem[]> {
+    const { self, sources } = this.#components
+    const problems: Problem[] = []
+    for (const { name, find } of sources) {
+      const text = await find(options)
+      if (text !== undefined) problems.push({ name, peer: self.toString(), text })
+    }
+    return problems
   }
 
   #misconfigured (servers: ReadonlyMap<string, Member>): readonly Problem[] {
@@ -220,29 +207,20 @@ export class ProblemFinder {
         : [{ name, peer: id.toString(), text: text(machineName(member.id, member.name)) }]
     }
     return [
-      ...wrongClocks(this.#sources).flatMap(({ peer }) =>
+      ...wrongClocks(this.#components).flatMap(({ peer }) =>
         about('clock', peer, (name) => `The clock of ${name} differs from the others by more than a minute`)
       ),
-      ...this.#sources.monitor.doubled().flatMap((peer) =>
+      ...this.#components.monitor.doubled().flatMap((peer) =>
         about('identity', peer, (name) => `Two machines use the identity of ${name}. Stop one of them`)
       )
     ]
-  }
-
-  #pinsetLoss (): string | undefined {
-    const { self, options, hasLostChanges } = this.#sources
-    if (hasLostChanges?.() !== true) return undefined
-    return `The pinset of ${
-      machineName(self, options.peername)
-    } has lost changes. It was deleted, restored from a copy `
-      + `or damaged. Expiry and retention are paused on that machine. ${pinsetLossAdvice('pinswarm')}`
   }
 
   async #report (failures: readonly Problem[]): Promise<ReplicationReport | undefined> {
     const problems = failures.map(({ name, peer = '' }) => name + peer).join()
     this.#freshLeft = problems === this.#peerProblems ? Math.max(0, this.#freshLeft - 1) : freshReports
     this.#peerProblems = problems
-    return await this.#sources.report(this.#freshLeft > 0)
+    return await this.#components.report(this.#freshLeft > 0)
   }
 }
 

@@ -1,5 +1,6 @@
 /** Runs a fixed sequence of events on the peers of the content simulation, for tests of single faults. */
 import type { Added } from '../../../src/content/adder/adder.ts'
+import { peerProblems } from '../../../src/features/alerts/problem-sources.ts'
 import { ProblemFinder } from '../../../src/features/alerts/problems.ts'
 import type { PinOptions } from '../../../src/model/pin/pin.ts'
 import type { CrdtConsensusOptions } from '../../../src/pinset/consensus/crdt/crdt-consensus.ts'
@@ -87,7 +88,7 @@ export class Script {
     const finder = new ProblemFinder({
       ...peer.context,
       members: () => peer.members(),
-      ignoredChanges: () => peer.ignoredChanges,
+      sources: peerProblems(peer),
       report: async (isFresh) => await replication.report(isFresh)
     })
     return (await this.run(finder.survey({}))).problems.map(({ name }) => name)

@@ -7,7 +7,7 @@ import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import { Alerting } from '../../../../src/features/alerts/alerting.ts'
 import { Alerts } from '../../../../src/features/alerts/alerts.ts'
 import { History } from '../../../../src/features/alerts/history.ts'
-import type { ProblemSources } from '../../../../src/features/alerts/problems.ts'
+import { peerProblems, type ProblemSource } from '../../../../src/features/alerts/problem-sources.ts'
 import { repairRecorder } from '../../../../src/features/alerts/repairs.ts'
 import { Webhook, type WebhookComponents } from '../../../../src/features/alerts/webhook.ts'
 import { ManualClock, testCid } from '../../../contract/values.ts'
@@ -36,7 +36,7 @@ function running (loop: { readonly run: (signal: AbortSignal) => Promise<void> }
 
 /** Starts two peers. The first one watches, and the second one holds the only copy of a pin. */
 async function watching (
-  sources: Pick<ProblemSources, 'unservedSites' | 'diskProblems' | 'unclaimed'> = {},
+  { source, diskProblems }: { readonly source?: ProblemSource, readonly diskProblems?: () => readonly string[] } = {},
   ofSecond?: MemberOptions
 ) {
   const cluster = new TestCluster()
@@ -48,7 +48,7 @@ async function watching (
     ...peer.context,
     history: new History({ store: a.store, clock: cluster.clock }),
     events: peer,
-    ...sources,
+    sources: [...peerProblems(peer, diskProblems), ...source === undefined ? [] : [source]],
     members: () => peer.members(),
     report: async (isFresh) => await replication.report(isFresh),
     url: () => 'https://hooks.invalid/secret',
@@ -106,7 +106,7 @@ it('a dead server and its unreachable pin raise alerts, which end when it return
 
 it('a website that is not served raises an alert', async () => {
   let problem: string | undefined = 'The website example.com is not served'
-  const { receives } = await watching({ unservedSites: async () => problem })
+  const { receives } = await watching({ source: { name: 'site', find: async () => problem } })
   await receives(`firing: ${problem}`)
   problem = undefined
   await receives('resolved: peer-1 serves all of its configured websites again')
@@ -122,7 +122,7 @@ it('a problem of a store that still works raises an alert', async () => {
 
 it('unclaimed content raises an alert', async () => {
   let problem: string | undefined = 'peer-1 has 2 MB of unclaimed content'
-  const { receives, active } = await watching({ unclaimed: () => problem })
+  const { receives, active } = await watching({ source: { name: 'unclaimed', find: () => problem } })
   await receives(`firing: ${problem}`)
   expect(active()).toEqual(['unclaimed'])
   problem = undefined
