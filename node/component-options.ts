@@ -1,4 +1,4 @@
-/** Translates the configuration into the options of the components that `compose.ts` creates. */
+/** Translates the configuration into the options of the components that `assembly/` creates. */
 import { longestTimer } from '../src/base/component.ts'
 import { version } from '../src/base/version.ts'
 import type { PeerOptions } from '../src/cluster/components.ts'

@@ -1,25 +1,16 @@
-/** Assembles the HTTP APIs of a Node.js peer from its running components. */
-import { backupRoutes } from '../src/api/routes/backup.ts'
-import { drainRoutes } from '../src/api/routes/drain.ts'
-import { editingRoutes } from '../src/api/routes/editing.ts'
-import { nameRoutes } from '../src/api/routes/names.ts'
+/** Starts the HTTP APIs of a Node.js peer. */
 import { raftRoutes } from '../src/api/routes/raft.ts'
-import { replicationRoutes } from '../src/api/routes/replication.ts'
-import { rewardsRoutes } from '../src/api/routes/rewards.ts'
-import type { RestRoute } from '../src/api/routes/route.ts'
-import type { Peer } from '../src/cluster/peer.ts'
-import type { PeerTracing } from '../src/cluster/traced-components.ts'
-import type { Config } from '../src/config/config.ts'
-import type { Replication } from '../src/features/repair/replication.ts'
+import type { Invitation, RestRoute } from '../src/api/routes/route.ts'
+import type { AbortOptions } from '../src/base/component.ts'
+import type { StopStack } from '../src/cluster/assembly/stop-stack.ts'
 import type { Rewards } from '../src/features/rewards/rewards.ts'
-import type { IpfsConnector } from '../src/model/blocks/connector.ts'
 import type { ApiHost } from './apis/http-api.ts'
 import { openIpfsProxy } from './apis/ipfs-proxy.ts'
 import { openPinsvcApi } from './apis/pinsvc-api.ts'
 import { openRestApi } from './apis/rest-api.ts'
+import type { Server } from './assembly/server.ts'
 import type { Sharing } from './features/sharing/open-sharing.ts'
 import type { HttpServer } from './http/server.ts'
-import type { Invitations } from './invitations/open-invitations.ts'
 
 export type ServedApis = {
   readonly rest?: HttpServer | undefined,
@@ -27,20 +18,17 @@ export type ServedApis = {
   readonly proxy?: HttpServer | undefined
 }
 
-interface ServedComponents extends Pick<Sharing, 'gateway'> {
-  readonly peer: Peer
-  readonly connector: IpfsConnector
-  readonly replication: Replication | undefined
-  readonly rewards: Rewards | undefined
-  readonly tracing: PeerTracing | undefined
-  readonly invitations: Invitations
+/** The parts of the features that the APIs serve. */
+interface ServedFeatures extends Pick<Sharing, 'gateway'> {
   readonly routes: readonly RestRoute[]
+  readonly secretInvitation: () => Promise<Invitation>
+  readonly rewards: Rewards | undefined
 }
 
 /** Creates the configured API servers without starting them. */
-export async function openApis (
-  { peer, connector, tracing, replication, rewards, invitations, gateway, routes }: ServedComponents,
-  { config, folder, logger }: Pick<ApiHost, 'folder' | 'logger'> & { readonly config: () => Config }
+async function openApis (
+  { peer, ipfs: { connector }, tracing, config, folder, logger }: Server,
+  { routes, gateway, secretInvitation }: ServedFeatures
 ): Promise<ServedApis> {
   const { api: { restapi, pinsvcapi, ipfsproxy }, cluster, ipfsConnector } = config()
   const usesKubo = ipfsConnector.kind === 'ipfshttp'
@@ -54,23 +42,37 @@ export async function openApis (
     credentials: (section) => config().api[section]?.basicAuthCredentials ?? {}
   }
   return {
-    rest: restapi && await openRestApi(
-      peer,
-      restapi,
-      host,
-      invitations.withSecret,
-      [
-        ...backupRoutes,
-        ...editingRoutes,
-        ...nameRoutes,
-        ...raftRoutes(peer.consensus),
-        ...replication ? [...replicationRoutes(replication), ...drainRoutes(replication.drains)] : [],
-        ...rewardsRoutes(rewards),
-        ...routes
-      ]
-    ),
+    rest: restapi
+      && await openRestApi(peer, restapi, host, secretInvitation, [...raftRoutes(peer.consensus), ...routes]),
     pinsvc: pinsvcapi && await openPinsvcApi(peer, pinsvcapi, host),
     proxy: ipfsproxy
       && openIpfsProxy({ cluster: peer, connector, isKubo: usesKubo }, ipfsproxy, host)
   }
+}
+
+/** Starts the configured APIs and the Prometheus endpoint. */
+export async function startApis (
+  server: Server,
+  features: ServedFeatures,
+  stack: StopStack,
+  abort: AbortOptions
+): Promise<ServedApis> {
+  const { peer, transport, measures, logger, initialConfig: { observations: { metrics } } } = server
+  const apis = server.hasApis ? await openApis(server, features) : {}
+  // They stop concurrently, because each gives running requests a grace period. Consecutive grace periods could exceed
+  // the timeout of `docker stop`.
+  stack.defer(async () => {
+    await Promise.all(Object.values(apis).map(async (api) => await api?.stop()))
+  })
+  for (const api of Object.values(apis)) await api?.start()
+  if (server.raft !== undefined && apis.rest !== undefined) {
+    const { serveToPeers } = await import('./http/libp2p-http.ts')
+    await stack.start(serveToPeers(transport, apis.rest.accept), abort)
+  }
+  if (metrics.enableStats) {
+    const { openMetricsEndpoint } = await import('./observations/metrics-endpoint.ts')
+    const sources = { cluster: peer, measures, replication: peer.replication, rewards: features.rewards, logger }
+    await stack.start(openMetricsEndpoint(sources, metrics), abort)
+  }
+  return apis
 }

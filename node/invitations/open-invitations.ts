@@ -22,18 +22,19 @@ export interface InvitationsOptions {
   readonly config: () => Config
 }
 
+/** Returns the cluster's settings, with the addresses that browsers can dial. */
+type ReadSettings = () => Promise<Invitation>
+
 export interface Invitations {
   readonly issuer: Issuer
-  readonly routes: readonly RestRoute[]
+  readonly routes: (settings: ReadSettings) => readonly RestRoute[]
   /** Returns the contents of a link with the cluster secret, for `GET /invite`. */
-  readonly withSecret: () => Promise<Invitation>
+  readonly withSecret: (settings: ReadSettings) => Promise<Invitation>
 }
 
-/** `settings` returns the cluster's settings, with the addresses that browsers can dial. */
 export function openInvitations (
   { folder, identity: { privateKey, peerId }, logger, config }: InvitationsOptions,
   signer: ListSigner,
-  settings: () => Promise<Invitation>,
   manager: () => ListManager
 ): Invitations {
   const { list } = signer
@@ -49,14 +50,14 @@ export function openInvitations (
     invitedAddresses(joinAddresses(config(), peerId.toString(), networkInterfaces()))
   return {
     issuer,
-    routes: invitationRoutes({
+    routes: (settings) => invitationRoutes({
       issuer,
       settings,
       serverAddresses,
       isEnforced: () => list.mode !== 'open',
       createListIfNew: async () => await manager().createIfNew()
     }),
-    withSecret: async () => {
+    withSecret: async (settings) => {
       if (list.mode === 'closed') throw new ApiError(409, closedToSecret)
       return { ...await settings(), memberListKey: list.key }
     }

@@ -34,7 +34,7 @@ interface ConnectorComponents {
   readonly publicBlocks: LocalBlocks
 }
 
-interface OpenedConnector {
+export interface OpenedConnector {
   readonly connector: IpfsConnector
   readonly services: readonly Startable[]
   /** The started node of an embedded store with `network: "public"`. */

@@ -1,9 +1,7 @@
 /** Creates the services and routes for sharing. The code of a public listener is loaded only when it is turned on. */
 import { linkRoutes } from '../../../src/api/routes/links.ts'
-import type { RestRoute } from '../../../src/api/routes/route.ts'
 import { sharingRoutes } from '../../../src/api/routes/sharing.ts'
 import type { ComponentLogger, Startable } from '../../../src/base/component.ts'
-import { startAll, stopAll } from '../../../src/base/component.ts'
 import type { Store } from '../../../src/base/store/store.ts'
 import type { ClusterEvents } from '../../../src/cluster/cluster.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
@@ -17,6 +15,7 @@ import type { MemberBlocks } from '../../../src/model/blocks/block-sources.ts'
 import type { Throttle } from '../../../src/network/bandwidth/throttle.ts'
 import type { PublicNode } from '../../ipfs/public/public-node.ts'
 import type { ConfigFile } from '../../settings/config-file.ts'
+import type { Feature } from '../feature.ts'
 import { GatewayListener } from './gateway-listener.ts'
 import { gatewayRoutes } from './gateway-routes.ts'
 import type { PublicListeners, SharingState } from './listeners.ts'
@@ -35,12 +34,11 @@ export interface SharingComponents {
   readonly hasApis: boolean
 }
 
-export interface Sharing extends Startable {
+export interface Sharing extends Feature {
   /** The blocks that the embedded store serves on the public IPFS network. */
   readonly publicBlocks: LocalBlocks | undefined
   readonly gateway: GatewayListener
   readonly links: PrivateLinks
-  readonly routes: readonly RestRoute[]
 }
 
 /**
@@ -114,7 +112,6 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     addresses: () => gateway.addresses(),
     announceInfo: async () => await announcing?.info()
   }
-  const services = [tracker, links, gateway, announcing].filter((service) => service !== undefined)
   return {
     publicBlocks: network && publicBlocks({ content, connector, members, clock }, network),
     gateway,
@@ -124,7 +121,7 @@ export async function openSharing (components: SharingComponents): Promise<Shari
       ...gatewayRoutes({ gateway, links, exposure, file, config }),
       ...linkRoutes({ links, exposure, log: consensus.log })
     ],
-    start: async (options) => await startAll(services, options),
-    stop: async () => await stopAll(services)
+    services: [tracker, links, gateway, announcing].filter((service) => service !== undefined),
+    problems: [{ name: 'site', find: async (options) => await gateway.unservedSites(options) }]
   }
 }

@@ -38,7 +38,7 @@ async function serve (size: number, rewards?: Rewards) {
   const { routes } = serverMembership(
     { config: () => ({ rewards: rewards && { payer: rewards.context.self } }) } as SignerOptions,
     { peer, signer, enforcer, headsOf: async () => undefined, hasPublicInvitation: () => false },
-    () => rewards
+    rewards
   )
   const { host } = await serveApi(
     createApi(peer, {

@@ -1,13 +1,12 @@
-/** Connects the alerting service to a server's peer, its configuration and the network. */
-import type { ClusterPeer } from '../../../src/cluster/peer.ts'
-import type { Config } from '../../../src/config/config.ts'
+/** Attaches the history and the alerts to a server, and sends the requests of the webhook. */
+import { alertRoutes, historyRoutes } from '../../../src/api/routes/history.ts'
 import { Alerting } from '../../../src/features/alerts/alerting.ts'
-import type { History } from '../../../src/features/alerts/history.ts'
-import type { ProblemSource } from '../../../src/features/alerts/problem-sources.ts'
+import { peerProblems } from '../../../src/features/alerts/problem-sources.ts'
 import { maxResponseLength } from '../../../src/features/alerts/webhook-reason.ts'
-import type { WebhookComponents } from '../../../src/features/alerts/webhook.ts'
-import type { Replication } from '../../../src/features/repair/replication.ts'
+import type { Webhook, WebhookComponents } from '../../../src/features/alerts/webhook.ts'
+import type { Server } from '../../assembly/server.ts'
 import { proxiedFetch } from '../../http/proxied-fetch.ts'
+import type { Feature } from '../feature.ts'
 
 async function startOf (body: AsyncIterable<Uint8Array>): Promise<string> {
   const decoder = new TextDecoder()
@@ -28,19 +27,24 @@ const post: WebhookComponents['post'] = async (url, headers, body, { signal = nu
   return { status }
 }
 
-export const serverAlerting = (
-  peer: ClusterPeer<Replication>,
-  history: History,
-  config: () => Config,
-  sources: readonly ProblemSource[]
-): Alerting =>
-  new Alerting({
+/** Watches the cluster, the server itself and the problems of the given features. */
+export function attachAlerts (
+  { peer, recorder, ipfs, config }: Server,
+  features: readonly Feature[]
+): Feature & { readonly webhook: Webhook } {
+  const alerting = new Alerting({
     ...peer.context,
-    history,
+    history: recorder.history,
     events: peer,
-    sources,
+    sources: [...peerProblems(peer, ipfs.diskProblems), ...features.flatMap(({ problems = [] }) => problems)],
     members: () => peer.members(),
     report: async (isFresh) => await peer.replication?.report(isFresh),
     url: () => config().cluster.alertWebhookUrl,
     post
   })
+  return {
+    webhook: alerting.webhook,
+    services: [alerting],
+    routes: [...historyRoutes(recorder), ...alertRoutes(alerting.alerts)]
+  }
+}

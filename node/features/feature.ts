@@ -1,0 +1,13 @@
+import type { RestRoute } from '../../src/api/routes/route.ts'
+import type { Startable } from '../../src/base/component.ts'
+import type { ProblemSource } from '../../src/features/alerts/problem-sources.ts'
+
+/** The additions of one feature to a running server. `runPeer` lists the features. */
+export interface Feature {
+  /** Background tasks and listeners. They start in this order, before the HTTP APIs. */
+  readonly services?: readonly Startable[]
+  /** The routes that the REST API serves for the feature. Their code is in `src/api/routes`. */
+  readonly routes?: readonly RestRoute[]
+  /** The checks that raise an alert if their problem lasts. */
+  readonly problems?: readonly ProblemSource[]
+}

@@ -1,0 +1,24 @@
+/** Attaches sharing to a server: the gateway, private links and announcements on the public network. */
+import type { FeatureHooks } from '../../assembly/hooks.ts'
+import type { Server } from '../../assembly/server.ts'
+import { openSharing, type Sharing } from './open-sharing.ts'
+
+export interface PreparedSharing {
+  readonly hooks: Pick<FeatureHooks, 'publicBlocks' | 'keepsVersion'>
+  readonly attach: (server: Server) => Promise<Sharing>
+}
+
+/** Until the feature is attached, no block is public, and every version is kept because a link may need it. */
+export function prepareSharing (): PreparedSharing {
+  let sharing: Sharing | undefined
+  return {
+    hooks: {
+      publicBlocks: { get: async (cid, abort) => await sharing?.publicBlocks?.get(cid, abort) },
+      keepsVersion: (cid) => sharing?.links.isLinked(cid) ?? true
+    },
+    attach: async (server) => {
+      const { lanes, limits, ipfs: { publicNode } } = server
+      return sharing = await openSharing({ ...server, members: lanes.reads, upload: limits.upload, publicNode })
+    }
+  }
+}
