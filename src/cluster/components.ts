@@ -229,7 +229,7 @@ export interface PeerOptions {
   readonly monitor?: PubsubMonitorOptions | undefined
 }
 
-export const defaultPeerOptions = {
+const defaultPeerOptions = {
   hostId: '',
   replicationFactorMin: -1,
   replicationFactorMax: -1,

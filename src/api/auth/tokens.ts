@@ -47,7 +47,7 @@ const form = /^pwt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/
 const ownerForm = /^[\p{L}\p{N}._@+-]{1,64}$/u
 export const maxTokens = 10_000
 /** Maximum length of the token file, in characters. */
-export const maxTokensLength = 8 * 1024 * 1024
+const maxTokensLength = 8 * 1024 * 1024
 
 export const isScopedToken = (text: string): boolean => text.startsWith('pwt_')
 

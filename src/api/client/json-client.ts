@@ -80,7 +80,7 @@ interface ListingCall extends Call {
 }
 
 /** Converts a CID, optionally followed by a path, to an `/ipfs/` path. Absolute paths are returned unchanged. */
-export const contentPath = (target: Identifier): string => {
+const contentPath = (target: Identifier): string => {
   const text = target.toString()
   return text.startsWith('/') ? text : `/ipfs/${text}`
 }

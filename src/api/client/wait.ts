@@ -84,7 +84,7 @@ function isDurable (
 }
 
 /** Checks whether enough peers have reached the target status. Throws WaitFailedError if a peer reports an error. */
-export function isReached (status: JsonObject, target: 'pinned' | 'unpinned', limit: number): boolean {
+function isReached (status: JsonObject, target: 'pinned' | 'unpinned', limit: number): boolean {
   const statuses = statusesOf(status)
   if (statuses.some((word) => failed.has(word) || !known.has(word))) throw new WaitFailedError(target, status)
   if (limit > 0) return statuses.filter((word) => word === target).length >= Math.min(limit, statuses.length)

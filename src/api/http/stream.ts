@@ -25,7 +25,7 @@ const encoder = new TextEncoder()
 const newline = 10
 
 /** Encodes one item as a JSON line. */
-export const jsonLine = (value: Json): Uint8Array => encoder.encode(`${encodeJson(value)}\n`)
+const jsonLine = (value: Json): Uint8Array => encoder.encode(`${encodeJson(value)}\n`)
 
 /** Joins lines into one chunk, appending a newline to each. */
 export function joinLines (lines: readonly Uint8Array[]): Uint8Array {

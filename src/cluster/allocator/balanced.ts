@@ -20,7 +20,7 @@ export interface BalancedOptions {
   readonly random?: (() => number) | undefined
 }
 
-export const defaultAllocateBy: readonly string[] = ['tag:group', 'freespace']
+const defaultAllocateBy: readonly string[] = ['tag:group', 'freespace']
 
 /** Creates an allocator that partitions peers by each metric in turn, and picks from the partitions round-robin. */
 export function balancedAllocator (

@@ -2,7 +2,7 @@
 import type { Infer } from '../../base/encoding/json-codec.ts'
 import { choice, cid, integer, object, optional, text, timeText } from '../../base/encoding/json-codec.ts'
 
-export const historyKinds = [
+const historyKinds = [
   'pins:added',
   'pins:changed',
   'pins:removed',

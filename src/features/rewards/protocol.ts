@@ -23,14 +23,14 @@ import {
 } from './schemas.ts'
 import { verdicts } from './views.ts'
 
-export const rewardsProtocol = '/pinswarm/rewards/1.0.0'
+const rewardsProtocol = '/pinswarm/rewards/1.0.0'
 export const cidsInFrame = 1000
 const maxRequest = 4096
 const maxResponse = 4 << 20
 /** Maximum lifetime of a stream, in ms. */
 const maxCallTime = 600_000
 
-export const auditSchema = v.object({
+const auditSchema = v.object({
   auditor: peerText,
   at: whole(0, 2 ** 45),
   verdict: v.picklist(verdicts),

@@ -30,7 +30,7 @@ export interface MetricLimits {
   readonly length: number
 }
 
-export const defaultMetricLimits: MetricLimits = {
+const defaultMetricLimits: MetricLimits = {
   window: 25,
   peers: 4096,
   namesPerPeer: 128,

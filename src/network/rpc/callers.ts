@@ -24,7 +24,7 @@ export interface CallerLimits {
   readonly allBytes: number
 }
 
-export const defaultCallerLimits: CallerLimits = {
+const defaultCallerLimits: CallerLimits = {
   running: 256,
   waiting: 1024,
   heavy: 16,

@@ -13,7 +13,7 @@ const interval = 60_000
 const clearLine = '\r\u001b[K'
 const count = (step: JsonObject, name: string): number => asInteger(step[name], name)
 
-export function formatCheck (pin: JsonObject): string {
+function formatCheck (pin: JsonObject): string {
   const [name, error] = [asText(pin['name'], 'name'), asText(pin['error'], 'error')]
   const missing = pin['missing'] === undefined ? undefined : count(pin, 'missing')
   const corrupt = pin['corrupt'] === undefined ? 0 : count(pin, 'corrupt')

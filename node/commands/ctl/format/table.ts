@@ -6,7 +6,7 @@ const gap = '  '
 const wide = /[\p{sc=Han}\p{sc=Hangul}\p{Emoji_Presentation}\u3000-\u30ff\uff01-\uff60]/gu
 
 /** A pipe has no limit, so that each row stays on one line. */
-export const terminalWidth = (): number => process.stdout.isTTY ? process.stdout.columns || 80 : Infinity
+const terminalWidth = (): number => process.stdout.isTTY ? process.stdout.columns || 80 : Infinity
 
 /** Escapes each paragraph, and wraps it to the terminal. */
 export const wrapped = (...paragraphs: readonly string[]): string =>

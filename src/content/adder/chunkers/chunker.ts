@@ -12,7 +12,7 @@ const maxChunkSize = 2 * 1024 * 1024 - 256
 const defaultChunkSize = 256 * 1024
 
 /** The chunker is unknown, or its sizes are not allowed. */
-export class ChunkerError extends Error {
+class ChunkerError extends Error {
   override name = 'ChunkerError'
 }
 

@@ -15,7 +15,7 @@ import type { Delivery } from '../adder.ts'
 import { linkedSize } from '../linked-size.ts'
 
 /** Thrown when sending blocks failed for every destination. `cause` is the first destination's error. */
-export class AllDestinationsFailedError extends CodedError {
+class AllDestinationsFailedError extends CodedError {
   override name = 'AllDestinationsFailedError'
   /** @param reasons the failure reason of each destination */
   constructor (reasons: readonly string[], options?: CodedErrorOptions) {

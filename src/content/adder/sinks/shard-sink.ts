@@ -20,7 +20,7 @@ import { keepOf, openStream, reportExisting, streamTo } from './sink.ts'
 const defaultShardSize = 100 * 1024 * 1024
 
 /** A block is larger than the shard size. */
-export class ShardSizeError extends Error {
+class ShardSizeError extends Error {
   override name = 'ShardSizeError'
   constructor () {
     super("block doesn't fit in empty shard: shard size too small?")

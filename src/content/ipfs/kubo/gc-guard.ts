@@ -33,7 +33,7 @@ export class GcRefusedError extends Error {
 }
 
 /** Garbage collection deleted blocks of an add operation before that operation was complete. */
-export class BlocksCollectedError extends Error {
+class BlocksCollectedError extends Error {
   override name = 'BlocksCollectedError'
   constructor (cause: string) {
     super(`${cause} during the upload. Add the content again`)

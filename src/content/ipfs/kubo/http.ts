@@ -97,7 +97,7 @@ export const headersOf = ({ contentType, authorization }: KuboRequest): Record<s
   ...(authorization === undefined ? {} : { Authorization: authorization })
 })
 
-export const fetchPost: KuboPost = async (url, request) => {
+const fetchPost: KuboPost = async (url, request) => {
   const { body, signal } = request
   const response = await fetch(url, {
     method: 'POST',

@@ -40,7 +40,7 @@ export interface Layout {
 }
 
 /** The maximum number of unfinished transfers to one peer. */
-export const maxTransfers = 100
+const maxTransfers = 100
 
 export const isUnderused = ({ load, quota }: Site): boolean => load < 0.9 * quota
 

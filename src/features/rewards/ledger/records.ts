@@ -40,7 +40,7 @@ const count = whole(0, 1440)
  * A finding about a pin, which an auditor reports to the payer. For a large new pin, `peers` lists the peers that are
  * paid for it. For a false Merkle root, `peers` lists the peers that signed the root.
  */
-export const findingSchema = v.strictObject({
+const findingSchema = v.strictObject({
   kind: v.picklist(['false size', 'repeated content', 'false slice root', 'large new pin']),
   cid: cidText,
   bytes: whole(),

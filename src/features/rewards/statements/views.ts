@@ -11,7 +11,7 @@ import { operator, unixMs } from '../views.ts'
  * - `incomplete`: some records are missing locally.
  * - `wrong`: it does not match the records that it references.
  */
-export const statementStates = ['draft', 'verified', 'incomplete', 'wrong'] as const
+const statementStates = ['draft', 'verified', 'incomplete', 'wrong'] as const
 
 const micro = (description: string) => text.about(`${description}, in millionths of the payout unit`)
 const why = text.about('the reason why nothing is paid, or empty')

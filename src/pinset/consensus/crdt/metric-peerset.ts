@@ -4,7 +4,7 @@ import { compareBytes } from '../../../base/encoding/bytes.ts'
 import type { Monitor } from '../../../network/monitor/monitor.ts'
 import type { Peerset } from '../consensus.ts'
 
-export class PeersetError extends Error {
+class PeersetError extends Error {
   override name = 'PeersetError'
 }
 

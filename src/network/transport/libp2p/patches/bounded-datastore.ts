@@ -10,7 +10,7 @@ export interface DatastoreLimits {
   readonly entryBytes: number
 }
 
-export const defaultDatastoreLimits: DatastoreLimits = { entries: 20_000, bytes: 33_554_432, entryBytes: 65_536 }
+const defaultDatastoreLimits: DatastoreLimits = { entries: 20_000, bytes: 33_554_432, entryBytes: 65_536 }
 
 interface Kind {
   readonly sizes: Map<string, { readonly key: Key, readonly size: number }>
