@@ -113,7 +113,7 @@ export class CrdtMap<T extends object> implements Startable {
   readonly topic: string
   /** The blocks that this peer serves. */
   readonly blocks: LocalBlocks
-  /** The stored records, for use with the readers in records/read.ts. */
+  /** The stored records, from which readers such as `StoredPinset` decode the values. */
   readonly records: Records<T>
   readonly #components: CrdtMapComponents
   readonly #options: CrdtMapOptions<T>

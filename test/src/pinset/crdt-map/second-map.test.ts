@@ -9,11 +9,11 @@ import { CrdtMap } from '../../../../src/pinset/crdt-map/crdt-map.ts'
 import { encodeBlock } from '../../../../src/pinset/crdt/block.ts'
 import { encodeBroadcast } from '../../../../src/pinset/crdt/broadcast.ts'
 import { multihashKey } from '../../../../src/pinset/crdt/names.ts'
-import { readItem, readParts } from '../../../../src/pinset/records/read.ts'
 import type { View } from '../../../../src/pinset/records/view.ts'
 import { linesOf, testPin } from '../../../contract/consensus.ts'
 import { collect, testPeer } from '../../../contract/values.ts'
 import { createMemoryNetwork, type MemoryNetwork } from '../../../doubles/memory-network.ts'
+import { readItem, readParts } from './read-records.ts'
 
 interface Entry {
   readonly author: string

@@ -1,9 +1,9 @@
 /** Reads items from the records of a replicated log. The pinset has its own reader, which uses indexes. */
-import type { AbortOptions } from '../../base/component.ts'
-import { prefixRange } from '../../base/store/store.ts'
-import { partOf, readRecord } from './record.ts'
-import type { Records } from './records.ts'
-import type { View } from './view.ts'
+import type { AbortOptions } from '../../../../src/base/component.ts'
+import { prefixRange } from '../../../../src/base/store/store.ts'
+import { partOf, readRecord } from '../../../../src/pinset/records/record.ts'
+import type { Records } from '../../../../src/pinset/records/records.ts'
+import type { View } from '../../../../src/pinset/records/view.ts'
 
 /** Returns the item for a key, or undefined if there is none. */
 export async function readItem<T extends object> (
