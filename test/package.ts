@@ -21,7 +21,7 @@ import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
 import { encodeJoinFragment } from '../src/network/join/join-link.ts'
 import { needBrowser } from './browser.ts'
-import { buildHeliaApp, runHeliaApp } from './examples/helia-app.ts'
+import { buildHeliaApp, runHeliaApp } from './helia-app.ts'
 import { checkContents } from './package-contents.ts'
 import {
   checkInstallation,

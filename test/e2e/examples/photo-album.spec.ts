@@ -5,13 +5,13 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { createInterface } from 'node:readline'
+import { createBackend, type Session } from '../../../examples/photo-album/backend.ts'
 import { createNodePeer } from '../../../node/peer.ts'
 import { ClusterClient } from '../../../src/api/client.ts'
 import { pinsvcRoutes } from '../../../src/api/pinsvc/routes.ts'
 import { commands as embeddedCommands } from '../../../src/api/proxy/embedded.ts'
 import { commands as proxyCommands } from '../../../src/api/proxy/proxy.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
-import { createBackend, type Session } from '../../examples/photo-album/backend.ts'
 import { expectAccessible } from '../support/dashboard.ts'
 import { expect, root, test as base } from '../support/fixtures.ts'
 
@@ -191,7 +191,7 @@ test('the dashboard finds and revokes an upload token, which signs its user out'
 
 test('the example starts by itself, checks passwords, and shares a photo', async ({ browser }, info) => {
   const env = { ...process.env, PORT: '0', ALBUM_DATA: info.outputPath('data') }
-  const app = spawn('node', ['test/examples/photo-album/start.ts'], {
+  const app = spawn('node', ['examples/photo-album/start.ts'], {
     cwd: root,
     env,
     stdio: ['ignore', 'pipe', 'inherit']

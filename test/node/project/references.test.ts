@@ -14,7 +14,7 @@ const filesIn = async (folder: string): Promise<readonly string[]> =>
   (await readdir(join(root, folder), { recursive: true, withFileTypes: true }))
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name).slice(root.length + 1))
-const code = (await Promise.all(['src', 'node', 'web', 'test'].map(filesIn))).flat().filter((file) =>
+const code = (await Promise.all(['src', 'node', 'web', 'examples', 'test'].map(filesIn))).flat().filter((file) =>
   /\.(?:[cm]?[jt]sx?|html|css|proto)$/.test(file)
 )
 const pages = new Map(

@@ -3,10 +3,10 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Browser } from 'playwright'
 import { build } from 'vite'
-import { serveFolder } from '../e2e/support/static-site.ts'
-import { command } from '../packed.ts'
+import { serveFolder } from './e2e/support/static-site.ts'
+import { command } from './packed.ts'
 
-const root = join(import.meta.dirname, '../..')
+const root = join(import.meta.dirname, '..')
 
 /** The file that the example writes into its directory. */
 export const exampleFile = { path: 'hello.txt', text: 'Hello from Helia' } as const
