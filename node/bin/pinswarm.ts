@@ -27,11 +27,12 @@ if (name === 'ctl' && nameAt > 0) {
   process.argv = [node, program, ...rest]
   await import(pathToFileURL(program).href)
 } else {
-  const { isClientCommand, runClient } = await import('../commands/client.ts')
-  const isClient = isClientCommand(args)
+  const { clientCommandOf, runClient } = await import('../commands/client.ts')
+  const command = clientCommandOf(args)
+  const isClient = command !== undefined
   // The `state` commands may process millions of pins, so limit their heap growth to 25 %.
-  if (!isClient) leanHeap(args.includes('state') ? 25 : undefined)
-  else if (args.includes('backup') || args.includes('restore')) leanHeap(100, { isSmall: true })
+  if (!isClient) leanHeap(name === 'state' ? 25 : undefined)
+  else if (command === 'backup' || command === 'restore') leanHeap(100, { isSmall: true })
   enableCompileCache()
   const { runStart: run, finish, processStreams } = isClient
     ? { runStart: runClient, ...await import('./streams.ts') }

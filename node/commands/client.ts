@@ -25,15 +25,16 @@ export const clientCommands = new Map(
   Object.entries(ctlProgram.commands ?? {}).filter(([name]) => name !== 'completion')
 )
 
-/** Returns true if the arguments of `pinswarm` name a client command, such as `add` or `status`. */
-export function isClientCommand (args: readonly string[]): boolean {
+/** Returns the client command, such as `add` or `status`, that the arguments of `pinswarm` name, if any. */
+export function clientCommandOf (args: readonly string[]): string | undefined {
   try {
     const { args: [first = '', second = ''], values } = parse(args)
-    return values['help'] !== true && values['version'] !== true
+    const isClient = values['help'] !== true && values['version'] !== true
       && clientCommands.has(first === 'help' ? second : first)
+    return isClient ? first : undefined
   } catch {
     // Invalid flags are not reported here. The parser for starting a peer receives the same arguments and reports them.
-    return false
+    return undefined
   }
 }
 

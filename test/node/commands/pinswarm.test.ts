@@ -9,7 +9,7 @@ import type { NetworkInterfaceInfo } from 'node:os'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { isClientCommand } from '../../../node/commands/client.ts'
+import { clientCommandOf } from '../../../node/commands/client.ts'
 import { installedName } from '../../../node/commands/invocation.ts'
 import { readInvitation } from '../../../node/commands/service/join/invitation-text.ts'
 import { peerInvitation } from '../../../node/commands/service/join/invite.ts'
@@ -91,8 +91,9 @@ describe('commands', () => {
   })
 
   test('the value of an option is not mistaken for a command', () => {
-    expect(isClientCommand(['-c', 'status'])).toBe(false)
-    expect(isClientCommand(['-c', 'join', '--enc', 'json', 'status'])).toBe(true)
+    expect(clientCommandOf(['-c', 'status'])).toBeUndefined()
+    expect(clientCommandOf(['-c', 'join', '--enc', 'json', 'status'])).toBe('status')
+    expect(clientCommandOf(['add', 'backup'])).toBe('add')
   })
 
   test('suggested commands use "pinswarm" if it is on the PATH, and the full program path otherwise', async () => {

@@ -1,7 +1,7 @@
-import { isClientCommand, runClient } from '../../../node/commands/client.ts'
+import { clientCommandOf, runClient } from '../../../node/commands/client.ts'
 import type { ProcessContext } from '../../../node/commands/service/program.ts'
 import { runStart } from '../../../node/commands/service/start.ts'
 
 /** Runs `pinswarm` in this process. Pass it to `runInProcess`. */
 export const runPinswarm = async (args: readonly string[], streams: ProcessContext): Promise<number> =>
-  await (isClientCommand(args) ? runClient : runStart)(args, streams)
+  await (clientCommandOf(args) === undefined ? runStart : runClient)(args, streams)
