@@ -1,7 +1,7 @@
 /** Applies bandwidth limits to streams. */
 import { Uint8ArrayList } from 'uint8arraylist'
+import { blockStreamDetector } from '../rpc/block-stream-detector.ts'
 import { resetOnStall } from '../rpc/finish.ts'
-import { callHeader } from '../rpc/method-schemas.ts'
 import { StreamResetError } from '../transport/errors.ts'
 import type { ByteStream } from '../transport/transport.ts'
 import type { Throttle } from './throttle.ts'
@@ -40,18 +40,6 @@ export function pacedWrites (stream: ByteStream, throttle: Throttle, freeBytes =
         await resetOnStall(throttle.clock, sendTimeout, stream, async () => await stream.write(part, options))
       }
     }
-  }
-}
-
-const headerLength = callHeader('IPFSConnector.BlockStream').length
-
-/** Returns a function that takes the chunks of an RPC call in order, and tells whether the call sends blocks. */
-function blockStreamDetector (): (chunk: Uint8Array | Uint8ArrayList) => boolean {
-  let header = ''
-  return (chunk) => {
-    const missing = Math.min(chunk.byteLength, headerLength - header.length)
-    if (missing > 0) header += String.fromCharCode(...chunk.subarray(0, missing))
-    return header.includes('BlockStream')
   }
 }
 
