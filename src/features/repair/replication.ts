@@ -152,8 +152,7 @@ export class Replication implements ReplicationService {
 
   get minimumOfAll (): number {
     const { presence, isAccepted } = this.#host
-    const full = presence().filter(({ id, light, partial }) => !light && partial !== true && isAccepted?.(id) !== false)
-    return everywhereMinimum(full.length)
+    return everywhereMinimum(presence(), isAccepted)
   }
 
   /** The peer ID of the active reconciler, if there is one. */

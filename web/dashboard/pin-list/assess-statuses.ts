@@ -24,7 +24,7 @@ export function assessStatuses ({ minimum, holders }: Layout, statuses: Statuses
   const servers = members.all.filter(({ isTab }) => !isTab).map(({ id }) => id)
   // Storage budgets are not known here. Counting every server can only raise the minimum.
   const health = assess(
-    minimum < 0 ? everywhereMinimum(servers.length) : minimum,
+    minimum < 0 ? everywhereMinimum(members.all.map(({ id, isTab }) => ({ id, light: isTab }))) : minimum,
     minimum < 0 ? servers : holders,
     (peer) => {
       const { status = 'undefined', error = '', errorCode } = statuses.get(peer) ?? {}

@@ -36,8 +36,17 @@ export interface Assessment {
   readonly soleHolders: readonly string[]
 }
 
-/** Returns the minimum of a pin with factor -1, given the number of servers without a storage budget. */
-export const everywhereMinimum = (fullServers: number): number => Math.max(1, Math.min(2, fullServers))
+/**
+ * Returns the minimum of a pin with factor -1: 2 if there are that many servers that store all such pins, and otherwise
+ * 1. Offline servers count. Tabs, servers with a storage budget and peers that are not accepted do not.
+ */
+export function everywhereMinimum (
+  peers: ReadonlyArray<{ readonly id: string, readonly light: boolean, readonly partial?: boolean | undefined }>,
+  isAccepted: (peer: string) => boolean = () => true
+): number {
+  const full = peers.filter(({ id, light, partial }) => !light && partial !== true && isAccepted(id))
+  return Math.max(1, Math.min(2, full.length))
+}
 
 export function assess (
   minimum: number,

@@ -105,7 +105,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     )
     this.#servers = servers.map(({ id }) => id).filter((id) => !this.#strangers.has(id))
     const isFull = (id: string): boolean => this.peers.get(id)?.partial !== true
-    this.#minimumOfAll = everywhereMinimum(this.#servers.filter(isFull).length)
+    this.#minimumOfAll = everywhereMinimum(peers, isAccepted)
     this.#holdersOfAll = this.#servers.filter((id) => isFull(id) || this.#poll?.withSkipped.has(id) === true)
     this.#assessments.clear()
     this.#refreshedAt = now
