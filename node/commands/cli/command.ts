@@ -64,7 +64,7 @@ export interface Program<C = never> extends Command<C> {
   readonly showsGroupHelpOnFlag?: boolean
 }
 
-/** Tells `pinswarm`, which has its own vocabulary and error style, from the programs that imitate those of Go. */
+/** Tells `pinswarm`, which has its own reports and error style, from the programs that imitate those of Go. */
 export const isPinswarm = (program: string): boolean => program === 'pinswarm'
 
 /** Returns a function that defines a command with context `C`, inferring the flag types for `run`. */

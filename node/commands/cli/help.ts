@@ -1,8 +1,6 @@
 /** Generates help texts from the command definitions. */
 import type { Command } from './command.ts'
-import { isPinswarm } from './command.ts'
 import { flagNames } from './flags.ts'
-import { inPlainWords } from './vocabulary.ts'
 import { defaultColumns, wrap, wrapLine } from './wrap.ts'
 
 type Row = readonly [left: string, right: string]
@@ -42,20 +40,19 @@ export const summaryOf = ({ summary, commands }: Command): string =>
 
 /** Returns the contents of the help for a loaded command. `words` name the command within the program. */
 export function helpOf (program: string, words: readonly string[], command: Command): Help {
-  const prose = (text: string): string => isPinswarm(program) ? inPlainWords(unwrapped(text)) : unwrapped(text)
   const options = Object.entries(command.flags ?? {}).map(([key, flag]): Row => [
     `${flagNames(key, flag).join(', ')}${flag.value === undefined ? '' : ` <${flag.value}>`}`,
-    prose(flag.help)
+    unwrapped(flag.help)
   ])
   const usage = command.usage ?? (command.commands === undefined ? [] : '<command> [command options] [arguments]')
   return {
-    description: prose(command.description ?? `${command.summary}.`),
+    description: unwrapped(command.description ?? `${command.summary}.`),
     usage: [program, words, options.length > 0 ? '[options]' : [], usage].flat().join(' '),
     commands: Object.entries(command.commands ?? {})
-      .map(([name, inner]) => [name, summaryOf({ ...inner, summary: prose(inner.summary) })]),
+      .map(([name, inner]) => [name, summaryOf(inner)]),
     options,
-    examples: (command.examples ?? []).map(([line, purpose]) => [`${program} ${line}`.trim(), prose(purpose)]),
-    notes: prose(command.notes ?? '')
+    examples: (command.examples ?? []).map(([line, purpose]) => [`${program} ${line}`.trim(), unwrapped(purpose)]),
+    notes: unwrapped(command.notes ?? '')
   }
 }
 

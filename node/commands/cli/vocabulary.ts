@@ -1,5 +1,5 @@
 /**
- * `pinswarm` shares its help texts and reports with the IPFS Cluster programs, but says files, copies and machines
+ * `pinswarm` shares its reports with the IPFS Cluster programs, but says files, copies and machines
  * where they say pins, replicas and peers. See the glossary in docs/concepts.md.
  */
 

@@ -9,38 +9,41 @@ const lazy = (summary: string, load: () => Promise<Definition<CtlContext>>): Com
 export const ctlProgram: Program<CtlContext> = {
   name: 'ipfs-cluster-ctl',
   version: `ipfs-cluster-ctl version ${version}`,
-  summary: 'Manage an IPFS cluster through the REST API of one of its peers',
+  summary: 'Manage a cluster through the REST API of one of its machines',
   flags: globalFlags,
   showsGroupHelpOnFlag: true,
   examples: [
-    ['add photo.jpg', 'add a file, and return once every allocated peer has it'],
-    ['pin ls', 'list the pinset'],
-    ['status --filter error', 'show failed pins and the affected peers'],
-    ['--host /ip4/10.0.0.5/tcp/9094 peers ls', 'contact another peer'],
+    ['add photo.jpg', 'add a file, and return once all of its copies are stored'],
+    ['pin ls', 'list the files'],
+    ['status --filter error', 'show failed files and the affected machines'],
+    ['--host /ip4/10.0.0.5/tcp/9094 peers ls', 'contact another machine'],
     ['--enc json id', 'print JSON']
   ],
   notes: `Global options must precede the command.
 
 Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2 API error; 3 unknown command;
-4 damage remains (\`ipfs verify\`) or pins are under-replicated (\`health replication\`), or an alert is active
+4 damage remains (\`ipfs verify\`) or files have too few copies (\`health replication\`), or an alert is active
 (\`health problems\`); 62 --wait-timeout expired; 125 cancelled.`,
   commands: {
-    id: lazy('Show information about the contacted peer', async () => (await import('./commands/id.ts')).id),
+    id: lazy('Show information about the contacted machine', async () => (await import('./commands/id.ts')).id),
     peers: {
-      summary: 'List and remove peers, and set their roles',
+      summary: 'List and remove machines, and set their roles',
       commands: {
-        ls: lazy('List the cluster peers', async () => (await import('./commands/peers/ls.ts')).peersLs),
+        ls: lazy('List the machines of the cluster', async () => (await import('./commands/peers/ls.ts')).peersLs),
         drain: lazy(
-          'Move all pins of a peer to other peers',
+          'Move all files of a machine to other machines',
           async () => (await import('./commands/peers/drain.ts')).peersDrain
         ),
         rm: lazy(
-          'Remove a peer from the cluster, or revoke it',
+          'Remove a machine from the cluster, or revoke it',
           async () => (await import('./commands/peers/rm.ts')).peersRm
         ),
-        set: lazy('Make a peer a member or a reader', async () => (await import('./commands/peers/roles.ts')).peersSet),
+        set: lazy(
+          'Make a machine a member or a reader',
+          async () => (await import('./commands/peers/roles.ts')).peersSet
+        ),
         mode: lazy(
-          'Show or set the rights of unlisted peers',
+          'Show or set the rights of unlisted machines',
           async () => (await import('./commands/peers/roles.ts')).peersMode
         ),
         manage: lazy(
@@ -77,52 +80,55 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
     cat: lazy('Print the contents of files', async () => (await import('./commands/cat.ts')).cat),
     rm: lazy('Remove files and published names', async () => (await import('./commands/pin/rm.ts')).rm),
     share: lazy(
-      'Create public or private links to pins',
+      'Create public or private links to files',
       async () => (await import('./commands/share/share.ts')).share
     ),
     unshare: lazy('End public and private links', async () => (await import('./commands/share/unshare.ts')).unshare),
     backup: lazy('Copy all files into a folder', async () => (await import('./backup/backup.ts')).backup),
     restore: lazy('Bring back the files of a backup', async () => (await import('./backup/restore.ts')).restore),
     pin: {
-      summary: 'Manage the pinset',
+      summary: 'Manage the file list',
       commands: {
         add: lazy('Pin a CID or path', async () => (await import('./commands/pin/add.ts')).pinAdd),
         rm: lazy('Unpin a CID or path', async () => (await import('./commands/pin/rm.ts')).pinRm),
-        set: lazy('Change some options of pins', async () => (await import('./commands/pin/set.ts')).pinSet),
+        set: lazy('Change some options of files', async () => (await import('./commands/pin/set.ts')).pinSet),
         restore: lazy(
-          'List or restore removed pins',
+          'List or restore removed files',
           async () => (await import('./commands/pin/restore.ts')).pinRestore
         ),
         erase: lazy(
-          'Delete the content of removed pins now',
+          'Delete the content of removed files now',
           async () => (await import('./commands/pin/erase.ts')).pinErase
         ),
         'accept-loss': lazy(
-          'Give up the lost blocks of a pin, and keep the rest',
+          'Give up the lost blocks of a file, and keep the rest',
           async () => (await import('./commands/pin/accept-loss.ts')).pinAcceptLoss
         ),
         import: lazy(
-          'Import the pins of a pinning service',
+          'Import the files of a pinning service',
           async () => (await import('./commands/pin/import.ts')).pinImport
         ),
         update: lazy(
-          'Pin new content with the options of an existing pin',
+          'Pin new content with the options of an existing file',
           async () => (await import('./commands/pin/update.ts')).pinUpdate
         ),
-        ls: lazy('List the pinset', async () => (await import('./commands/pin/ls.ts')).pinLs)
+        ls: lazy('List the files', async () => (await import('./commands/pin/ls.ts')).pinLs)
       }
     },
-    status: lazy('Show the status of pins on each peer', async () => (await import('./commands/status.ts')).status),
-    recover: lazy('Retry pins that are in an error state', async () => (await import('./commands/recover.ts')).recover),
+    status: lazy('Show the status of files on each machine', async () => (await import('./commands/status.ts')).status),
+    recover: lazy(
+      'Retry files that are in an error state',
+      async () => (await import('./commands/recover.ts')).recover
+    ),
     version: lazy(
-      'Show the version of the contacted peer',
+      'Show the version of the contacted machine',
       async () => (await import('./commands/version.ts')).version
     ),
     health: {
       summary: 'Monitor the cluster',
       commands: {
         graph: lazy(
-          'Print a Graphviz graph of peer connections',
+          'Print a Graphviz graph of the connections between machines',
           async () => (await import('./commands/health/graph.ts')).healthGraph
         ),
         metrics: lazy(
@@ -130,7 +136,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           async () => (await import('./commands/health/metrics.ts')).healthMetrics
         ),
         alerts: lazy(
-          'List recent alerts, such as lost peers',
+          'List recent alerts, such as lost machines',
           async () => (await import('./commands/health/alerts.ts')).healthAlerts
         ),
         problems: lazy(
@@ -138,7 +144,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           async () => (await import('./commands/health/history.ts')).healthProblems
         ),
         history: lazy(
-          'List past events, such as added pins and outages',
+          'List past events, such as added files and outages',
           async () => (await import('./commands/health/history.ts')).healthHistory
         ),
         bandwidth: lazy(
@@ -146,15 +152,15 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           async () => (await import('./commands/health/bandwidth.ts')).healthBandwidth
         ),
         replication: lazy(
-          'Check that every pin has enough online holders',
+          'Check that every file has enough online holders',
           async () => (await import('./commands/health/replication.ts')).healthReplication
         ),
         retained: lazy(
-          'List or unpin leftover copies of pins that moved to other peers',
+          'List or unpin leftover copies of files that moved to other machines',
           async () => (await import('./commands/health/retained.ts')).healthRetained
         ),
         sync: lazy(
-          'Show the progress of pinset synchronization',
+          'Show how far the file list is synchronized',
           async () => (await import('./commands/health/sync.ts')).healthSync
         ),
         raft: lazy(
@@ -164,7 +170,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       }
     },
     settings: {
-      summary: 'Show and change the settings of the contacted peer',
+      summary: 'Show and change the settings of the contacted machine',
       commands: {
         show: lazy('Show the settings', async () => (await import('./commands/settings.ts')).show),
         set: lazy('Change settings without a restart', async () => (await import('./commands/settings.ts')).set),
@@ -179,14 +185,14 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       }
     },
     ipfs: {
-      summary: 'Maintain the IPFS nodes of the peers',
+      summary: 'Maintain the IPFS nodes of the machines',
       commands: {
         gc: lazy(
           'Run garbage collection on every IPFS node',
           async () => (await import('./commands/ipfs-gc.ts')).ipfsGc
         ),
         verify: lazy(
-          'Find and repair lost or damaged pins',
+          'Find and repair lost or damaged files',
           async () => (await import('./commands/ipfs-verify.ts')).ipfsVerify
         ),
         unclaimed: lazy(
@@ -200,26 +206,32 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
       defaultCommand: 'status',
       commands: {
         status: lazy('Show reward rates and earnings', async () => (await import('./rewards/owners.ts')).status),
-        admit: lazy('Admit peers to the rewards program', async () => (await import('./rewards/membership.ts')).admit),
+        admit: lazy(
+          'Admit machines to the rewards program',
+          async () => (await import('./rewards/membership.ts')).admit
+        ),
         reject: lazy('Decline applicants', async () => (await import('./rewards/membership.ts')).reject),
         remove: lazy(
-          'End the pay of a peer, and move its pins',
+          'End the pay of a machine, and move its files',
           async () => (await import('./rewards/membership.ts')).remove
         ),
         leave: lazy(
-          'Hand over the pins of this peer, and leave',
+          'Hand over the files of this machine, and leave',
           async () => (await import('./rewards/membership.ts')).leave
         ),
         resume: lazy('Let a waiting payer sign again', async () => (await import('./rewards/resume.ts')).resume),
         page: lazy('Print a web page for applicants', async () => (await import('./rewards/page/command.ts')).page),
-        vouch: lazy('Declare that you also own another peer', async () => (await import('./rewards/owners.ts')).vouch),
-        audit: lazy('Send a storage challenge to a peer', async () => (await import('./rewards/owners.ts')).audit),
+        vouch: lazy(
+          'Declare that you also own another machine',
+          async () => (await import('./rewards/owners.ts')).vouch
+        ),
+        audit: lazy('Send a storage challenge to a machine', async () => (await import('./rewards/owners.ts')).audit),
         report: lazy(
-          'Show the earnings of each peer in an epoch',
+          'Show the earnings of each machine in an epoch',
           async () => (await import('./rewards/epochs.ts')).report
         ),
         balance: lazy(
-          'Show the balance and the payments of a peer',
+          'Show the balance and the payments of a machine',
           async () => (await import('./rewards/statements.ts')).balance
         ),
         statement: lazy(

@@ -24,7 +24,7 @@ export const duration = (help: string, ...names: readonly string[]): Flag<number
   }
 })
 
-export const searchTimeout = duration('how long the peer searches for the content, such as 90s or 5m (default: 20s)')
+export const searchTimeout = duration('how long the machine searches for the content, such as 90s or 5m (default: 20s)')
 
 /** Returns the value of `--search-timeout` in ms, or undefined if the flag is not set. */
 export const timeoutOf = (flags: { readonly searchTimeout: number }): number | undefined =>

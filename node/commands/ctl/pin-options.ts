@@ -9,12 +9,12 @@ import { parsePeers } from './ids.ts'
 
 export const pinFlags = {
   copies: copiesFlag('copies to keep'),
-  replicationMin: integer('minimum number of replicas; -1 means all peers, 0 means the cluster default', 'rmin'),
-  replicationMax: integer('maximum number of replicas; -1 means all peers, 0 means the cluster default', 'rmax'),
-  allocations: text('peers', 'comma-separated IDs of the preferred peers for the pin', 'allocs'),
-  name: text('name', 'name of the pin', 'n'),
+  replicationMin: integer('minimum number of copies; -1 means all machines, 0 means the cluster default', 'rmin'),
+  replicationMax: integer('maximum number of copies; -1 means all machines, 0 means the cluster default', 'rmax'),
+  allocations: text('peers', 'comma-separated IDs of the preferred machines for the file', 'allocs'),
+  name: text('name', 'name of the file', 'n'),
   expireIn: text('duration', 'unpin after this duration, such as 90m or 24h'),
-  metadata: repeated('key=value', 'metadata to store with the pin; can be repeated')
+  metadata: repeated('key=value', 'metadata to store with the file; can be repeated')
 } as const
 
 /** Parses `key=value` pairs. Throws UsageError if one is malformed. */

@@ -8,15 +8,15 @@ import { parseCid } from './ids.ts'
 import { metadataOf } from './pin-options.ts'
 
 export const filterFlags = {
-  name: text('name', 'only pins with this name', 'n'),
-  namePrefix: text('text', 'only pins whose name has this prefix'),
-  metadata: repeated('key=value', 'only pins with this metadata; can be repeated'),
-  owner: text('owner', "only pins created with one of this owner's tokens")
+  name: text('name', 'only files with this name', 'n'),
+  namePrefix: text('text', 'only files whose name has this prefix'),
+  metadata: repeated('key=value', 'only files with this metadata; can be repeated'),
+  owner: text('owner', "only files added with one of this owner's tokens")
 } as const
 
 export const selectionFlags = {
   ...filterFlags,
-  limit: integer('maximum number of pins; the cursor for the next page is printed to stderr'),
+  limit: integer('maximum number of files; the cursor for the next page is printed to stderr'),
   after: text('CID', 'start after this CID, even if it is no longer pinned')
 } as const
 

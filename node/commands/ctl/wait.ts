@@ -16,10 +16,10 @@ import { printEach } from './many.ts'
 import { isInteractive, waitBar } from './progress.ts'
 
 export const waitFlags = {
-  noStatus: toggle('print the options of the pin instead of its status', 'ns'),
-  wait: toggle('wait until enough peers have completed the operation', 'w'),
+  noStatus: toggle('print the options of the file instead of its status', 'ns'),
+  wait: toggle('wait until enough machines have completed the operation', 'w'),
   waitLimit: integer(
-    'number of peers to --wait for (default: when pinning, the minimum replication factor if there is one; otherwise all allocated peers)',
+    'number of machines to --wait for (default: when pinning, the minimum number of copies if there is one; otherwise all allocated machines)',
     'wl'
   ),
   waitTimeout: duration('timeout for --wait, such as 30s or 5m (default: none)', 'wt')

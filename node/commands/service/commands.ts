@@ -31,35 +31,35 @@ const secret = command({
   summary: 'Change the cluster secret without downtime',
   commands: {
     rotate: command({
-      summary: 'Set a new secret, and keep the old one for peers that do not have the new one yet',
+      summary: 'Set a new secret, and keep the old one for machines that do not have the new one yet',
       flags: {
         customSecret: toggle(
-          'prompt for the new secret that another peer generated (default: generate and print a secret)',
+          'prompt for the new secret that another machine generated (default: generate and print a secret)',
           's'
         )
       },
       notes:
-        `A peer with both secrets can connect to and from peers with either one, so no peer is disconnected. The rotation has
-three steps. Within each step, handle one peer at a time:
+        `A machine with both secrets can connect to and from machines with either one, so no machine is disconnected. The rotation has
+three steps. Within each step, handle one machine at a time:
 
-1. On the first peer, run \`secret rotate\`, which prints the new secret. Restart the peer.
-2. On every other peer, run \`secret rotate -s\`, which prompts for the secret or reads it from a pipe. Restart the peer.
-3. Once every peer that stays has the new secret, run \`secret finish\` on each. Restart the peer.
+1. On the first machine, run \`secret rotate\`, which prints the new secret. Restart pinswarm.
+2. On every other machine, run \`secret rotate -s\`, which prompts for the secret or reads it from a pipe. Restart pinswarm.
+3. Once every machine that stays has the new secret, run \`secret finish\` on each. Restart pinswarm.
 
-To lock out a peer, leave it out of these steps. It keeps its access until the last one. If the cluster has a member list,
+To lock out a machine, leave it out of these steps. It keeps its access until the last one. If the cluster has a member list,
 \`peers rm --revoke\` is faster.
 
 Go peers support only one secret: in step 2, put the new one in their service.json and restart them. A Go peer with the
-old secret cannot connect to a Go peer with the new one, but both can connect to pinswarm peers.
+old secret cannot connect to a Go peer with the new one, but both can connect to machines that run pinswarm.
 
 Browser tabs need a new link from \`invite\`. Restart followers, and programs that use \`ipfs-cluster-ctl --secret\`, with
 the new secret.`,
       run: async (context) => await (await import('./secret.ts')).rotate(context, context.flags)
     }),
     finish: command({
-      summary: 'Remove the old secret, once every peer has the new one',
+      summary: 'Remove the old secret, once every machine has the new one',
       notes:
-        `From its next start, this peer connects only to and from peers that have the new secret. A peer that missed the rotation
+        `From its next start, this machine connects only to and from machines that have the new secret. A machine that missed the rotation
 is disconnected until it gets the new secret.`,
       run: async (context) => await (await import('./secret.ts')).finish(context)
     })
@@ -96,8 +96,8 @@ const token = command({
 CLUSTER_CREDENTIALS. The API must have \`basic_auth_credentials\`, which keep full access. A request that the token does
 not allow gets status 403.
 
-Tokens are valid only on this peer, and are stored as hashes in its folder. A running peer applies changes
-immediately. Quotas count the owner's pins in the whole cluster.`,
+Tokens are valid only on this machine, and are stored as hashes in its folder. Changes apply immediately, also while pinswarm runs.
+Quotas count the owner's files in the whole cluster.`,
   commands: {
     create: command({
       summary: 'Create a token and print it',
@@ -106,21 +106,21 @@ immediately. Quotas count the owner's pins in the whole cluster.`,
       flags: {
         scope: required(
           'scopes',
-          'comma-separated permissions: read, pin, unpin, share (make pins public), invite (create join links that contain the cluster secret), admin (all permissions), publish (an upload token, see below)'
+          'comma-separated permissions: read, pin, unpin, share (make files public), invite (create join links that contain the cluster secret), admin (all permissions), publish (an upload token, see below)'
         ),
         expires: optional('duration', 'lifetime of the token, such as 720h (default: unlimited)'),
         namePrefix: optional('text', 'allow pinning and unpinning only for names with this prefix'),
-        maxPins: optional('n', "maximum number of pins that the token's owner can have"),
+        maxPins: optional('n', "maximum number of files that the token's owner can have"),
         maxBytes: optional('size', 'quota of an upload token, such as 1GB')
       },
       examples: [
         [
           'token create ana --scope read,pin,unpin --name-prefix ana/ --max-pins 1000 --expires 720h',
-          'let ana manage up to 1,000 pins for 30 days'
+          'let ana manage up to 1,000 files for 30 days'
         ],
         ['token create ana --scope publish --max-bytes 1GB', 'let ana upload 1 GB, and see only her own files']
       ],
-      notes: `<name> is the owner of the token. Pins that are created with the token record this name.
+      notes: `<name> is the owner of the token. Files that are added with the token record this name.
 
 An upload token is for an untrusted user of a web app. It can list, read, publish and remove only the names under
 users/<name>/. It needs --max-bytes, and its only other possible scope is share.`,
@@ -179,12 +179,12 @@ const config = command({
   summary: 'Check or export the configuration',
   commands: {
     check: command({
-      summary: 'Report the errors and warnings of the configuration, without starting the peer',
+      summary: 'Report the errors and warnings of the configuration, without starting pinswarm',
       flags: { resync: toggle('check for `daemon --resync`') },
       examples: [['config check --resync', 'before replacing a Go peer, check that `daemon --resync` would start']],
       notes:
         `Each line has the key, the problem, the value (unless it may be a secret), and the file or CLUSTER_* environment
-variable that sets it. The exit code is 1 if the peer would refuse to start, and 0 otherwise. The check also works while
+variable that sets it. The exit code is 1 if pinswarm would refuse to start, and 0 otherwise. The check also works while
 a pinswarm or Go peer is running in the folder.`,
       run: async (context) => await (await import('./config-check.ts')).configCheck(context, context.flags)
     }),
@@ -192,7 +192,7 @@ a pinswarm or Go peer is running in the folder.`,
       summary: 'Print a service.json for migrating back to a Go peer',
       flags: { for: withDefault('go', text('go', 'target implementation')), file: outputFile },
       examples: [
-        ['state export -f pins.json', 'export the pinset, for `state import` on the Go peer'],
+        ['state export -f pins.json', 'export the file list, for `state import` on the Go peer'],
         [
           'config export --for go -f go-folder/service.json',
           'export the configuration; also copy identity.json and peerstore'

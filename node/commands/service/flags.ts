@@ -11,8 +11,12 @@ export const commonFlags = {
 
 /** Flags for starting a peer. */
 export const peerFlags = {
-  bootstrap: optional('multiaddresses', 'comma-separated peers to join the cluster through, for this run', 'j'),
-  noTrust: toggle('do not trust the --bootstrap peers'),
+  bootstrap: optional(
+    'multiaddresses',
+    'comma-separated addresses of machines to join the cluster through, for this run',
+    'j'
+  ),
+  noTrust: toggle('do not trust the --bootstrap machines'),
   randomports: toggle('replace ports that are in use with free ones, and save them in the configuration')
 } as const
 

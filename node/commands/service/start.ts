@@ -221,7 +221,7 @@ const listed = (name: string, client: Command): Command<ServiceContext> => ({
 export const startProgram: Program<ServiceContext> = {
   name: 'pinswarm',
   version: `pinswarm version ${version}`,
-  summary: 'Run an IPFS Cluster peer, and manage its cluster',
+  summary: 'Keep copies of your files on several machines',
   description: `Keeps copies of your files on several machines.
 
 Without a command, runs pinswarm on this machine. The first start creates a cluster. Leave it running, and use a second
@@ -253,7 +253,7 @@ The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\
     invite: inviteCommand,
     join: command({
       ...joinDefinition,
-      summary: 'Join a cluster permanently, and start the peer',
+      summary: 'Join a cluster permanently, and start pinswarm',
       // The cast is safe, because this program sets `hasFlagsAnywhere`, so `context.flags` includes the global flags.
       run: async (context) => await joinAndStart(context, context.args[0], context.flags as StartFlags & JoinFlags)
     }),

@@ -9,7 +9,12 @@ import { followProgram } from '../../../node/commands/follow/commands.ts'
 import { folderCommands, serviceProgram } from '../../../node/commands/service/commands.ts'
 import { startProgram } from '../../../node/commands/service/start.ts'
 
-const programs: readonly Program[] = [startProgram, ctlProgram, serviceProgram, followProgram]
+/** `pinswarm` with the definitions of its client commands, of which its own tree has only the summaries. */
+const pinswarm: Program = {
+  ...startProgram,
+  commands: { ...startProgram.commands, ...Object.fromEntries(clientCommands) }
+}
+const programs: readonly Program[] = [pinswarm, ctlProgram, serviceProgram, followProgram]
 
 /** Formats the flags, placeholders and environment variables in help text as code, and escapes Markdown characters. */
 const markdown = (text: string): string =>
@@ -31,15 +36,13 @@ const table = (title: string, rows: ReadonlyArray<readonly [string, string]>): s
 
 const block = (text: string): string => text === '' ? '' : `\`\`\`text\n${text}\n\`\`\``
 
-/** Returns the program whose section documents a command. `pinswarm` shares most of its commands. */
-const homeOf = (program: Program, [first = '']: readonly string[]): Program =>
-  program !== startProgram
-    ? program
-    : clientCommands.has(first)
-    ? ctlProgram
-    : first in folderCommands
-    ? serviceProgram
-    : program
+/** Returns the program whose section documents a command. Shared commands are listed under `pinswarm`. */
+function homeOf (program: Program, [first = '']: readonly string[]): Program {
+  const isShared = program === ctlProgram
+    ? clientCommands.has(first)
+    : program === serviceProgram && first in folderCommands
+  return isShared ? pinswarm : program
+}
 
 async function sectionsOf (program: Program): Promise<readonly string[]> {
   const own = allCommands(program).filter(([words]) => homeOf(program, words) === program)

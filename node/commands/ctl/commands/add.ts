@@ -30,7 +30,9 @@ const flags = {
   quiet: toggle('print only CIDs', 'q'),
   quieter: toggle('print only the root CID', 'Q'),
   noStream: toggle('with `--enc json`, print the results as one array when the add is complete'),
-  local: toggle('upload blocks only to the contacted peer, which is faster. The other peers fetch the blocks later'),
+  local: toggle(
+    'upload blocks only to the contacted machine, which is faster. The other machines fetch the blocks later'
+  ),
   name,
   copies,
   replicationMin,
@@ -39,7 +41,7 @@ const flags = {
   metadata,
   allocations,
   noPin: toggle('store the blocks without pinning them'),
-  wait: toggle('wait until enough peers have pinned the content'),
+  wait: toggle('wait until enough machines have stored the content'),
   waitTimeout: duration('timeout for --wait, such as 30s or 5m (default: none)', 'wt'),
   wrapWithDirectory: toggle('wrap the content in a directory to preserve its name; implied with several paths', 'w'),
   format: text('unixfs|car', 'build a UnixFS DAG, or import a CAR file unchanged (default: unixfs)'),
@@ -145,22 +147,22 @@ async function printOne (added: JsonObject, given: AddFlags, out: CommandContext
 export const add = command({
   usage: '<path>…',
   description:
-    `Adds files and directories, and pins them. Blocks are sent to all allocated peers as they are read, so the content is
+    `Adds files and directories to the cluster. Blocks are sent to all allocated machines as they are read, so the content is
 replicated when the command returns.
 
-A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin. Below a directory, the folders of peers, stores and backups are skipped.
+A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin. Below a directory, the folders of pinswarm, its stores and its backups are skipped.
 
-Without --name, \`pinswarm add\` names the pin after the path. The \`ctl\` program leaves it unnamed, as in Go.
+Without --name, \`pinswarm add\` names the content after its path. The \`ctl\` program leaves it unnamed, as in Go.
 
 If the content is already stored, \`pinswarm add\` keeps its name, metadata, sharing and copies, unless flags change
 them. It never shortens the file's life: without --expire-in, the file no longer expires, and otherwise the later expiry applies. The \`ctl\` program replaces all options, as in Go.`,
   examples: [
     ['add report.pdf', 'add a file'],
-    ['add -r --name photos ~/photos', 'add a directory, and name the pin'],
+    ['add -r --name photos ~/photos', 'add a directory, under another name'],
     ['add -r -H --exclude .git --ignore-file app/.gitignore app', 'add a project with its hidden files'],
     ['add -r -Q site', 'print only the root CID, for scripts'],
     ['add --copies 2-3 data.bin', 'store two to three copies'],
-    ['add --encrypt-to age1ql3z… taxes.pdf', 'hide the content from the peers that store it'],
+    ['add --encrypt-to age1ql3z… taxes.pdf', 'hide the content from the machines that store it'],
     ['add - < backup.tar', 'read from stdin']
   ],
   flags,

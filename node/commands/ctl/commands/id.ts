@@ -4,8 +4,8 @@ import { formatPeer } from '../format/peer.ts'
 
 export const id = command({
   description:
-    'Shows the ID, name, addresses and IPFS node of the contacted peer, and how many other cluster peers it sees.',
-  examples: [['id', 'identify the peer'], ['--enc json id', 'print JSON']],
+    'Shows the ID, name, addresses and IPFS node of the contacted machine, and how many other machines it sees.',
+  examples: [['id', 'identify the machine'], ['--enc json id', 'print JSON']],
   run: async ({ client, out, signal }) => {
     await out.value(await client.id({ signal }), formatPeer)
   }

@@ -8,15 +8,15 @@ import { jsonIndent } from '../output.ts'
 
 export const ipfsGc = command({
   description:
-    `Deletes unpinned blocks from the IPFS node of every peer, one peer at a time, and lists them. Large repositories take a
-long time. This also empties the bin of removed pins. The exit code is 1 if a peer refuses or fails.
+    `Deletes unpinned blocks from the IPFS node of every machine, one machine at a time, and lists them. Large repositories take a
+long time. This also empties the bin of removed files. The exit code is 1 if a machine refuses or fails.
 
-A peer with kubo first waits up to 60 s for adds in progress. If they do not finish, it refuses and lists them. New adds
+A machine with kubo first waits up to 60 s for adds in progress. If they do not finish, it refuses and lists them. New adds
 wait for the collection. Kubo's own garbage collection (\`ipfs repo gc\`, --enable-gc) does not wait for adds.`,
-  examples: [['ipfs gc', 'run on all peers'], ['ipfs gc --local', 'run only on the contacted peer']],
+  examples: [['ipfs gc', 'run on all machines'], ['ipfs gc --local', 'run only on the contacted machine']],
   flags: {
-    local: toggle('run only on the contacted peer'),
-    force: toggle('do not protect adds whose pins have not arrived; their content may be lost'),
+    local: toggle('run only on the contacted machine'),
+    force: toggle('do not protect adds that are still running; their content may be lost'),
     unclaimed: toggle('also delete the content that "ipfs unclaimed" lists; needs --local')
   },
   run: async ({ client, flags, out, signal }) => {

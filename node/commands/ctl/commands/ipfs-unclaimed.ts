@@ -8,8 +8,8 @@ import { wrapped } from '../format/table.ts'
 
 export const ipfsUnclaimed = command({
   description:
-    `Lists the roots of the unclaimed content in the embedded store of the contacted peer, with their sizes. Content is
-unclaimed if its disk is newer than the peer's records, as after a restore, and no pin has claimed it since. It is never
+    `Lists the roots of the unclaimed content in the embedded store of the contacted machine, with their sizes. Content is
+unclaimed if its disk is newer than the machine's records, as after a restore, and no file has claimed it since. It is never
 deleted automatically.
 
 Keep a root with "pin add". Delete the rest with "ipfs gc --local --unclaimed".`,

@@ -61,28 +61,28 @@ async function orphansOf (
 
 export const ipfsVerify = command({
   description:
-    `Checks that the IPFS node of the contacted peer holds every pin allocated to it, and lists lost and damaged pins. The
+    `Checks that the IPFS node of the contacted machine holds every file allocated to it, and lists lost and damaged files. The
 exit code is 4 if damage remains.
 
---full also reads and hashes every block of pinned content. A damaged pin stops counting as a copy: the embedded store
+--full also reads and hashes every block of pinned content. A damaged file stops counting as a copy: the embedded store
 fetches it again, and with kubo it gets the status PIN_ERROR. Nothing else is fetched without --repair.
 
---repair restores lost pins, fetches missing blocks and replaces corrupt ones with a copy from another peer. It never
-removes a pin. Content that no peer has is listed as NOT REPAIRED. To replace a block, kubo (0.39 or later) scans its
+--repair pins lost files again, fetches missing blocks and replaces corrupt ones with a copy from another machine. It never
+removes a file. Content that no machine has is listed as NOT REPAIRED. To replace a block, kubo (0.39 or later) scans its
 whole repository and deletes all corrupt blocks in it.
 
-Pins of the embedded store that are not in the pinset are listed too, but do not change the exit code. --drop-orphans
-moves them to the bin, and refuses while the pinset is not synchronized. To keep one, use "pin add".`,
+Content that the embedded store has pinned but that is not in the file list is listed too, but does not change the exit code. --drop-orphans
+moves it to the bin, and refuses while the file list is not synchronized. To keep it, use "pin add".`,
   examples: [
-    ['ipfs verify', 'list lost pins'],
+    ['ipfs verify', 'list lost files'],
     ['ipfs verify --repair', 'restore them'],
     ['ipfs verify --full', 'also find missing and corrupt blocks'],
-    ['--host /ip4/10.0.0.5/tcp/9094 ipfs verify', 'check another peer']
+    ['--host /ip4/10.0.0.5/tcp/9094 ipfs verify', 'check another machine']
   ],
   flags: {
-    full: toggle('read and hash the content of every pin'),
-    repair: toggle('restore lost pins and bad blocks'),
-    dropOrphans: toggle('unpin the pins of the embedded store that are not in the pinset')
+    full: toggle('read and hash the content of every file'),
+    repair: toggle('fetch lost files and damaged blocks again'),
+    dropOrphans: toggle('unpin the content of the embedded store that is not in the file list')
   },
   run: async ({ client, flags, out, signal, err }) => {
     const isLive = isInteractive()

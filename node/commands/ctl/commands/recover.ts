@@ -7,14 +7,14 @@ import { printEach } from '../many.ts'
 export const recover = command({
   usage: '[NAME|CID]…',
   description:
-    `Retries pins that are in an error state or unexpectedly unpinned. Without a CID, retries all such pins and lists only
+    `Retries files that are in an error state or unexpectedly unpinned. Without a CID, retries all such files and lists only
 those.`,
   examples: [
-    ['recover', 'retry all failed pins'],
-    ['recover QmT78z…', 'retry one pin'],
-    ['recover --local', 'retry only on the contacted peer']
+    ['recover', 'retry all failed files'],
+    ['recover QmT78z…', 'retry one file'],
+    ['recover --local', 'retry only on the contacted machine']
   ],
-  flags: { local: toggle('retry only on the contacted peer') },
+  flags: { local: toggle('retry only on the contacted machine') },
   run: async (context) => {
     const { client, args, flags, out, signal, err } = context
     const cids = await resolveCids(context, args)

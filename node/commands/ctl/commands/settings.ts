@@ -84,10 +84,10 @@ function formatSettings (value: Json): string {
 }
 
 const rights =
-  `Needs admin rights. "pinswarm" uses the admin.token in the peer's folder. For another peer, set CLUSTER_CREDENTIALS to that token, to a token with the scope admin, or to USER:PASSWORD.`
+  `Needs admin rights. "pinswarm" uses the admin.token in its configuration folder. For another machine, set CLUSTER_CREDENTIALS to that token, to a token with the scope admin, or to USER:PASSWORD.`
 
 export const show = command({
-  description: 'Shows the settings of the contacted peer, and which of them are read-only.',
+  description: 'Shows the settings of the contacted machine, and which of them are read-only.',
   examples: [['settings show', 'compare the storage limit with the disk']],
   run: async ({ client, out, signal }) => {
     await out.value<Json>(await clientOf(settingsApi, client, { signal }).settings(), formatSettings)
@@ -98,11 +98,11 @@ export const set = command({
   usage: '<NAME=VALUE>…',
   flags: { copies: copiesFlag('the same as copies=VALUE') },
   description:
-    `Saves settings in the service.json of the contacted peer, and applies them without a restart. If one is invalid, none is changed. Other peers are not affected.
+    `Saves settings in the service.json of the contacted machine, and applies them without a restart. If one is invalid, none is changed. Other machines are not affected.
 
-  name           the name under which other peers show this one
+  name           the name under which other machines show this one
   storage-limit  the most that the embedded store may use, such as 500GB
-  copies         the default for new pins: a number, a range such as 2-3, or all
+  copies         the default for new files: a number, a range such as 2-3, or all
   repair         on or off. Set the same on every trusted server
   webhook        the URL that receives alerts, or off
   upload-limit   how fast files are sent, such as 1MB/s or 8Mbit/s, or off
@@ -113,7 +113,7 @@ The limits do not apply to heartbeats, changes to the list of files, audits, the
   examples: [
     ['settings set storage-limit=2TB', 'raise the storage limit'],
     ['settings set upload-limit=1MB/s', 'leave bandwidth for the rest of the home'],
-    ['settings set copies=2-3 repair=on', 'keep two or three copies of new pins, and replace lost ones']
+    ['settings set copies=2-3 repair=on', 'keep two or three copies of new files, and replace lost ones']
   ],
   run: async ({ client, args, flags, out, signal, err }) => {
     const pairs = flags.copies === undefined ? args : [...args, `copies=${copiesText(flags.copies)}`]
@@ -138,7 +138,7 @@ The limits do not apply to heartbeats, changes to the list of files, audits, the
 })
 
 export const testWebhook = command({
-  description: 'Makes the contacted peer send a test message to its alert webhook.',
+  description: 'Makes the contacted machine send a test message to its alert webhook.',
   notes: rights,
   examples: [['settings test-webhook', 'check that alerts arrive']],
   run: async ({ client, signal, err }) => {
@@ -149,7 +149,7 @@ export const testWebhook = command({
 
 export const link = command({
   description:
-    `Prints a link that opens the dashboard with admin rights. Do not share it. It needs the peer's folder, so run it as "pinswarm settings link" on the peer's machine.
+    `Prints a link that opens the dashboard with admin rights. Do not share it. It needs the configuration folder, so run it as "pinswarm settings link" on the machine itself.
 If you reach the dashboard at another address, paste the link there when it asks for the admin token.`,
   examples: [['settings link', 'change settings in the dashboard']],
   run: async ({ local, out }) => {

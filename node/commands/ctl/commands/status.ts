@@ -26,23 +26,23 @@ export const status = command({
   description:
     `On a terminal, \`pinswarm status\` alone shows whether the files are safe, which machines are online, and what to do.
 
-Otherwise, shows the status of all pins, or of the given pins, on each peer.
+Otherwise, shows the status of all files, or of the given files, on each machine.
 
---filter selects pins that have one of these statuses on any peer: cluster_error, error, pin_error, pin_queued, pinned,
+--filter selects files that have one of these statuses on any machine: cluster_error, error, pin_error, pin_queued, pinned,
 pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queued, unpinned, unpinning.`,
   examples: [
     ['status --summary', 'show whether the files are safe'],
-    ['status --all', 'show all pins'],
-    ['status photos', 'show one pin'],
-    ['status --filter error,queued', 'show failed and queued pins'],
-    ['status --local --filter pinning', 'show the pins that the contacted peer is fetching'],
-    ['status --owner ana --filter error', "show the failed pins that were created with ana's tokens"],
-    ['status --limit 100 --after bafy…', 'show the 100 pins that follow the given CID']
+    ['status --all', 'show all files'],
+    ['status photos', 'show one file'],
+    ['status --filter error,queued', 'show failed and queued files'],
+    ['status --local --filter pinning', 'show the files that the contacted machine is fetching'],
+    ['status --owner ana --filter error', "show the failed files that were added with ana's tokens"],
+    ['status --limit 100 --after bafy…', 'show the 100 files that follow the given CID']
   ],
   flags: {
     summary: toggle('show the summary, even in a pipe'),
-    all: toggle('list all pins, even on a terminal'),
-    local: toggle('show only the status on the contacted peer'),
+    all: toggle('list all files, even on a terminal'),
+    local: toggle('show only the status on the contacted machine'),
     filter: text('statuses', 'comma-separated statuses'),
     ...selectionFlags
   },

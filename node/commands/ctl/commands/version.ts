@@ -4,8 +4,8 @@ import { command } from '../command.ts'
 
 export const version = command({
   description:
-    'Shows the version of the contacted peer. For the version of this program, use --version without a command.',
-  examples: [['version', 'show the version of the peer'], ['--version', 'show the version of this program']],
+    'Shows the version of the contacted machine. For the version of this program, use --version without a command.',
+  examples: [['version', 'show the version of the machine'], ['--version', 'show the version of this program']],
   run: async ({ client, out, signal }) => {
     await out.value(await client.version({ signal }), (value) => `${asText(value['version'], 'version')}\n`)
   }

@@ -80,7 +80,7 @@ export const log = command({
   description:
     `Lists the versions of a name, the newest first. \`ls\`, \`get\` and \`cat\` read one of them as NAME@VERSION.
 
-A conflict is a version that was published at the same time as the current one, through another peer. It is kept until a publish or a rollback replaces both.
+A conflict is a version that was published at the same time as the current one, through another machine. It is kept until a publish or a rollback replaces both.
 
 With --backup, the list also has the removed versions that earlier snapshots hold.`,
   examples: [

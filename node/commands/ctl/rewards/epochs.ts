@@ -17,7 +17,7 @@ function checkOneSubject (args: readonly string[], statement: string): void {
 
 export const report = command({
   usage: '[epoch]',
-  description: 'Shows the earnings of each peer in an epoch, and how they were determined.',
+  description: 'Shows the earnings of each machine in an epoch, and how they were determined.',
   examples: [['rewards report', 'show the last closed epoch'], ['rewards report 12', 'show epoch 12']],
   run: async ({ client, args: [epoch = 'last'], out, signal }) => {
     await out.value(await clientOf(rewardsApi, client, { signal }).rewardsEpoch({ epoch }), epochText)
@@ -60,7 +60,7 @@ export const payout = command({
 export const verify = command({
   usage: '[epoch|file]',
   description:
-    'Verifies every signature of an epoch or a statement, and recomputes it locally. Verifying a file does not require a peer.',
+    'Verifies every signature of an epoch or a statement, and recomputes it locally. Verifying a file needs no running machine.',
   examples: [
     ['rewards verify', 'verify the last epoch'],
     ['rewards verify --statement last', 'verify the last statement, with all its epochs'],

@@ -40,12 +40,12 @@ export const admit = command({
   usage: '<peer ID>…',
   minArguments: 1,
   description:
-    'Admits peers to rewards, starting with the next epoch. Run it on the payer. `rewards` lists the applicants. Admitting a peer that is leaving or was removed also cancels its drain.',
+    'Admits machines to rewards, starting with the next epoch. Run it on the payer. `rewards` lists the applicants. Admitting a machine that is leaving or was removed also cancels its drain.',
   examples: [
-    ['rewards admit 12D3KooW… 12D3KooW…', 'pay two peers, each to the address that it has claimed'],
+    ['rewards admit 12D3KooW… 12D3KooW…', 'pay two machines, each to the address that it has claimed'],
     ['rewards admit --pay-to eth:0x… 12D3KooW…', 'admit a Go peer']
   ],
-  flags: { payTo: text('scheme:address', 'payout address for a peer that has not sent a claim') },
+  flags: { payTo: text('scheme:address', 'payout address for a machine that has not sent a claim') },
   run: async (context) => {
     const { client, args, flags, signal } = context
     if (flags.payTo !== '' && args.length > 1) throw new UsageError('--pay-to takes one peer')
@@ -63,7 +63,7 @@ export const reject = command({
   usage: '<peer ID>…',
   minArguments: 1,
   description:
-    'Declines applicants, or the new payout address of an admitted peer. Run it on the payer. A peer that claims another address applies again.',
+    'Declines applicants, or the new payout address of an admitted machine. Run it on the payer. A machine that claims another address applies again.',
   examples: [['rewards reject --reason "we have enough storage" 12D3KooW…', 'decline an applicant']],
   flags: { reason },
   run: async (context) => {
@@ -80,8 +80,8 @@ export const reject = command({
 export const remove = command({
   usage: '<peer ID>',
   description:
-    'Ends the pay of a peer with the current epoch, and moves its pins to other peers. Run it on the payer. The owner keeps what the peer has earned. The peer still has the cluster secret, so it can read the content and the ledger.',
-  examples: [['rewards remove --reason "offline since March" 12D3KooW…', 'remove a peer']],
+    'Ends the pay of a machine with the current epoch, and moves its files to other machines. Run it on the payer. The owner keeps what the machine has earned. The machine still has the cluster secret, so it can read the content and the ledger.',
+  examples: [['rewards remove --reason "offline since March" 12D3KooW…', 'remove a machine']],
   flags: { reason },
   run: async ({ client, args, flags, out, signal, program }) => {
     const removed = await clientOf(rewardsApi, client, { signal }).rewardsRemove({
@@ -131,12 +131,12 @@ async function waitUntilLeft ({ client, err, signal }: CtlContext, peer: string,
 
 export const leave = command({
   description:
-    `Asks the payer to move this peer's pins to other peers, and then to end its pay. The peer earns for what it stores until then, and you keep your balance. Keep the peer running until \`rewards\` shows that it has left. The exit continues without this command, and only the payer can undo it, with \`rewards admit\`.
+    `Asks the payer to move this machine's files to other machines, and then to end its pay. The machine earns for what it stores until then, and you keep your balance. Keep pinswarm running until \`rewards\` shows that it has left. The exit continues without this command, and only the payer can undo it, with \`rewards admit\`.
 
-The pins can move only if enough other peers have free space. With --wait, the exit code is 0 only if the peer has left.`,
-  examples: [['rewards leave --wait', 'leave, and wait until the peer can be turned off']],
+The files can move only if enough other machines have free space. With --wait, the exit code is 0 only if the machine has left.`,
+  examples: [['rewards leave --wait', 'leave, and wait until the machine can be turned off']],
   flags: {
-    wait: toggle('show the progress until the peer has left', 'w'),
+    wait: toggle('show the progress until the machine has left', 'w'),
     waitTimeout: duration('timeout for --wait, such as 30m or 12h (default: none)', 'wt')
   },
   run: async (context) => {

@@ -14,9 +14,9 @@ const peerOf = (given = ''): string => parsePeer(given, 'parsing peer ID')
 
 export const status = command({
   usage: '[peer ID]',
-  description: "Shows the reward rates, the deductions and a peer's earnings. On the payer, also lists the owners.",
+  description: "Shows the reward rates, the deductions and a machine's earnings. On the payer, also lists the owners.",
   examples: [
-    ['rewards status', 'show the contacted peer; same as `rewards`'],
+    ['rewards status', 'show the contacted machine; same as `rewards`'],
     ['rewards status --epoch last', 'list every audit of the last epoch']
   ],
   flags: { epoch: text('number|last', 'list every audit of this epoch') },
@@ -46,8 +46,9 @@ export const status = command({
 
 export const vouch = command({
   usage: '<peer ID>',
-  description: 'Declares that you also own another peer. The payer can then admit that peer with your payout address.',
-  examples: [['rewards vouch 12D3KooW…', 'run this on your first peer, passing the ID of your second peer']],
+  description:
+    'Declares that you also own another machine. The payer can then admit that machine with your payout address.',
+  examples: [['rewards vouch 12D3KooW…', 'run this on your first machine, passing the ID of your second machine']],
   run: async ({ client, args, out, signal }) => {
     await out.value(
       await clientOf(rewardsApi, client, { signal }).rewardsVouch({ peer: peerOf(args[0]) }),
@@ -59,10 +60,10 @@ export const vouch = command({
 export const audit = command({
   usage: '[peer ID]',
   description:
-    'Sends one storage challenge to a peer now. The result does not affect payment. Exits with code 1 if the peer does not pass.',
+    'Sends one storage challenge to a machine now. The result does not affect payment. Exits with code 1 if the machine does not pass.',
   examples: [
-    ['rewards audit', 'request an audit of the contacted peer'],
-    ['rewards audit 12D3KooW…', 'audit another peer, from the payer or an auditor']
+    ['rewards audit', 'request an audit of the contacted machine'],
+    ['rewards audit 12D3KooW…', 'audit another machine, from the payer or an auditor']
   ],
   run: async ({ client, args, out, signal }) => {
     const calls = clientOf(rewardsApi, client, { signal })

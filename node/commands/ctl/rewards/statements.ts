@@ -123,8 +123,8 @@ export const grant = command({
 
 export const balance = command({
   usage: '[peer ID]',
-  description: "Shows the balance of a peer's payout address, the next payment, and what was paid and when.",
-  examples: [['rewards balance', 'show the balance of the contacted peer']],
+  description: "Shows the balance of a machine's payout address, the next payment, and what was paid and when.",
+  examples: [['rewards balance', 'show the balance of the contacted machine']],
   run: async ({ client, args: [given], out, signal }) => {
     const peer = parsePeer(given ?? (await clientOf(rewardsApi, client, { signal }).rewards()).self, 'parsing peer ID')
     const calls = clientOf(statementsApi, client, { signal })

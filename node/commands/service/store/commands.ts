@@ -37,7 +37,7 @@ const disk = command({
       ...ofFolder,
       flags: { force: toggle('give up a disk that is not missing'), store },
       notes:
-        'Its content is fetched again from other peers. Nothing on the disk is deleted, so `disk add` can take it back.',
+        'Its content is fetched again from other machines. Nothing on the disk is deleted, so `disk add` can take it back.',
       run: async (context) =>
         await (await import('./disks.ts')).forgetDisk(context, context.args[0] ?? '', context.flags)
     })
@@ -51,7 +51,7 @@ export const storeCommand = command({
       summary: 'Use a replaced disk or a changed folder for the embedded store, and fetch what is missing',
       usage: '[folder]',
       notes:
-        `A peer whose store is missing or has another ID reports failed storage. If the disk is only unmounted, mount it instead:
+        `A machine whose store is missing or has another ID reports failed storage. If the disk is only unmounted, mount it instead:
 this command would create a new store on the disk below the mount point.
 
 The command deletes nothing, and also works while the daemon runs. [folder] defaults to \`ipfs_connector.helia.folder\`.`,

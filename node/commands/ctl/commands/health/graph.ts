@@ -6,7 +6,7 @@ import { printableJson } from '../../output.ts'
 
 export const healthGraph = command({
   description:
-    `Prints a Graphviz graph of the connections between cluster peers, and of their IPFS nodes. The contacted peer has a
+    `Prints a Graphviz graph of the connections between the machines, and between their IPFS nodes. The contacted machine has a
 double border. An unreachable IPFS node is red.`,
   examples: [
     ['health graph | dot -Tsvg > cluster.svg', 'render the graph'],

@@ -7,7 +7,7 @@ const timeText = (time: string): string => `${time.slice(0, 19)}Z`
 
 export const healthHistory = command({
   description:
-    'Lists what the contacted peer has recorded, oldest first: changes of pins, peers and settings, and alerts with their resolutions. The history survives restarts.',
+    'Lists what the contacted machine has recorded, oldest first: changes of files, machines and settings, and alerts with their resolutions. The history survives restarts.',
   examples: [['health history --limit 20', 'show the last 20 events']],
   flags: { limit: integer('the most events to show (default: 100)') },
   run: async ({ client, flags, out, signal }) => {
@@ -21,7 +21,7 @@ export const healthHistory = command({
 
 export const healthProblems = command({
   description:
-    'Lists the alerts whose problem still exists, such as an offline server, a full disk or pins without a reachable copy. Exits with 4 if there are any. A problem becomes an alert only after it has lasted for some minutes.',
+    'Lists the alerts whose problem still exists, such as an offline server, a full disk or files without a reachable copy. Exits with 4 if there are any. A problem becomes an alert only after it has lasted for some minutes.',
   examples: [['health problems', 'check whether anything needs attention']],
   run: async ({ client, out, signal }) => {
     const alerts = await clientOf(historyApi, client, { signal }).activeAlerts()

@@ -5,12 +5,12 @@ import { formatMetric } from '../../format/health.ts'
 export const healthMetrics = command({
   usage: '[name]',
   description:
-    `Lists the names of the metrics that peers publish, or the latest value of one metric for each peer. The allocator uses
-these metrics to choose the peers for a pin.`,
+    `Lists the names of the metrics that machines publish, or the latest value of one metric for each machine. The allocator uses
+these metrics to choose the machines for a file.`,
   examples: [
     ['health metrics', 'list the metric names'],
-    ['health metrics freespace', 'show the free space of each peer'],
-    ['health metrics ping', 'show which peers are online']
+    ['health metrics freespace', 'show the free space of each machine'],
+    ['health metrics ping', 'show which machines are online']
   ],
   run: async ({ client, args, out, signal }) => {
     const [name] = args

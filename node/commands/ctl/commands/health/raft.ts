@@ -24,7 +24,7 @@ export const healthRaft = command({
   description:
     "Shows the leader of a Raft cluster, each voter's last log entry, and how many entries the voter lags behind.",
   examples: [
-    ['health raft', 'check whether another peer can be stopped safely'],
+    ['health raft', 'check whether another machine can be stopped safely'],
     ['--enc json health raft', 'print JSON']
   ],
   run: async ({ client, out, signal }) => {

@@ -9,19 +9,19 @@ const states = replicationStates.join(', ')
 
 export const healthReplication = command({
   description:
-    `Counts the pins that have fewer healthy replicas than their minimum replication factor, names the offline holders, and shows what is being repaired. A pin with factor -1 needs two servers, unless the cluster has only one.
+    `Counts the files that have fewer healthy copies than their minimum, names the offline holders, and shows what is being repaired. A file that is kept on all machines needs two servers, unless the cluster has only one.
 
-One server asks all holders for their statuses: the active reconciler, which repairs pins, or another one if repair is off. A holder whose storage has failed counts as offline. A follower may not ask, so its report uses only pings.
+One server asks all holders for their statuses: the active reconciler, which repairs files, or another one if repair is off. A holder whose storage has failed counts as offline. A follower may not ask, so its report uses only pings.
 
-A pin is unavailable if it has no healthy replica, blocked if it needs a replica that cannot be added, unverified if a holder refuses status requests, and reappeared if it was probably removed during a repair.
+A file is unavailable if it has no healthy copy, blocked if it needs a copy that cannot be added, unverified if a holder refuses status requests, and reappeared if it was probably removed during a repair.
 
-The exit code is 4 if any pin is under-replicated, or 1 if the peer cannot tell, because it has just started, or its pinset lacks changes or has lost some. With --list, the exit code does not depend on the pins.`,
+The exit code is 4 if any file has too few copies, or 1 if the machine cannot tell, because it has just started, or its file list lacks changes or has lost some. With --list, the exit code does not depend on the files.`,
   examples: [
     ['health replication', 'print the report'],
-    ['health replication --list unavailable', 'list the pins that have no healthy replica'],
-    ['health replication --list blocked', 'list the pins that cannot be repaired, with the reason']
+    ['health replication --list unavailable', 'list the files that have no healthy copy'],
+    ['health replication --list blocked', 'list the files that cannot be repaired, with the reason']
   ],
-  flags: { list: optional('state', `list the pins in this state: ${states}`) },
+  flags: { list: optional('state', `list the files in this state: ${states}`) },
   run: async ({ client, flags: { list }, out, signal, program }) => {
     if (list !== undefined) {
       if (!replicationStates.some((state) => state === list)) throw new UsageError(`--list must be one of ${states}`)

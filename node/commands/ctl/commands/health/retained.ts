@@ -8,13 +8,13 @@ const format = (copy: JsonObject): string => `${asText(copy['cid'], 'cid')} | ${
 export const healthRetained = command({
   usage: '[CID…]',
   description:
-    `Lists the content that this peer keeps although its pins were moved to other peers. A peer unpins such a copy once the minimum number of holders confirm that they have it.
-Go peers and pinswarm 0.2.0 confirm this only to peers that they trust. If they do not trust this peer, run "status CID" on a trusted peer, check that the new holders report PINNED, and then use --release.`,
+    `Lists the content that this machine keeps although its files were moved to other machines. A machine unpins such a copy once the minimum number of holders confirm that they have it.
+Go peers and pinswarm 0.2.0 confirm this only to machines that they trust. If they do not trust this machine, run "status CID" on a trusted machine, check that the new holders report PINNED, and then use --release.`,
   examples: [
-    ['health retained', 'list the copies that this peer retains, and why'],
-    ['health retained --release bafy…', 'unpin a retained copy on this peer']
+    ['health retained', 'list the copies that this machine retains, and why'],
+    ['health retained --release bafy…', 'unpin a retained copy on this machine']
   ],
-  flags: { release: toggle('unpin the given copies on this peer, even if no other peer has the content') },
+  flags: { release: toggle('unpin the given copies on this machine, even if no other machine has the content') },
   run: async ({ client, args, flags, out, signal, err }) => {
     if (flags.release !== args.length > 0) throw new UsageError('--release and a list of CIDs must be given together')
     for (const cid of args) {

@@ -5,21 +5,21 @@ import { formatSync } from '../../format/health.ts'
 
 export const healthSync = command({
   description:
-    `Shows the pinset synchronization progress of the contacted peer: how many of the known changes (DAG blocks) are merged,
-how many are being fetched, how many ancestors of merged changes are missing, and how many pins are pending in IPFS.
+    `Shows how far the contacted machine has synchronized its file list: how many of the known changes (DAG blocks) are merged,
+how many are being fetched, how many ancestors of merged changes are missing, and how many files are pending in IPFS.
 
-If a peer died before the others had fetched its last changes, those stay missing. Repair then only adds replicas, and no
-drain completes. Use --give-up if that peer will not return. The other servers follow within minutes. Pins that the
+If a machine died before the others had fetched its last changes, those stay missing. Repair then only adds copies, and no
+drain completes. Use --give-up if that machine will not return. The other servers follow within minutes. Files that the
 missing changes added or removed keep their earlier state.
 
---give-up also ends the alert pinset_lost of the contacted peer. Pins then expire, and old versions are removed, as its
-pinset says.`,
+--give-up also ends the alert pinset_lost of the contacted machine. Files then expire, and old versions are removed, as its
+file list says.`,
   examples: [
-    ['health sync', 'check whether the peer is up to date'],
+    ['health sync', 'check whether the machine is up to date'],
     ['--enc json health sync', 'print JSON'],
-    ['health sync --give-up', 'continue without the changes of a lost peer']
+    ['health sync --give-up', 'continue without the changes of a lost machine']
   ],
-  flags: { giveUp: toggle('stop waiting for the changes that no peer supplies') },
+  flags: { giveUp: toggle('stop waiting for the changes that no machine supplies') },
   run: async ({ client, flags, out, err, signal }) => {
     if (flags.giveUp) {
       const result = await client.giveUpMissing({ signal })

@@ -32,9 +32,9 @@ export const adminNote =
   'Changes need admin rights on a manager. `pinswarm` uses the admin.token in its folder. With --host, set CLUSTER_CREDENTIALS.'
 
 export const decisionFlags = {
-  members: repeated('NAME|ID,…', 'if the mode changes: the unlisted peers that become members'),
-  readers: repeated('NAME|ID,…', 'if the mode changes: the unlisted peers that become readers'),
-  unlisted: repeated('NAME|ID,…', 'if the mode changes: the peers that stay unlisted, and lose their rights'),
+  members: repeated('NAME|ID,…', 'if the mode changes: the unlisted machines that become members'),
+  readers: repeated('NAME|ID,…', 'if the mode changes: the unlisted machines that become readers'),
+  unlisted: repeated('NAME|ID,…', 'if the mode changes: the machines that stay unlisted, and lose their rights'),
   yes: toggle('ask no questions before the mode changes', 'y')
 } as const
 

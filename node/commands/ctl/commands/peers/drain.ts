@@ -63,19 +63,19 @@ export const peersDrain = command({
   usage: '<NAME|ID>',
   notes: 'Only pinswarm accepts a NAME. `pinswarm peers ls` lists the names.',
   description:
-    `Moves all pins of a peer to other peers, and allocates no new pins to it. A pin leaves the peer only after enough other holders have checked that they have all of its blocks, and one of them has hashed them. Draining requires repair: see "ipfs-cluster-service replication enable". The drain continues without this command, and lasts until it is cancelled or the peer is removed. By default, no pin leaves the peer in the first 15 minutes after the reconciler has started.
+    `Moves all files of a machine to other machines, and allocates no new files to it. A file leaves the machine only after enough other holders have checked that they have all of its blocks, and one of them has hashed them. Draining requires repair: see "pinswarm service replication enable". The drain continues without this command, and lasts until it is cancelled or the machine is removed. By default, no file leaves the machine in the first 15 minutes after the reconciler has started.
 
-A drain is complete when no pin is allocated to the peer, and another server has hashed each of its pins with factor -1 and each of its retained copies. With --wait, the exit code is 0 only if the drain is complete.`,
+A drain is complete when no file is allocated to the machine, and another server has hashed each of its files that are kept on all machines, and each of its retained copies. With --wait, the exit code is 0 only if the drain is complete.`,
   examples: [
-    ['peers drain --wait attic', 'drain a peer, and wait until it can be removed'],
-    ['peers drain --status 12D3KooW…', 'show the progress and the blocked pins'],
-    ['peers drain --cancel 12D3KooW…', 'allocate pins to the peer again']
+    ['peers drain --wait attic', 'drain a machine, and wait until it can be removed'],
+    ['peers drain --status 12D3KooW…', 'show the progress and the blocked files'],
+    ['peers drain --cancel 12D3KooW…', 'allocate files to the machine again']
   ],
   flags: {
     wait: toggle('show the progress until the drain is complete', 'w'),
     waitTimeout: duration('timeout for --wait, such as 30m or 12h (default: none)', 'wt'),
     status: toggle('show the state of the drain without starting it'),
-    cancel: toggle('cancel the drain; pins that have moved do not move back')
+    cancel: toggle('cancel the drain; files that have moved do not move back')
   },
   run: async (context) => {
     const { client, args, flags, out, err, signal, program } = context

@@ -4,11 +4,11 @@ import { formatPeer } from '../../format/peer.ts'
 
 export const peersLs = command({
   description:
-    'On a terminal, pinswarm shows a table of all machines and their roles, including those that are offline.\n\nOtherwise, queries and lists all cluster peers. A peer that does not respond within 15 seconds is listed with an error.',
+    'On a terminal, pinswarm shows a table of all machines and their roles, including those that are offline.\n\nOtherwise, queries and lists all machines. A machine that does not respond within 15 seconds is listed with an error.',
   examples: [
-    ['peers ls', 'list the peers'],
-    ['peers ls --long', 'list the peers with their IDs and addresses'],
-    ['--enc json peers ls', 'print one JSON object per peer']
+    ['peers ls', 'list the machines'],
+    ['peers ls --long', 'list the machines with their IDs and addresses'],
+    ['--enc json peers ls', 'print one JSON object per machine']
   ],
   flags: { long: toggle('show IDs and addresses, even on a terminal') },
   run: async (context) => {

@@ -66,18 +66,18 @@ export const peersRm = command({
   usage: '<NAME|ID>',
   notes: 'Only pinswarm accepts a NAME. `pinswarm peers ls` lists the names.',
   description:
-    `Removes a peer from the cluster. An offline peer can always be removed. With repair, its pins are then replicated to other peers without waiting for the grace period.
+    `Removes a machine from the cluster. An offline machine can always be removed. With repair, its files are then replicated to other machines without waiting for the grace period.
 
-A running peer is refused if it holds the last replica of a pin or, with repair, until "peers drain" has moved its pins. Another server first hashes each pin that the peer holds, which takes as long as reading it. With Raft, a removed peer stops by itself. With CRDT, a peer is a member for as long as it runs, so stop it too: without repair, stop it first.
+A running machine is not removed while it holds the last copy of a file or, with repair, until "peers drain" has moved its files. Another server first hashes each file that the machine holds, which takes as long as reading it. With Raft, a removed machine stops by itself. With CRDT, a machine is a member for as long as it runs, so stop it too: without repair, stop it first.
 
-A removed peer keeps its access, unless you pass --revoke on a manager, with admin rights. That disconnects it at once, without a drain. It also closes an open cluster to unlisted peers, or restricts one that has rewards or a public invitation. The exit code is 1 if a running member lacks the list, and could still pass on the peer's changes.`,
+A removed machine keeps its access, unless you pass --revoke on a manager, with admin rights. That disconnects it at once, without a drain. It also closes an open cluster to unlisted machines, or restricts one that has rewards or a public invitation. The exit code is 1 if a running member lacks the list, and could still pass on the machine's changes.`,
   examples: [
-    ['peers rm attic', 'remove an offline or drained peer'],
-    ['peers rm --revoke laptop', 'lock out a stolen or untrusted peer']
+    ['peers rm attic', 'remove an offline or drained machine'],
+    ['peers rm --revoke laptop', 'lock out a stolen or untrusted machine']
   ],
   flags: {
     force: toggle(
-      'remove the peer even if content would be lost, or too few Raft voters would remain reachable to form a majority. With --revoke, also skip the checks of new members'
+      'remove the machine even if content would be lost, or too few Raft voters would remain reachable to form a majority. With --revoke, also skip the checks of new members'
     ),
     revoke: toggle('also end its access to the cluster'),
     ...decisionFlags

@@ -16,7 +16,7 @@ import {
 } from './change-access.ts'
 
 const force = toggle(
-  'make a peer a member even if it may have unseen changes, such as removals, which then take effect'
+  'make a machine a member even if it may have unseen changes, such as removals, which then take effect'
 )
 const { encode } = memberListApi.memberList.response
 
@@ -24,10 +24,10 @@ export const peersSet = command({
   usage: '<NAME|ID>',
   minArguments: 1,
   description:
-    'Sets the role of a peer. A member can change all pins, and a reader only stores and reads them. This also undoes a revocation, and admits a Go peer to a closed cluster. An open cluster does not enforce roles.',
+    'Sets the role of a machine. A member can change all files, and a reader only stores and reads them. This also undoes a revocation, and admits a Go peer to a closed cluster. An open cluster does not enforce roles.',
   notes: adminNote,
   examples: [
-    ['peers set attic --role reader', 'stop a peer from making changes'],
+    ['peers set attic --role reader', 'stop a machine from making changes'],
     ['peers set 12D3KooW… --role reader', 'admit a Go peer']
   ],
   flags: { role: required('member|reader', 'the new role'), force },
@@ -46,13 +46,13 @@ export const peersSet = command({
 export const peersMode = command({
   usage: '[restricted|closed]',
   description:
-    `Sets the rights of peers that have the cluster secret, but are not on the member list. A restricted cluster lets them read, and a closed one refuses them. A new cluster is open, and cannot return to that mode.
+    `Sets the rights of machines that have the cluster secret, but are not on the member list. A restricted cluster lets them read, and a closed one refuses them. A new cluster is open, and cannot return to that mode.
 
 Without an argument, shows the mode and the roles.`,
   notes: adminNote,
   examples: [
     ['peers mode', 'show the member list'],
-    ['peers mode closed', 'ask for the role of each unlisted peer, and close the cluster'],
+    ['peers mode closed', 'ask for the role of each unlisted machine, and close the cluster'],
     ['peers mode closed --members attic,nas', 'give the answers in advance, for scripts']
   ],
   flags: { ...decisionFlags, force },
@@ -70,7 +70,7 @@ Without an argument, shows the mode and the roles.`,
 
 export const peersManage = command({
   description:
-    'Makes the contacted peer the only manager, with a new key for the member list. Use it if the key is lost or stolen, or if the cluster has no member list. All other peers must then join again.',
+    'Makes the contacted machine the only manager, with a new key for the member list. Use it if the key is lost or stolen, or if the cluster has no member list. All other machines must then join again.',
   notes: 'Needs admin rights. To add a manager instead, copy manager.key from the folder of an existing one.',
   examples: [['peers manage', 'take over from a manager that is lost']],
   flags: { yes: toggle('do not ask for confirmation', 'y') },

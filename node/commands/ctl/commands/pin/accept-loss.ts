@@ -10,11 +10,11 @@ import { resolveCids } from '../../lookup/resolve.ts'
 export const pinAcceptLoss = command({
   usage: '<NAME|CID>',
   description:
-    `Gives up the blocks of a pin that no peer can supply, and lists the affected paths. The rest of the pin is kept, and
-garbage collection and erasure work again. The pin stays in the status pin_error until its content is added again.
+    `Gives up the blocks of a file that no machine can supply, and lists the affected paths. The rest of the file is kept, and
+garbage collection and erasure work again. The file stays in the status pin_error until its content is added again.
 
 The next collection deletes the blocks that only the lost ones linked to. This cannot be undone. The command applies to
-the embedded store of every online server, and is refused while a server that should store the pin is offline. Only
+the embedded store of every online server, and is refused while a server that should store the file is offline. Only
 pinswarm accepts a NAME, which selects the current version, or NAME@VERSION.`,
   examples: [['pin accept-loss QmT78z…', 'accept the loss that "ipfs gc" has named']],
   flags: { force: toggle('accept the loss although an offline server may still have the blocks') },

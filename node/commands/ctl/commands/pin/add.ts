@@ -10,24 +10,24 @@ import { printChanges, waitFlags } from '../../wait.ts'
 export const pinAdd = command({
   usage: '<CID|path>…',
   description:
-    `Pins a CID, or the CID that a path or gateway URL resolves to. Returns once the pin is in the pinset; the peers then
-fetch the content. Prints the status of a single pin, or one line for each of several pins.
+    `Pins a CID, or the CID that a path or gateway URL resolves to. Returns once the file is in the file list; the machines then
+fetch the content. Prints the status of a single file, or one line for each of several files.
 
 Pinning a CID again replaces all of its options, including its name and metadata. To change only some, use \`pin set\`.
 
---from reads a list, and detects the fields with the CIDs and the names. Each CID in the file is pinned, ignored for a
-stated reason, or reported with its line; then the exit code is 1. The JSON of \`pin ls\` keeps its pin options unless
-flags override them. Existing pins are not changed, so you can interrupt the command and run it again.`,
+--from reads a list, and detects the fields with the CIDs and the names. Each CID in the list is pinned, ignored for a
+stated reason, or reported with its line, which gives the exit code 1. The JSON of \`pin ls\` keeps its options unless
+flags override them. Existing files are not changed, so you can interrupt the command and run it again.`,
   examples: [
-    ['pin add QmT78z…', 'pin with the default replication factors'],
-    ['pin add --copies 2 --name photos QmT78z…', 'pin on two peers, with a name'],
+    ['pin add QmT78z…', 'pin with the default number of copies'],
+    ['pin add --copies 2 --name photos QmT78z…', 'pin on two machines, with a name'],
     ['pin add --wait --wait-timeout 10m bafy…', 'wait until the content is pinned'],
     ['pin add --from photos.csv --dry-run', 'show which CIDs and names would be pinned'],
     ['pin add --from nfts.csv --field image --field 3', 'pin the CIDs of two columns'],
     ['pin add /ipns/docs.example.org', 'pin the current target of a DNSLink name or an IPNS key']
   ],
   flags: {
-    replication: integer('number of replicas; sets --replication-min and --replication-max', 'r'),
+    replication: integer('number of copies; sets --replication-min and --replication-max', 'r'),
     ...pinFlags,
     mode: text('recursive|direct', 'pin the whole DAG, or only the root block (default: recursive)'),
     ...listFlags,

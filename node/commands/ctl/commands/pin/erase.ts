@@ -17,13 +17,13 @@ const labels: Readonly<Record<string, string>> = {
 export const pinErase = command({
   usage: '<NAME|CID>…',
   description:
-    `Deletes the content of removed pins on every peer now, for example a secret that was added by mistake. This cannot be
-undone. Remove the pins with "pin rm" first. Other removed pins stay restorable. Only pinswarm accepts a NAME or
-NAME@VERSION, which must match exactly one pin.
+    `Deletes the content of removed files on every machine now, for example a secret that was added by mistake. This cannot be
+undone. Remove the files with "pin rm" first. Other removed files stay restorable. Only pinswarm accepts a NAME or
+NAME@VERSION, which must match exactly one file.
 
-Each peer on which the content may remain is listed with the remedy, and the exit code is then 1. That applies to
-offline peers, kubo, Go peers, earlier releases and browser tabs, and to blocks that another pin uses.`,
-  examples: [['pin erase QmT78z…', 'erase a removed pin']],
+Each machine on which the content may remain is listed with the remedy, and the exit code is then 1. That applies to
+offline machines, kubo, Go peers, earlier releases and browser tabs, and to blocks that another file uses.`,
+  examples: [['pin erase QmT78z…', 'erase a removed file']],
   flags: {},
   run: async (context) => {
     const { client, args, err, signal } = context

@@ -19,24 +19,24 @@ const tokenVariable = 'PINNING_SERVICE_TOKEN'
 
 export const pinImport = command({
   description:
-    `Imports all pins of a remote Pinning Service, with their names and metadata, and waits until the peers have fetched
-the content. The exit code is 1 if the service lists fewer pins than it counts, an entry is invalid, or content cannot
-be fetched. Existing pins are not changed, so you can interrupt the command and run it again.`,
+    `Imports all files of a remote Pinning Service, with their names and metadata, and waits until the machines have fetched
+the content. The exit code is 1 if the service lists fewer files than it counts, an entry is invalid, or content cannot
+be fetched. Existing files are not changed, so you can interrupt the command and run it again.`,
   examples: [
-    ['pin import --service https://api.pinata.cloud/psa --token eyJ… --dry-run', "count the service's pins"],
+    ['pin import --service https://api.pinata.cloud/psa --token eyJ… --dry-run', "count the service's files"],
     [
       `pin import --service https://pins.example.org`,
-      `import the service's pins, using the token in $${tokenVariable}`
+      `import the service's files, using the token in $${tokenVariable}`
     ],
-    ['pin import --service https://pins.example.org --no-wait', 'return once all pins are in the pinset']
+    ['pin import --service https://pins.example.org --no-wait', 'return once all files are in the file list']
   ],
   flags: {
     service: text('URL', 'URL of the Pinning Service API to import from'),
     token: text('token', `access token for the service [$${tokenVariable}]`),
-    dryRun: toggle("only count the service's pins"),
-    noWait: toggle('do not wait until the peers have fetched the content'),
+    dryRun: toggle("only count the service's files"),
+    noWait: toggle('do not wait until the machines have fetched the content'),
     copies: pinFlags.copies,
-    replication: integer('number of replicas; sets --replication-min and --replication-max', 'r'),
+    replication: integer('number of copies; sets --replication-min and --replication-max', 'r'),
     replicationMin: pinFlags.replicationMin,
     replicationMax: pinFlags.replicationMax,
     expireIn: pinFlags.expireIn

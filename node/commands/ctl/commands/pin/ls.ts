@@ -8,15 +8,15 @@ import { printSelected, rejectSelection, selectionFlags } from '../../selection.
 export const pinLs = command({
   usage: '[CID]…',
   description:
-    'Lists the pinset, with the replication factors and allocations of each pin. For the progress of the peers, see `status`.',
+    'Lists the files, each with its number of copies and its holders. For the progress of the machines, see `status`.',
   examples: [
-    ['pin ls', 'list all pins'],
-    ['pin ls QmT78z…', 'show one pin'],
+    ['pin ls', 'list all files'],
+    ['pin ls QmT78z…', 'show one file'],
     ['pin ls --filter pin', 'omit the parts of sharded adds'],
-    ['pin ls --name-prefix photos/ --metadata year=2026', 'list pins that match both filters'],
-    ['pin ls --limit 100', 'list the first 100 pins'],
+    ['pin ls --name-prefix photos/ --metadata year=2026', 'list files that match both filters'],
+    ['pin ls --limit 100', 'list the first 100 files'],
     ['pin ls --limit 100 --after bafy…', 'list the next 100, after the last CID of that page'],
-    ['--enc json pin ls', 'print one JSON object per pin']
+    ['--enc json pin ls', 'print one JSON object per file']
   ],
   flags: {
     filter: text('types', 'comma-separated pin types: pin, meta-pin, clusterdag-pin, shard-pin, all (default: all)'),

@@ -38,26 +38,26 @@ function sinceOf (given: string): string | undefined {
 export const pinRestore = command({
   usage: '[NAME|CID]…',
   description:
-    `Adds removed pins again, with their options and their former holders. Each server remembers removed pins for 30 days.
-Select them by CID, or with --since and the filters. Existing pins are never changed, and restored pins are private.
+    `Adds removed files again, with their options and their former holders. Each server remembers removed files for 30 days.
+Select them by CID, or with --since and the filters. Existing files are never changed, and restored files are private.
 
 pinswarm also accepts the NAME of a removed file, or NAME@VERSION. A published name selects the versions of its last
 removal or, with --since, of all removals since then.
 
-The content survives until a garbage collection deletes it. Each pin is reported with "content present" if a former
+The content survives until a garbage collection deletes it. Each file is reported with "content present" if a former
 holder has all of it, "missing" if none has, and "unknown" if a holder is offline, runs Go or takes too long to check.
-A pin with missing content is restored too, in case another IPFS node provides it; the exit code is then 1.`,
+A file with missing content is restored too, in case another IPFS node provides it; the exit code is then 1.`,
   examples: [
-    ['pin restore --list', 'list the removed pins, latest first'],
-    ['pin restore QmT78z…', 'restore one pin'],
-    ['pin restore --since 1h --dry-run', 'show which pins and content can be restored'],
-    ['pin restore --since 2d --name-prefix photos/', 'restore the matching pins']
+    ['pin restore --list', 'list the removed files, latest first'],
+    ['pin restore QmT78z…', 'restore one file'],
+    ['pin restore --since 1h --dry-run', 'show which files and content can be restored'],
+    ['pin restore --since 2d --name-prefix photos/', 'restore the matching files']
   ],
   flags: {
-    since: text('duration|time', 'only pins removed within this duration, such as 1h, or since this RFC 3339 time'),
+    since: text('duration|time', 'only files removed within this duration, such as 1h, or since this RFC 3339 time'),
     ...filterFlags,
-    includeExpired: toggle('also restore pins whose expiry has passed, without an expiry; implied for a CID'),
-    list: toggle('list the removed pins instead of restoring them'),
+    includeExpired: toggle('also restore files whose expiry has passed, without an expiry; implied for a CID'),
+    list: toggle('list the removed files instead of restoring them'),
     dryRun: toggle('show the result without changing anything; the exit code is the same as without this flag')
   },
   run: async (context) => {

@@ -64,7 +64,7 @@ export const pinRm = command({
   usage: '<NAME|CID|path>…',
   notes: namesNote,
   description:
-    `Removes CIDs from the pinset. Every peer unpins them. The embedded store keeps the content in its bin until the space
+    `Removes CIDs from the file list. Every machine unpins them. The embedded store keeps the content in its bin until the space
 is needed, and kubo until its next garbage collection. See also \`pin restore\` and \`pin erase\`.
 
 A published name is removed with all of its versions, after a confirmation. NAME@VERSION removes one version.
@@ -72,17 +72,17 @@ A published name is removed with all of its versions, after a confirmation. NAME
 --from reads a list as \`pin add\` does, but takes the CIDs of one field only. If the list has other CIDs that are not
 recognized, nothing is unpinned: choose the field with --field.
 
---reappeared removes the pins that \`health replication\` reports as reappeared, including shards. They were probably
+--reappeared removes the files that \`health replication\` reports as reappeared, including shards. They were probably
 removed while a reconciler was changing their allocations. To keep one of them, add it again first.`,
   examples: [
     ['pin rm photos', 'remove a file or folder'],
-    ['pin rm --wait QmT78z…', 'wait until every peer has unpinned it'],
+    ['pin rm --wait QmT78z…', 'wait until every machine has removed it'],
     ['pin rm --from old.txt', 'unpin all CIDs in a list, after one confirmation'],
-    ['pin rm --reappeared', 'list the reappeared pins, and remove them after a confirmation']
+    ['pin rm --reappeared', 'list the reappeared files, and remove them after a confirmation']
   ],
   flags: {
     ...listFlags,
-    reappeared: toggle('unpin all reappeared pins'),
+    reappeared: toggle('remove all reappeared files'),
     yes: toggle('with --from, --reappeared or a published name: do not ask for confirmation', 'y'),
     ...waitFlags
   },

@@ -22,9 +22,9 @@ const factor = (help: string, name: string): Flag<number | undefined> => ({
 
 const editFlags = {
   copies: copiesFlag('set the copies to keep'),
-  replication: factor('set the number of replicas; -1 means all peers, 0 means the cluster default', 'r'),
-  replicationMin: factor('set the minimum number of replicas', 'rmin'),
-  replicationMax: factor('set the maximum number of replicas', 'rmax'),
+  replication: factor('set the number of copies; -1 means all machines, 0 means the cluster default', 'r'),
+  replicationMin: factor('set the minimum number of copies', 'rmin'),
+  replicationMax: factor('set the maximum number of copies', 'rmax'),
   setName: optional('name', 'set the name; an empty value removes it'),
   setMetadata: repeated('key=value', 'set a metadata entry, and keep the others; can be repeated'),
   removeMetadata: repeated('key', 'remove a metadata entry; can be repeated'),
@@ -70,23 +70,23 @@ export const pinSet = command({
   usage: '[NAME|CID]…',
   notes: namesNote,
   description:
-    `Changes the given options of pins, and keeps all others. Select the pins by name or CID, with the filters of \`pin ls\`, or with
---all. Pins that already have the values are skipped, so you can interrupt the command and run it again.
+    `Changes the given options of files, and keeps all others. Select the files by name or CID, with the filters of \`pin ls\`, or with
+--all. Files that already have the values are skipped, so you can interrupt the command and run it again.
 
-A higher replication factor adds holders. A lower one keeps holders that report PINNED, in different failure domains if
-possible; if there is no such holder, the pin is not changed. For sharded content, the options apply to its shards too.
-The exit code is 1 if any pin could not be changed.`,
+A higher number of copies adds holders. A lower one keeps holders that report PINNED, in different failure domains if
+possible; if there is no such holder, the file is not changed. For sharded content, the options apply to its shards too.
+The exit code is 1 if any file could not be changed.`,
   examples: [
-    ['pin set --copies 3 photos', 'keep three replicas'],
-    ['pin set --set-name photos --no-expiry QmT78z…', 'rename a pin, and keep it forever'],
-    ['pin set --name-prefix logs/ --expire-in 30d', 'expire the matching pins, after one confirmation'],
-    ['pin set --metadata year=2025 --set-metadata tier=cold', 'add an entry to the matching pins'],
-    ['pin set --all --copies 2-3 --dry-run', 'show the pins that would change']
+    ['pin set --copies 3 photos', 'keep three copies'],
+    ['pin set --set-name photos --no-expiry QmT78z…', 'rename a file, and keep it forever'],
+    ['pin set --name-prefix logs/ --expire-in 30d', 'expire the matching files, after one confirmation'],
+    ['pin set --metadata year=2025 --set-metadata tier=cold', 'add an entry to the matching files'],
+    ['pin set --all --copies 2-3 --dry-run', 'show the files that would change']
   ],
   flags: {
     ...editFlags,
     ...filterFlags,
-    all: toggle('select all pins'),
+    all: toggle('select all files'),
     dryRun: toggle('show the result without changing anything; the exit code is the same as without this flag'),
     yes: toggle('with a filter or --all: do not ask for confirmation', 'y')
   },

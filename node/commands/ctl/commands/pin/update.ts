@@ -7,10 +7,10 @@ import { printOutcome, waitFlags } from '../../wait.ts'
 export const pinUpdate = command({
   usage: '<existing CID> <new CID|path>',
   description:
-    `Pins new content with the options and allocations of an existing pin, so that shared blocks are not fetched again. The
-old pin remains: remove it once the new content is pinned.`,
+    `Pins new content with the options and holders of an existing file, so that shared blocks are not fetched again. The
+old file remains: remove it once the new content is pinned.`,
   examples: [
-    ['pin update QmOld… QmNew…', 'pin the next version on the same peers'],
+    ['pin update QmOld… QmNew…', 'pin the next version on the same machines'],
     ['pin update --name v2 --wait QmOld… QmNew…', 'pin the next version under a new name, and wait until it is pinned']
   ],
   flags: { name: pinFlags.name, expireIn: pinFlags.expireIn, ...waitFlags },

@@ -144,33 +144,33 @@ export const share = command({
   usage: '[NAME|CID][/path]…',
   notes: namesNote,
   description:
-    `Makes pins public, and prints their links. Anyone who knows the CID can then read the pin and everything that it links
-to, through the gateway of any peer. Without arguments, lists the public links.
+    `Makes files public, and prints their links. Anyone who knows the CID can then read the file and everything that it links
+to, through the gateway of any machine. Without arguments, lists the public links.
 
 With --private, creates a secret link instead, which can expire and be revoked. A path inside a folder always gets a
 private link, which opens nothing else in that folder.
 
 Links need a gateway. If there is none, the command offers to turn it on, which needs admin rights. On the public IPFS
-network, other nodes find a public pin by its CID if a peer that holds it has ipfs_connector.helia.announce enabled.
+network, other nodes find a public file by its CID if a machine that holds it has ipfs_connector.helia.announce enabled.
 
-A scoped token needs the scopes read and share, and for public links also pin. A kubo publishes everything that it
+A scoped token needs the scopes read and share, and for public links also pin. kubo publishes everything that it
 stores, independently of this command.`,
   examples: [
     ['share --expire-in 7d photos/beach.jpg', 'create a private link to one photo'],
     ['share --links', 'list the private links'],
-    ['share photos', 'make a pin public, and print its link'],
-    ['share --status', 'show whether other IPFS nodes can find and reach this peer']
+    ['share photos', 'make a file public, and print its link'],
+    ['share --status', 'show whether other IPFS nodes can find and reach this machine']
   ],
   flags: {
-    private: toggle('create a private link, instead of making the pin public'),
+    private: toggle('create a private link, instead of making the file public'),
     expireIn: {
       ...duration('end the link after this duration, such as 2h or 7d. Implies --private'),
       initial: undefined
     } as Flag<number | undefined>,
     label: optional('text', 'a note for yourself, such as who the link is for. Implies --private'),
     links: toggle('list the private links'),
-    gateway: optional('on|off', 'turn the gateway of this peer on or off, without asking'),
-    status: toggle('show the gateway, the number of announced pins, and whether the peer is reachable')
+    gateway: optional('on|off', 'turn the gateway of this machine on or off, without asking'),
+    status: toggle('show the gateway, the number of announced files, and whether the machine is reachable')
   },
   run: async (context) => {
     const { args, flags, out } = context

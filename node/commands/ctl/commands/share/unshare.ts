@@ -22,14 +22,14 @@ export const unshare = command({
   usage: '<NAME|CID|LINK>…',
   notes: namesNote,
   description:
-    `Makes shared pins private again, and revokes their private links. With NAME/path, revokes the links to that path and to
+    `Makes shared files private again, and revokes their private links. With NAME/path, revokes the links to that path and to
 everything below it. With a private link, revokes only that link.
 
-Connected peers stop serving the content within seconds, and end running downloads. Copies that others have already
-made remain. If another shared pin keeps the content public, or a server has not confirmed a revocation, the command
+Connected machines stop serving the content within seconds, and end running downloads. Copies that others have already
+made remain. If another shared file keeps the content public, or a server has not confirmed a revocation, the command
 names it, and exits with 1.`,
   examples: [
-    ['unshare photos', 'end all links to a pin'],
+    ['unshare photos', 'end all links to a file'],
     ['unshare --link 3f9c2a7b01de', 'revoke one private link']
   ],
   flags: { link: repeated('ID', 'revoke this private link. `share --links` lists the IDs') },
