@@ -80,7 +80,7 @@ export class ConfigFile {
   async #load (): Promise<(ReadConfig & { readonly stored: JsonObject }) | string> {
     const { folder, environment } = this.#components
     if (environment === undefined) return 'The program that runs this peer supplies its configuration.'
-    const invalid = 'service.json is unreadable or invalid. Run "ipfs-cluster-service config check".'
+    const invalid = 'service.json is unreadable or invalid. Run "pinswarm config check".'
     try {
       const stored = await readDocument(folder)
       if (sourceOf(stored) !== undefined) {

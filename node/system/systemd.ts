@@ -82,7 +82,7 @@ function obstacleOf (
   if (isRaft !== true) return undefined
   return [
     'waiting for a Raft leader to send its log; this peer cannot add or pin content until then',
-    'Catching up with a large pinset takes time. `ipfs-cluster-ctl health raft` shows the progress, and what to do if there is no leader'
+    'Catching up with a large pinset takes time. `pinswarm health raft` shows the progress, and what to do if there is no leader'
   ]
 }
 

@@ -95,7 +95,7 @@ export class FewerCopiesError extends Error {
     super(
       `${cid} is pinned, but stored on ${copies} of at least ${needed} peers. Missing on ${
         missing.join('; ')
-      }. The cluster keeps retrying: see ipfs-cluster-ctl status ${cid}`
+      }. The cluster keeps retrying: see pinswarm status ${cid}`
     )
   }
 }

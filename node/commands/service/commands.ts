@@ -149,7 +149,7 @@ const replication = command({
       notes:
         `Sets \`repair\` and \`scrub_interval\` under \`cluster.replication\` in service.json, and sets \`cluster.disable_repinning\`
 to true. A grace period or scrub interval that is already in the file is kept. Run it on every trusted server. Only
---rebalance needs a restart. Then follow the repairs with \`ipfs-cluster-ctl health replication\`.
+--rebalance needs a restart. Then follow the repairs with \`pinswarm health replication\`.
 
 To turn repair off again, set \`cluster.replication.repair\` to false.`,
       run: async (context) => await (await import('./replication-enable.ts')).enableReplication(context, context.flags)

@@ -42,7 +42,7 @@ function factorsText (
     before.replicationFactorMin < 0 ? 'were -1 (all peers), and are now' : 'remain'
   } ${min} to ${max}.
 Existing pins keep their factors. To change them, run this on the running peer:
-  ipfs-cluster-ctl pin set --all --replication-min ${min} --replication-max ${max}`
+  pinswarm pin set --all --replication-min ${min} --replication-max ${max}`
 }
 
 export async function rewardsInit (context: ServiceContext, flags: RewardsInitFlags): Promise<void> {
@@ -98,10 +98,10 @@ Repair, rebalancing and scrubbing are enabled in cluster.replication.
 ${factors}
 ${
   hasStatements
-    ? 'Owners are paid by monthly statements: see `ipfs-cluster-ctl rewards statement --help`.'
+    ? 'Owners are paid by monthly statements: see `pinswarm rewards statement --help`.'
     : `Each day gets its own payout file. To pay by monthly statements instead, add "rules": ${latestRules} and "statements": {} to ${termsName}.`
 }
 Start or restart the peer. Rewards accrue from the next midnight (UTC).
-Then send peer owners the output of \`ipfs-cluster-service invite\`.
+Then send peer owners the output of \`pinswarm invite\`.
 `)
 }

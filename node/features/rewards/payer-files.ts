@@ -37,7 +37,7 @@ export const payerFiles = (folder: Folder, payer: string): PayerFiles => ({
     const bytes = await bytesIfExists(folder.at(termsName))
     if (bytes === undefined) {
       throw new RewardsError(
-        'file not found. A restored payer writes it when it has received the ledger from a member. Only for a new community, run `ipfs-cluster-service rewards init`'
+        'file not found. A restored payer writes it when it has received the ledger from a member. Only for a new community, run `pinswarm service rewards init`'
       )
     }
     return readTerms(parseJsonText(decodeText(bytes, termsName), termsName), payer)

@@ -28,7 +28,7 @@ export const recordsFolder = (store: string, format: StoreFormat): string =>
 export const conversionMarker = (store: string): string => join(store, 'converting')
 
 /** Returns the start of a `store` command for this peer, for use in messages. */
-export const storeCommand = (peer: string): string => `ipfs-cluster-service -c "${peer}" store`
+export const storeCommand = (peer: string): string => `pinswarm -c "${peer}" store`
 
 export const statIfExists = async (path: string): Promise<Stats | undefined> =>
   await stat(path).catch((error: unknown) => {

@@ -9,7 +9,7 @@ const invite = handle(peersApi.invite, async (context, wanted) => {
   if (context.invitation === undefined) throw new ApiError(404, 'this peer does not create join links')
   const { secret, ...link } = await context.invitation()
   const role = wanted.role ?? defaultRole(link.payer)
-  if (link.isRaft === true) throw new ApiError(409, `${noTabsInRaft}. For servers: ipfs-cluster-service invite`)
+  if (link.isRaft === true) throw new ApiError(409, `${noTabsInRaft}. For servers: pinswarm invite`)
   if (secret === '') {
     throw new ApiError(409, 'cluster.secret is empty: browsers can only join a cluster that has a secret')
   }

@@ -157,7 +157,7 @@ export class PeersService {
  * may see nothing but this message in `peers ls`.
  */
 const otherSecret =
-  'the peer uses a different cluster secret. To join its cluster, run `ipfs-cluster-service invite` on that peer. Then stop the local peer, and run `ipfs-cluster-service join` with that invitation'
+  'the peer uses a different cluster secret. To join its cluster, run `pinswarm invite` on that peer. Then stop the local peer, and run `pinswarm join` with that invitation'
 
 const unreachablePeer = (id: PeerId, error: string): PeerInfo => ({
   id,

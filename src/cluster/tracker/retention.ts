@@ -129,7 +129,7 @@ export class Retention {
       this.#timer = undefined
       if (this.#unchangedRounds++ > 0 && this.#copies.size > 0) {
         log.warn(
-          'retaining %d pins that this peer should no longer store, because too few replicas are confirmed. Run `ipfs-cluster-ctl health retained` to list them',
+          'retaining %d pins that this peer should no longer store, because too few replicas are confirmed. Run `pinswarm health retained` to list them',
           this.#copies.size
         )
       }

@@ -55,7 +55,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
 const spaceRemedies = {
   withBin: 'Raise its limit with "pinswarm settings set storage-limit=SIZE" on it, free disk space or remove pins',
   // kubo, and the embedded store of older releases.
-  withoutBin: 'Delete unpinned content with "ipfs-cluster-ctl ipfs gc --local" on it, '
+  withoutBin: 'Delete unpinned content with "pinswarm ipfs gc --local" on it, '
     + 'raise its limit (Datastore.StorageMax in kubo) or free disk space'
 }
 
@@ -242,9 +242,9 @@ function ofPins (report: ReplicationReport, failures: readonly Problem[]): reado
 
 function ofRepair ({ missingChanges = 0, reconciler, repair, caveats }: ReplicationReport): readonly Problem[] {
   const gap = 'No peer has supplied a change of the pinset for the grace period, so repair only adds replicas. '
-    + 'Start the peer that made the change, or run "ipfs-cluster-ctl health sync --give-up"'
+    + 'Start the peer that made the change, or run "pinswarm health sync --give-up"'
   const cause = caveats.includes('syncing')
-    ? 'The pinset is not synchronized: see "ipfs-cluster-ctl health sync"'
+    ? 'The pinset is not synchronized: see "pinswarm health sync"'
     : 'Check the clocks, and that a server with repair is in trusted_peers'
   const idle = `Repair is enabled, but no peer is repairing pins. ${cause}`
   return [

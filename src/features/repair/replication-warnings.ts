@@ -24,7 +24,7 @@ export class ReplicationWarnings {
     if (this.#hasWarned || repair !== 'off' || reconciler !== undefined) return
     this.#hasWarned = true
     this.#components.log.warn(
-      'repair is off: if a peer fails, the pins that are allocated to it keep one replica fewer. To replace lost replicas, run "ipfs-cluster-service replication enable" on the trusted servers'
+      'repair is off: if a peer fails, the pins that are allocated to it keep one replica fewer. To replace lost replicas, run "pinswarm service replication enable" on the trusted servers'
     )
   }
 
@@ -51,7 +51,7 @@ export class ReplicationWarnings {
         .map((state) => `Pins that are ${state}: ${counts[state]}`),
       ...reconciler === undefined && overdue > 0 ? ['No peer is repairing pins'] : [],
       ...caveats.includes('isolated') ? ['No other server is online, so this peer may be cut off'] : [],
-      'Run "ipfs-cluster-ctl health replication" on this peer'
+      'Run "pinswarm health replication" on this peer'
     ].join('. ')
     log.warn(value)
     monitor.raise({ peer: self, name: 'replication', value })

@@ -89,7 +89,7 @@ export async function admit (
     throw new RewardsError(
       `${operator} is already the payout address of peer ${
         siblings[0]
-      }. To share the address, its owner must run this command on that peer: ipfs-cluster-ctl rewards vouch ${peer}`
+      }. To share the address, its owner must run this command on that peer: pinswarm rewards vouch ${peer}`
     )
   }
   if (auditorsOf(policy, fromEpoch, operator, [peer, ...siblings]).length === 0) {

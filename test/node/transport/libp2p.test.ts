@@ -91,7 +91,7 @@ it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
       ])
     })
     for (const line of [...here.lines, ...there.lines]) {
-      expect(line).toMatch(/different cluster secret\? .* ipfs-cluster-service join$/)
+      expect(line).toMatch(/different cluster secret\? .* pinswarm join$/)
     }
   }
 )

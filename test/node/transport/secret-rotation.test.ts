@@ -100,7 +100,7 @@ it.each([['TCP', {}], ['WebSocket', { listen: webSocketListen }]])(
       ])
       await vi.waitFor(() => {
         expect(there.lines).toEqual([
-          expect.stringMatching(/^connection from .* refused: different cluster secret\? .* ipfs-cluster-service join$/)
+          expect.stringMatching(/^connection from .* refused: different cluster secret\? .* pinswarm join$/)
         ])
       })
       for (const line of [...here.lines, ...there.lines]) expect(line).not.toMatch(/[0-9a-f]{64}/)

@@ -35,7 +35,7 @@ const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
   'too many failed replicas':
     'For a pin with too many failed replicas, fix the errors that "status CID" shows, or add its content again.'
 }
-const enable = 'run "ipfs-cluster-service replication enable" on the trusted servers'
+const enable = 'run "pinswarm service replication enable" on the trusted servers'
 
 const peerLine = ({ id, name }: NamedPeer, ...details: readonly string[]): string =>
   [id, ...name === '' ? [] : [name], ...details].join(' | ')

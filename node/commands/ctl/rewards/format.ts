@@ -65,7 +65,7 @@ export function peerStatusText (
       : `${who}: ${own.standing}. Payout address: ${own.state === 'applicant' ? own.claimed : own.operator}\n`,
     own === undefined || own.claimed === ''
       ? ''
-      : `To admit it, run on the payer: ipfs-cluster-ctl rewards admit ${peer}\n`,
+      : `To admit it, run on the payer: pinswarm rewards admit ${peer}\n`,
     `Epoch ${now.epoch + 1} begins at ${timeText(now.ends)}.\n`,
     list('Problems', problems),
     list('Terms', termsText(now.terms, peer === self ? offered : 0, humanBytes, demand)),

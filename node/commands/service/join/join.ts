@@ -257,7 +257,7 @@ async function save (
     }.\n`
   )
   if (rewards?.payTo === '') err('This cluster pays for storage. To be paid, join again with --pay-to.\n')
-  else if (rewards !== undefined) err('Once the peer is running, see its earnings with `ipfs-cluster-ctl rewards`.\n')
+  else if (rewards !== undefined) err('Once the peer is running, see its earnings with `pinswarm rewards`.\n')
 }
 
 /** Joins from a folder that has no configuration yet. Nothing is replaced, so no confirmation is needed. */

@@ -22,7 +22,7 @@ import { decodeVerifyLine } from './responses.ts'
 export class CorruptBlockError extends Error {
   override name = 'CorruptBlockError'
   constructor (cid: CID, options?: ErrorOptions) {
-    super(`block ${cid} is corrupt in kubo's repository: run ipfs-cluster-ctl ipfs verify --full --repair`, options)
+    super(`block ${cid} is corrupt in kubo's repository: run pinswarm ipfs verify --full --repair`, options)
   }
 }
 
@@ -148,7 +148,7 @@ export class DamagedPins {
     if (isCurrent() && damage?.block.equals(mark.block) !== true) this.#set(root, damage?.block)
     if (damage === undefined) return
     throw damage.error instanceof BlockNotFoundError
-      ? new Error(`${damage.error.message} in kubo's repository: run ipfs-cluster-ctl ipfs verify --repair`)
+      ? new Error(`${damage.error.message} in kubo's repository: run pinswarm ipfs verify --repair`)
       : damage.error
   }
 }

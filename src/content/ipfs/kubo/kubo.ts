@@ -321,7 +321,7 @@ export class KuboConnector implements IpfsConnector {
     if (damaged.length > 0) {
       throw new GcRefusedError(
         `it could delete intact blocks of damaged pins (${damaged.join(', ')})`,
-        'Run ipfs-cluster-ctl ipfs verify --repair, or remove these pins'
+        'Run pinswarm ipfs verify --repair, or remove these pins'
       )
     }
     yield* this.#guard.collect(() => this.#collect(options), options)

@@ -33,7 +33,7 @@ export class DrainRefusedError extends Error {
 const maxNamed = 3
 /** The number of rounds of checks. Pins that arrive during one need another. */
 const maxRounds = 5
-export const enableRepair = 'run "ipfs-cluster-service replication enable"'
+export const enableRepair = 'run "pinswarm service replication enable"'
 
 export async function firstCids (
   pins: AsyncIterable<Pick<BlockedPin, 'cid'>> | readonly BlockedPin[]

@@ -32,7 +32,7 @@ export class SelfRepair {
     const [key, isMissed] = [cid.toString(), audit.verdict === 'missed']
     const value = `${isMissed ? 'missed' : 'failed'} an audit by ${auditor} (${audit.question}: ${audit.reason}). ${
       isMissed
-        ? 'This reduces the pay for the epoch. Run "ipfs-cluster-ctl ipfs verify --full --repair" to check all pins'
+        ? 'This reduces the pay for the epoch. Run "pinswarm ipfs verify --full --repair" to check all pins'
         : 'The peer checks and repairs this pin now'
     }`
     this.counts[isMissed ? 'missed' : 'failed']++
@@ -59,7 +59,7 @@ export class SelfRepair {
       this.#log.info(`found no damage in pin ${key}. If audits keep failing, check the speed of the disk and the link`)
     } else if (check.mended === true) this.#log.info(`repaired pin ${key}`)
     else {
-      this.#log.warn(`failed to repair pin ${key}. Run "ipfs-cluster-ctl ipfs verify --full --repair":`, check.error)
+      this.#log.warn(`failed to repair pin ${key}. Run "pinswarm ipfs verify --full --repair":`, check.error)
     }
   }
 }

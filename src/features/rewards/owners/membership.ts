@@ -185,7 +185,7 @@ export class Membership {
     this.#announced = new Set(pending.map(({ cid }) => cid.toString()))
     this.#announcedAt = clock.now()
     const value = `${listText(added.slice(0, 3), added.length)} applied for rewards (${pending.length} waiting). `
-      + 'List the applicants with "ipfs-cluster-ctl rewards"'
+      + 'List the applicants with "pinswarm rewards"'
     log.warn(value)
     monitor.raise({ peer: peerIdOfText(self), name: 'rewards', value })
   }

@@ -52,7 +52,7 @@ export class StartupGate {
   get problem (): string | undefined {
     const remedy = this.#isFetching
       ? 'Wait until it has finished'
-      : 'If no peer has a newer ledger, run `ipfs-cluster-ctl rewards resume`'
+      : 'If no peer has a newer ledger, run `pinswarm rewards resume`'
     return this.#reason
       && `the payer signs nothing until it has checked that its ledger is complete: ${this.#reason}. ${remedy}`
   }

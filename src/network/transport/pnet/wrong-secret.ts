@@ -38,7 +38,7 @@ export class SecretWatch {
       '',
       remote,
       direction,
-      'refused: different cluster secret? To put both peers in one cluster, run on one of them: ipfs-cluster-service join'
+      'refused: different cluster secret? To put both peers in one cluster, run on one of them: pinswarm join'
     )
   }
 

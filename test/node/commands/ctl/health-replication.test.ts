@@ -37,7 +37,7 @@ it('exits with 0 if all is well, with 1 if it cannot tell yet, and with 4 and th
       C | peer-3 | last seen … | 1 pin allocated
 
     No peer is repairing pins, so lost replicas are not replaced.
-    To turn repair on, run "ipfs-cluster-service replication enable" on the trusted servers.
+    To turn repair on, run "pinswarm service replication enable" on the trusted servers.
 
     What to do:
       - Bring the offline peers back online.

@@ -150,7 +150,7 @@ test('warns if CLUSTER_SECRET differs from the secret in the file', async () => 
   expect(found).toMatchObject({ code: 0, stderr: `No errors in ${folder}, 1 warning.\n` })
   expect(linesOf(found)).toEqual([
     expect.stringMatching(
-      /^warning: CLUSTER_SECRET differs from cluster\.secret .*`ipfs-cluster-service join`$/
+      /^warning: CLUSTER_SECRET differs from cluster\.secret .*`pinswarm join`$/
     )
   ])
   await edit(({ cluster }) => {

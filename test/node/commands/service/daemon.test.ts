@@ -191,7 +191,7 @@ describe('a daemon', () => {
     // The joining peer (beta) lists alpha with the reason for the failure. Alpha does not list beta.
     expect(await peersAt(beta)).toEqual([
       expect.objectContaining({ id: beta.id, error: '' }),
-      expect.objectContaining({ id: alpha.id, error: expect.stringContaining('ipfs-cluster-service join') as string })
+      expect.objectContaining({ id: alpha.id, error: expect.stringContaining('pinswarm join') as string })
     ])
     expect(await peersAt(alpha)).toHaveLength(1)
   })

@@ -530,7 +530,7 @@ describe('state', () => {
       code: 1,
       stdout: '',
       stderr:
-        `error opening the datastore: the data folder ${data} is damaged: the file CURRENT is missing; stop the peer and run \`ipfs-cluster-service state crdt repair\`\n`
+        `error opening the datastore: the data folder ${data} is damaged: the file CURRENT is missing; stop the peer and run \`pinswarm state crdt repair\`\n`
     })
     const count = (await expectedPins()).length
     expect(await service(['state', 'crdt', 'repair'])).toEqual({

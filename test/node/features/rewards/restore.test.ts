@@ -62,7 +62,7 @@ describe('a restored payer', { timeout: 60_000 }, () => {
       community.terms = oldTerms
       await startPayer({ store: backup })
       await community.clock.advance(gossipTime)
-      expect(await problems()).toMatch(/it has not reached .* run `ipfs-cluster-ctl rewards resume`/)
+      expect(await problems()).toMatch(/it has not reached .* run `pinswarm rewards resume`/)
       expect(community.lines.join('\n')).toContain(`payer: ${waiting}`)
       expect([await count('close'), await count('day')]).toEqual([0, 0])
       await expect(community.payer.context.ledger.sign('vouch', { peer: owner.id, operator: 'a:b' })).rejects

@@ -111,7 +111,7 @@ export function NextStatement ({ session }: RewardsProps): JSX.Element | null {
         ]}
       />
       <p class="muted">
-        To issue it: <code>ipfs-cluster-ctl rewards statement --month {next.month}</code>
+        To issue it: <code>pinswarm rewards statement --month {next.month}</code>
       </p>
       <Problems
         all={[

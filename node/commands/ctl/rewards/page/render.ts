@@ -83,9 +83,9 @@ function steps ({ contact, packageUrl, invitation, hasSecret }: PageOptions): re
 and <code>ADDRESS</code>, which is your payout address, such as <code>iban:…</code> or <code>eth:0x…</code>.
 <pre>pinswarm join ${invitation === '' ? 'INVITATION' : invitation} --max-storage 500GB --pay-to ADDRESS</pre></li>`,
     html`<li>Send your peer ID to ${whom}. The payer admits each peer by hand, and pay starts with the next epoch.
-<pre>ipfs-cluster-ctl id</pre></li>`,
+<pre>pinswarm id</pre></li>`,
     html`<li>See your status and your earnings.
-<pre>ipfs-cluster-ctl rewards</pre></li>`
+<pre>pinswarm rewards</pre></li>`
   ]
 }
 
@@ -125,9 +125,9 @@ ${termsOf(summary).map((sentence) => html`<li>${sentence}</li>`)}
 <ol>
 ${steps(options)}
 </ol>
-<p>To leave, run <code>ipfs-cluster-ctl rewards leave --wait</code>. It hands your copies over to other peers.</p>
+<p>To leave, run <code>pinswarm rewards leave --wait</code>. It hands your copies over to other peers.</p>
 </main>
-<footer>Figures of ${dateText(at)}. Once you have joined, <code>ipfs-cluster-ctl rewards verify</code> recomputes the
+<footer>Figures of ${dateText(at)}. Once you have joined, <code>pinswarm rewards verify</code> recomputes the
 earnings from signed records. Free space is as the online peers report it.</footer>
 </body>
 </html>
