@@ -7,9 +7,9 @@ import { mapped } from '../base/async/mapped.ts'
 import type { AbortOptions } from '../base/component.ts'
 import type { Json, JsonObject } from '../base/encoding/go/json.ts'
 import { asText, parseJson } from '../base/encoding/go/json.ts'
-import type { RemoveOptions } from '../cluster/cluster.ts'
 import type { VerifyOptions, VerifyStep } from '../cluster/ipfs/verify.ts'
 import type { RetainedCopy } from '../cluster/tracker/tracker.ts'
+import type { RemoveOptions } from '../cluster/types.ts'
 import type {
   ConnectGraph,
   Lacking,

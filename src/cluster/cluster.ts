@@ -24,6 +24,7 @@ import type {
   Lacking,
   LocalOptions,
   Member,
+  RemoveOptions,
   RepoGcOptions,
   StatusOptions,
   StorageState,
@@ -42,15 +43,6 @@ export interface ClusterEvents {
   'member:changed': CustomEvent<Member>
   /** Emitted when the progress of the pinset sync changes, at most a few times per second. */
   'sync:progressed': CustomEvent<SyncState>
-}
-
-export interface RemoveOptions extends AbortOptions {
-  /**
-   * Removes a running peer even if it has not been drained, if it holds the last replica of a pin, or if the remaining
-   * reachable Raft voters would not form a majority.
-   * @default false
-   */
-  readonly force?: boolean | undefined
 }
 
 export interface Cluster {

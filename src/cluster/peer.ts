@@ -25,7 +25,7 @@ import type { Consensus } from '../pinset/consensus/consensus.ts'
 import type { PinsFilter } from '../pinset/reader/pinset.ts'
 import { assemblePeer, type PeerServices } from './assembly/assembly.ts'
 import type { ReplicationFactory, ReplicationService } from './assembly/replication-service.ts'
-import type { Cluster, ClusterEvents, RemoveOptions } from './cluster.ts'
+import type { Cluster, ClusterEvents } from './cluster.ts'
 import type { PeerComponents, PeerContext, PeerOptions } from './components.ts'
 import { repoGc, repoGcParts } from './ipfs/repo-gc.ts'
 import { peerStorage, repoStat } from './ipfs/repo-stat.ts'
@@ -36,6 +36,7 @@ import { removePeer } from './members/remove-peer.ts'
 import { syncState } from './status/sync-state.ts'
 import type { AnnounceOptions } from './tasks/background.ts'
 import type { RetainedCopy } from './tracker/tracker.ts'
+import type { RemoveOptions } from './types.ts'
 import type {
   ConnectGraph,
   Lacking,

@@ -89,3 +89,12 @@ export interface RepoGcOptions extends LocalOptions {
    */
   readonly force?: boolean | undefined
 }
+
+export interface RemoveOptions extends AbortOptions {
+  /**
+   * Removes a running peer even if it has not been drained, if it holds the last replica of a pin, or if the remaining
+   * reachable Raft voters would not form a majority.
+   * @default false
+   */
+  readonly force?: boolean | undefined
+}

@@ -1,6 +1,6 @@
 /** The types of the client's arguments and results, which `pinswarm/client` exports. */
 export type { Added, EntryAttributes, ExistingPin } from '../../content/adder/adder.ts'
-export type { RemoveOptions } from '../../cluster/cluster.ts'
+export type { RemoveOptions } from '../../cluster/types.ts'
 export type { VerifyOptions, VerifyStep } from '../../cluster/ipfs/verify.ts'
 export type { ConnectGraph, Lacking, Member, RepoGcOptions, StorageState, SyncState } from '../../cluster/types.ts'
 export type { AbortOptions } from '../../base/component.ts'

@@ -1,8 +1,8 @@
 /** Removes a peer from the cluster permanently. */
 import type { PeerId } from '@libp2p/interface'
 import type { Startable } from '../../base/component.ts'
-import type { RemoveOptions } from '../cluster.ts'
 import type { PeerContext } from '../components.ts'
+import type { RemoveOptions } from '../types.ts'
 import type { Members } from './members.ts'
 
 /** Keeps the removal of a peer from losing content. Each method calls `remove` once the removal is safe. */
