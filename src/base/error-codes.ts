@@ -42,7 +42,10 @@ export interface CodedErrorOptions extends ErrorOptions {
   readonly errorCode?: ErrorCode | undefined
 }
 
-/** An error whose code is chosen where it is thrown. A class with one code only needs an `errorCode` field. */
+/**
+ * An error whose code is chosen where it is thrown. An error class that always has the same code can declare an
+ * `errorCode` field instead of extending this class.
+ */
 export class CodedError extends Error {
   readonly errorCode?: ErrorCode | undefined
   constructor (message?: string, options?: CodedErrorOptions) {

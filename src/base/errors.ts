@@ -31,7 +31,9 @@ export class DecodeError extends Error {
 /** A pin request violates the cluster's rules (types, replication factors, expiry…). */
 export class PinRefusedError extends CodedError {
   override name = 'PinRefusedError'
-  /** A rule that Go also has needs the code `invalid_pin`, which keeps Go's HTTP status. */
+  /**
+   * If the Go implementation enforces the same rule, pass the code `invalid_pin`, so that the HTTP status matches Go's.
+   */
   constructor (message?: string, options?: CodedErrorOptions) {
     super(message, { errorCode: 'pin_refused', ...options })
   }

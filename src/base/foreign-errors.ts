@@ -1,10 +1,11 @@
 /**
- * Classifies the errors of programs that send no code: Go IPFS Cluster, kubo, libraries, and pinswarm up to 0.3.0. No
- * other module may match the text of an error. Never add a text of the current pinswarm: give that error a code.
+ * Classifies the errors of programs that send no error code: Go IPFS Cluster, kubo, libraries, and pinswarm up to
+ * 0.3.0. No other module may match the text of an error. Never add a pattern for a message of the current pinswarm:
+ * give that error a code instead.
  */
 import type { ErrorCode } from './error-codes.ts'
 
-/** The first match wins, so an error that quotes other errors comes before them. */
+/** The first match wins, so the pattern of an error that quotes other errors must come before their patterns. */
 const texts: ReadonlyArray<readonly [ErrorCode, RegExp]> = [
   // pinswarm up to 0.3.0
   ['outcome_unknown', /the outcome is unknown/],
@@ -27,7 +28,7 @@ const texts: ReadonlyArray<readonly [ErrorCode, RegExp]> = [
   ['content_unavailable', /context canceled|block \S+ (?:was )?not found|could not find \S|not found locally/],
   ['path_not_found', /no link named/]
 ]
-/** Bounds the time that a peer's text takes to classify. */
+/** The maximum number of characters to match. It bounds the time needed to classify an error message from a peer. */
 const maxLength = 4096
 
 export const codeOfText = (text: string): ErrorCode | undefined =>
@@ -71,7 +72,10 @@ const kuboTexts = {
   gcSummary: /^encountered errors during gc run$/
 }
 
-/** Returns true if a message of kubo has this meaning. Each meaning applies only to the commands that can cause it. */
+/**
+ * Returns true if a kubo error message matches the pattern for `meaning`. Each pattern is valid only for the commands
+ * that can cause that error.
+ */
 export const kuboSays = (meaning: keyof typeof kuboTexts, text: string): boolean => kuboTexts[meaning].test(text)
 
 /** Returns the folder in which kubo failed to open `file`. */
@@ -89,7 +93,7 @@ const levelTexts = {
 /** Returns true if a message of LevelDB has this meaning. */
 export const levelSays = (meaning: keyof typeof levelTexts, text: string): boolean => levelTexts[meaning].test(text)
 
-/** Extracts the system's error from the report in which libp2p lists the addresses that it failed to listen on. */
+/** Extracts the operating system error from the libp2p message that lists the addresses on which listening failed. */
 export const listenFailureIn = (text: string): { readonly isTaken: boolean, readonly reason: string } => ({
   isTaken: text.includes('EADDRINUSE'),
   reason: /listen E\w+.*/.exec(text)?.[0] ?? text

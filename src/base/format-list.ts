@@ -6,7 +6,7 @@ export const listText = (named: readonly string[], count: number): string =>
 
 const maxListed = 20
 
-/** Formats the first of some paths, in alphabetical order, and counts the others. */
+/** Sorts the paths alphabetically, and formats the first `maxListed` paths followed by the number of omitted paths. */
 export function shortList (paths: Iterable<string>): string {
   const all = [...paths].sort()
   return listText(all.slice(0, maxListed), all.length).toWellFormed()

@@ -41,7 +41,9 @@ export function warnAboutOpenApis (api: Config['api'], findings: Findings): void
   }
 }
 
-/** Returns a warning if `cluster.allowed_api_hosts` is missing, and would keep web pages from reading an API. */
+/**
+ * Returns a warning if `cluster.allowed_api_hosts` is not set, and setting it would stop web pages from reading an API.
+ */
 export function webPageWarning ({ cluster, api: { restapi, pinsvcapi, ipfsproxy } }: Config): string | undefined {
   if (cluster.allowedApiHosts !== undefined) return undefined
   const isOpen = [restapi, pinsvcapi].some((api) =>

@@ -66,8 +66,9 @@ const withStorageMax = (running: IpfsConnectorConfig, next: IpfsConnectorConfig)
     : running
 
 /**
- * Applies the gateway's addresses and sites, and its other settings while it is off. `serve` needs a restart. Until then,
- * the gateway can only be turned off, so that it never serves more files at a new address than the configuration says.
+ * Applies the gateway's addresses and sites. Its other settings are applied only while the gateway is off. A change of
+ * `serve` needs a restart. Until that restart, the only address change that applies is turning the gateway off, so that
+ * it never serves more files at a new address than the configuration allows.
  */
 function withGateway (running: Config['gateway'], next: Config['gateway']): Config['gateway'] {
   if (next === undefined) return undefined
@@ -79,9 +80,9 @@ function withGateway (running: Config['gateway'], next: Config['gateway']): Conf
 }
 
 /**
- * Applies the keys that can change without a restart: those of `src/config/settings`, `consensus.crdt.trusted_peers`, most of
- * `gateway`, and each API's `basic_auth_credentials`. Credentials are applied only if the API has some both before and
- * after the change.
+ * Applies the keys that can change without a restart: the settings in `src/config/settings`,
+ * `consensus.crdt.trusted_peers`, most of `gateway`, and each API's `basic_auth_credentials`. Credentials are applied
+ * only if the API has credentials both before and after the change.
  */
 export function reloadConfig (running: Config, next: Config): TakenOver {
   const config: Config = {

@@ -19,9 +19,9 @@ export interface LogProgress {
 }
 
 /**
- * How a peer lacks changes that an online, trusted server has applied:
- * - `catching_up`: it has lacked some for a minute, since its start, or since a failed write.
- * - `behind`: it has applied none of them for a minute.
+ * The states of a peer that lacks changes which an online, trusted server has applied:
+ * - `catching_up`: the peer has lacked some changes for a minute, since it started, or since a write failed.
+ * - `behind`: the peer has applied none of the missing changes for a minute.
  */
 export const lagStates = ['catching_up', 'behind'] as const
 export type LagState = typeof lagStates[number]
@@ -37,7 +37,7 @@ export interface Lag {
   readonly cause: LagCause | undefined
 }
 
-/** Returns the progress of a peer, in which the changes that only other servers have applied count as known. */
+/** Returns the sync progress of a peer. `known` includes the changes that only other servers have applied so far. */
 export function progressOfPeer (
   { consensus, lag }: {
     readonly consensus: { readonly progress: () => LogProgress },
@@ -51,7 +51,10 @@ export function progressOfPeer (
 /** Returns true if every known block or entry has been applied. */
 export const isSynchronized = ({ dirty, synced, known }: LogProgress): boolean => !dirty && synced >= known
 
-/** Waits up to 10 s for the changes that are known now. Later ones do not count, so a busy peer catches up too. */
+/**
+ * Waits up to 10 s until the changes that are known now have been applied, and returns false on timeout. Later changes
+ * are ignored, so that a busy peer can also catch up.
+ */
 export async function catchesUp (
   read: () => Promise<Pick<LogProgress, 'synced' | 'known'>>,
   clock: Clock,

@@ -68,7 +68,10 @@ export function startTimer (clock: Clock, ms: number, onTimeout: () => void): ()
   }
 }
 
-/** Like `startTimer`, for work that reports progress. After `stop`, `restart` does nothing. */
+/**
+ * Starts a timer like `startTimer`, and also returns a `restart` function for work that reports progress. After `stop`,
+ * `restart` does nothing.
+ */
 export function restartableTimer (
   clock: Clock,
   ms: number,

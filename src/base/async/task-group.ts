@@ -2,7 +2,7 @@
 import { type Clock, errorText, every, type Logger, systemClock } from '../component.ts'
 
 export interface TaskGroupComponents {
-  /** Times `repeat`. @default systemClock */
+  /** The clock that schedules the runs of `repeat`. @default systemClock */
   readonly clock?: Clock | undefined
   /** Receives the failures of `spawn` and `repeat`. Without it, they are unhandled rejections. */
   readonly log?: Logger | undefined
@@ -11,7 +11,7 @@ export interface TaskGroupComponents {
 /** Work that must end soon after the signal aborts. */
 type Task<T = unknown> = (options: { readonly signal: AbortSignal }) => T
 
-/** A group can be passed as `AbortOptions`. It cannot be restarted. */
+/** A set of cancellable tasks. A group can be passed as `AbortOptions`. It cannot be restarted after it has stopped. */
 export class TaskGroup {
   readonly #controller = new AbortController()
   readonly signal = this.#controller.signal
@@ -66,17 +66,23 @@ export class TaskGroup {
     return flight as Promise<T>
   }
 
-  /** Whether a task of `singleFlight` runs with this key. */
+  /** Returns true if a `singleFlight` task with this key is running. */
   isRunning (key: unknown): boolean {
     return this.#flights.has(key)
   }
 
-  /** Aborts the signal without waiting. Use it with `idle` if other steps of the shutdown lie in between. */
+  /**
+   * Aborts the signal without waiting for the tasks. Call `abort` and later `idle`, instead of `stop`, if other
+   * shutdown steps must run between the two.
+   */
   abort (reason: unknown = new Error('the peer is stopping')): void {
     this.#controller.abort(reason)
   }
 
-  /** Resolves when no task runs, including those that start meanwhile. Never rejects. A task must not await it. */
+  /**
+   * Resolves when all tasks have ended, including tasks that start during the wait. Never rejects. A task must not
+   * await this method.
+   */
   async idle (): Promise<void> {
     while (this.#tasks.size > 0) await Promise.allSettled(this.#tasks)
   }

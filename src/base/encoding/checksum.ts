@@ -1,4 +1,4 @@
-/** A checksum for small records, because the reads of LevelDB verify none. */
+/** A checksum for small records. It is needed because LevelDB does not verify checksums when it reads. */
 
 /** Returns the 32-bit FNV-1a hash of an ASCII key and its value. Any change within one byte changes it. */
 export function checksum (key: string, value: Uint8Array = new Uint8Array()): number {

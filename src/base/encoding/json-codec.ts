@@ -1,8 +1,8 @@
 /**
  * Schemas that give a JSON value its TypeScript type, decoder, encoder and JSON Schema.
  *
- * By default, decoders accept the output of older and newer peers: a missing scalar, list or map gets its zero value, as
- * in Go, and unknown fields and choices are accepted. Strict decoding, which is for requests, rejects all of these.
+ * By default, decoders accept the output of older and newer peers: a missing scalar, list or map gets its zero value,
+ * as in Go, and unknown fields and choices are accepted. Strict decoding, which is for requests, rejects all of these.
  */
 import { DecodeError, InvalidValueError } from '../errors.ts'
 import { formatTime, timeOf } from './go/json-time.ts'
@@ -42,7 +42,7 @@ export const codec = <T>(decode: Codec<T>['decode'], encode = (value: T) => valu
 
 export const text = codec(asText).about({ type: 'string' })
 export const boolean = codec(asBoolean).about({ type: 'boolean' })
-/** Is not checked to be a safe integer, because a sum of sizes can exceed 2^53. */
+/** The decoder does not check that the value is a safe integer, because a sum of sizes can exceed 2^53. */
 export const integer = codec(asNumber).about({ type: 'integer' })
 export const int64 = integer.about({ format: 'int64' })
 export const bigint = codec(asBigInt).about(int64.doc)
@@ -136,10 +136,15 @@ function objectOf<F extends Fields> (fields: F, nameOf: (key: string) => string,
   })
 }
 
-/** Describes an object that has the same keys in JSON. Their order is kept, and so are unknown fields. */
+/**
+ * Describes an object whose keys are the same in JSON and in the program. Preserves the key order and unknown fields.
+ */
 export const object = <F extends Fields>(fields: F): Codec<Shape<F>> => objectOf(fields, (key) => key, true)
 
-/** Describes an object whose keys are in snake_case in JSON, or as in `names`. Unknown fields are dropped. */
+/**
+ * Describes an object whose JSON keys are the field names in snake_case, unless `names` overrides them. Unknown fields
+ * are dropped.
+ */
 export const struct = <F extends Fields>(
   fields: F,
   names: { readonly [K in keyof F]?: string } = {}

@@ -49,7 +49,10 @@ export interface Store {
    * a batch fails, before reading data for the next batch. Custom stores may omit this method.
    */
   readonly mend?: (() => Promise<void>) | undefined
-  /** Removes the deleted values below `prefix`, which is no key itself, from all files. This method is optional. */
+  /**
+   * Removes the deleted values whose keys start with `prefix` from all files of the store. `prefix` must not itself be
+   * a key. This method is optional.
+   */
   readonly compact?: ((prefix: string) => Promise<void>) | undefined
   close: () => Promise<void>
 }

@@ -92,7 +92,7 @@ export type GatewayConfig = SchemaValues<typeof gatewaySchema>
 
 type HostSettings = Pick<GatewayConfig, 'url' | 'siteHosts'> & { readonly subdomainHost?: string }
 
-/** Returns false for the hosts that share links may have, which only an entry in `sites` can take over. */
+/** Returns false for the hosts that share links may use. Only an entry in `sites` can put a website on such a host. */
 export const mayBeSite = (host: string, { url, subdomainHost }: HostSettings): boolean =>
   isDomain(host) && host !== subdomainHost && host !== URL.parse(url)?.hostname.replace(/\.$/, '')
 

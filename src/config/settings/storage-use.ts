@@ -1,4 +1,4 @@
-/** Divides the capacity of a store into the parts that people see. */
+/** Divides the capacity of a store into the parts that are shown to users: used space, the bin and free space. */
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
 import type { RepoStat } from '../../model/blocks/connector.ts'
 import type { StorageUse } from './types.ts'

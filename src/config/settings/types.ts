@@ -39,7 +39,9 @@ export type SettingChanges =
   & { readonly [Name in Exclude<SettingName, Amount>]?: SettingValues[Name] | undefined }
   & { readonly [Name in Amount]?: number | string | undefined }
 
-/** Leaves the names and values to `withSettings`, whose errors say what each setting accepts. */
+/**
+ * This codec does not validate names or values. `withSettings` does, and its errors state what each setting accepts.
+ */
 export const settingChangesJson = codec<SettingChanges>(asObject).about({
   ...object({
     ...values,

@@ -127,7 +127,7 @@ export interface IpfsConnector extends Startable {
    * without it, the storage counts as working while `id` succeeds.
    */
   checkStorage?: (() => Promise<void>) | undefined
-  /** Makes the finished unpins survive a power loss. It is not needed if `unpin` does that. */
+  /** Makes completed unpins durable across a power loss. A connector whose `unpin` is already durable may omit this. */
   syncUnpins?: (() => Promise<void>) | undefined
   /**
    * Pins a CID to the pin's depth. Rejects after `pin_timeout` without progress. Does nothing if already pinned in that
@@ -156,7 +156,10 @@ export interface IpfsConnector extends Startable {
       options?: AbortOptions
     ) => Promise<readonly ErasedContent[]>)
     | undefined
-  /** Keeps removed content out of automatic collections until its pin is back. A store without a bin omits this. */
+  /**
+   * Protects removed content from automatic garbage collection until its pin is restored. A store without a bin omits
+   * this method.
+   */
   keepForRestore?: ((root: Pick<Pin, 'cid' | 'maxDepth'>, options: AbortOptions) => Promise<void>) | undefined
   /** Deletes garbage and the content of all removed pins. A store without a bin omits this method. */
   emptyBin?: ((options?: AbortOptions) => Promise<void>) | undefined
@@ -186,8 +189,9 @@ export interface IpfsConnector extends Startable {
     | undefined
   repoStat: (options?: AbortOptions) => Promise<RepoStat>
   /**
-   * Adds a listener that is called when the free space has grown, with the failed pins that may now fit. A store with
-   * this method frees space by itself. Without it, the tracker collects garbage after a StorageFullError.
+   * Adds a listener that is called when the free space has grown. The listener receives the failed pins that may now
+   * fit. A store that has this method frees space by itself. For other stores, the tracker collects garbage after a
+   * StorageFullError.
    */
   onSpace?: ((listener: (cids: readonly CID[]) => void) => void) | undefined
   repoGc: (options?: GcOptions) => AsyncIterable<RepoGcKey>

@@ -98,7 +98,7 @@ export interface RemainingCopy {
 
 export interface EraseResult {
   readonly cid: CID
-  /** `absent` means that no peer had the content, and `incomplete` that it may remain on some. */
+  /** `absent` means that no peer had the content. `incomplete` means that the content may remain on some peers. */
   readonly outcome: typeof eraseOutcomes[number]
   readonly remaining: readonly RemainingCopy[]
   readonly error?: string | undefined
@@ -112,7 +112,7 @@ export interface OrphanOptions extends AbortOptions {
 /** A pin of any type, with its content. */
 export interface PinImport {
   readonly pin: Pin
-  /** The size of the blocks in bytes, by which holders are chosen. */
+  /** The total size of the blocks in bytes. It is used to choose the peers that store the pin. */
   readonly size: number
   /** All blocks of the pin, root first. A `meta-pin` has none, and must be imported after its parts. */
   readonly blocks: AsyncIterable<{ readonly cid: CID, readonly bytes: Uint8Array }>
@@ -126,11 +126,14 @@ export interface ImportResult {
 export interface BackupAccess {
   /** Returns a block of the pin `root`. The embedded store never requests it from outside the cluster. */
   readonly block: (root: CID, cid: CID, options?: AbortOptions) => Promise<Uint8Array>
-  /** Stores the blocks, and adds the pin without its share mark. An existing pin stays, and its holders get the blocks. */
+  /**
+   * Stores the blocks, and adds the pin without marking it as shared. If the pin already exists, it is kept, and its
+   * holders receive the blocks.
+   */
   readonly pinImport: (request: PinImport, options?: AbortOptions) => Promise<ImportResult>
 }
 
-/** Content of the embedded store that no record explains. @internal */
+/** Content in the embedded store that no record refers to. @internal */
 export interface UnclaimedRoot {
   readonly cid: CID
   /** The bytes of its stored blocks. */
@@ -149,7 +152,11 @@ export interface AcceptedLoss {
 
 /** @internal */
 export interface ForceOptions extends AbortOptions {
-  /** Proceeds although a peer that is offline, or changes that are missing, may show that this is wrong. @default false */
+  /**
+   * Proceeds even if the pinset is not synchronized (`releaseUnclaimed`), or if an offline server may still have the
+   * content (`acceptLoss`).
+   * @default false
+   */
   readonly force?: boolean | undefined
 }
 
@@ -158,7 +165,10 @@ export interface Recovery {
   readonly unclaimed: (options: AbortOptions) => AsyncIterable<UnclaimedRoot>
   /** Turns this peer's unclaimed blocks into garbage. */
   readonly releaseUnclaimed: (options: ForceOptions) => Promise<void>
-  /** Gives up the lost blocks of a pin on all online servers. Yields those that had any, or that failed. */
+  /**
+   * Gives up the lost blocks of a pin on all online servers. Yields a result for each server that had lost blocks, or
+   * on which the operation failed.
+   */
   readonly acceptLoss: (cid: CID, options: ForceOptions) => AsyncIterable<AcceptedLoss>
 }
 

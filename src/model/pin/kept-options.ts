@@ -18,7 +18,7 @@ export const keptExpiryNote = (cid: string): string =>
 export function keptOptions (given: Kept, existing: Kept, keepName = false): Kept {
   let min = given.replicationFactorMin || existing.replicationFactorMin
   let max = given.replicationFactorMax || existing.replicationFactorMax
-  // A kept factor gives way if it contradicts the given one.
+  // If a replication factor of the existing pin contradicts the given factor, the given factor replaces it.
   if (min > max || min * max < 0) {
     min = given.replicationFactorMin || max
     max = given.replicationFactorMax || min

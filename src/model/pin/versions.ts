@@ -3,7 +3,10 @@
 /** The pin of each version is named with this prefix, followed by the name. */
 export const versionPrefix = 'pinswarm/names/'
 
-/** Tests only the pin's name. A version whose record was erased still shares its blocks with the others. */
+/**
+ * Returns true if the pin stores a version of a name. Only the pin's name is tested, because a version whose record was
+ * erased still shares its blocks with the other versions.
+ */
 export const belongsToName = ({ name }: { readonly name: string }): boolean => name.startsWith(versionPrefix)
 
 /** Versions of a name that were removed within this many ms of each other count as one removal. */

@@ -1,6 +1,7 @@
 /**
- * A server's clients of the content protocol. Responses on a stream arrive in order, so reads have streams of their
- * own. Under a limit on either side, they would otherwise wait for minutes behind the blocks of pins.
+ * Creates a server's clients for the content protocol. Responses on a stream arrive in order, so reads use separate
+ * streams from pins. Otherwise, with a bandwidth limit on either peer, a read would wait for minutes behind the blocks
+ * of pins.
  */
 import { replacing } from '../../base/collections/override-methods.ts'
 import type { Startable } from '../../base/component.ts'
@@ -10,7 +11,7 @@ import { type ContentComponents, ContentExchange } from '../exchange/content.ts'
 import type { BandwidthLimits } from './limits.ts'
 
 export interface ContentLanes {
-  /** For the IPFS connector. Only its pins name the peers to fetch from. */
+  /** The client for the IPFS connector. A fetch that sets `from` belongs to a pin, and any other fetch is a read. */
   readonly members: MemberBlocks
   readonly reads: MemberBlocks
   /** For short checks whether the cluster has a block. They never wait for the download limit. */

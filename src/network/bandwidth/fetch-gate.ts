@@ -9,18 +9,24 @@ import type { Throttle } from './throttle.ts'
 
 /** Requests may run ahead of the budget by this many seconds, which hides their round-trip time. */
 const leadTime = 0.5
-/** The time in ms after which an unanswered request stops holding up others. No source may have its block. */
+/**
+ * The time in ms after which an unanswered request stops delaying other requests. It is possible that no source has the
+ * requested block.
+ */
 const patience = 1000
 /** Interval in ms at which waiting callers are told that they are not stalled. */
 const reportInterval = 1000
-/** The expected size of a block in bytes. It follows larger blocks at once, and decays with each smaller one. */
+/**
+ * Parameters for estimating the size of the next block in bytes. The estimate rises to the size of a larger block
+ * immediately, and decays with each smaller block.
+ */
 const expectation = { initial: 262_144, min: 4096, decay: 0.8 }
 
 interface Waiter extends Pick<FetchOptions, 'onBytes'> {
   readonly admit: () => void
 }
 
-/** A queue of block requests. It counts as one transfer of its throttle. */
+/** A queue of block requests. The throttle treats the whole queue as one transfer. */
 export class FetchGate {
   readonly #throttle: Throttle
   readonly #tasks = new TaskGroup()

@@ -18,8 +18,8 @@ export interface Rates {
 }
 
 /**
- * The bytes at the start of an auditor's stream that are not limited. Each challenge reads one path of a DAG on a new
- * stream. The rest is limited, because an auditor may also store copies.
+ * The number of bytes at the start of an auditor's stream that are exempt from the limit. Each challenge reads one path
+ * of a DAG on a new stream. The rest of the stream is limited, because an auditor may also store copies.
  */
 const auditBytes = maxBlockSize
 
@@ -62,7 +62,9 @@ export class BandwidthLimits {
   /** Limits an outgoing Bitswap stream. */
   readonly wrapStream = (stream: ByteStream): ByteStream => pacedWrites(stream, this.upload)
 
-  /** Limits the blocks that are fetched from cluster peers. Each result has a queue of its own. */
+  /**
+   * Limits the blocks that are fetched from cluster peers. Each call of this method creates a separate request queue.
+   */
   members (inner: MemberBlocks): MemberBlocks {
     const gate = this.#gate()
     return {

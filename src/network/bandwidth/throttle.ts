@@ -1,10 +1,16 @@
-/** The bandwidth budget of one direction. Transfers take turns, so each gets an equal share and none falls silent. */
+/**
+ * The bandwidth budget for one direction, upload or download. Transfers take turns, so each gets an equal share and no
+ * transfer stalls.
+ */
 import { Semaphore } from '../../base/async/semaphore.ts'
 import { TokenBucket } from '../../base/async/token-bucket.ts'
 import type { Clock } from '../../base/component.ts'
 import { monotonicTime } from '../../base/component.ts'
 
-/** In seconds: the longest turn, the time in which every transfer gets a turn, and the unused time that is saved up. */
+/**
+ * Durations in seconds. `turnTime` is the longest turn, every transfer gets a turn within `roundTime`, and `burstTime`
+ * is the most unused time that can be saved for a burst.
+ */
 const turnTime = 0.05
 const roundTime = 1
 const burstTime = 0.25

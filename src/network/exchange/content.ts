@@ -256,7 +256,7 @@ export class ContentExchange implements BlockExchange {
         return undefined
       }
       this.#log.debug('content request to %s failed: %s', name, error)
-      // Go peers never support the protocol, so such a peer is probed only if there is no other.
+      // Go peers never support the protocol, so a peer without it is probed only if no other peer is connected.
       const isUnsupported = error instanceof Error && error.name === 'UnsupportedProtocolError'
       const canProbe = isUnsupported
         ? this.#transport.connectedPeers().length === 1

@@ -93,7 +93,7 @@ export function encodeJoinFragment (link: JoinLink): string {
     n: clusterName,
     ...secret === undefined ? {} : { s: secret },
     ...shared,
-    // Earlier releases ignore these three fields, so they need no new version.
+    // Earlier releases ignore the fields `e`, `c` and `m`, so these fields do not require a new link version.
     e: replication && (replication === 'repair' ? 1 : 2),
     c: copies,
     m: link.memberListKey,

@@ -9,10 +9,13 @@ export const maxRequest = 65_536
 export const maxResponse = 8_388_608
 const maxHeads = 1000
 
-/** What a newcomer says about itself. */
+/** The request that a joining peer sends to identify itself. */
 export interface Introduction {
   readonly name: string
-  /** The heads of its pinset in this cluster, which are none if it is new. Undefined if they are unknown. */
+  /**
+   * The heads of the joining peer's pinset in this cluster. Empty if the peer is new, and undefined if they are
+   * unknown.
+   */
   readonly heads?: readonly CID[] | undefined
 }
 

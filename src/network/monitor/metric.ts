@@ -41,7 +41,7 @@ export interface Alert extends Metric {
 
 /** The changes of the pinset that a peer has applied. */
 export interface LogPosition {
-  /** Identifies the pinset, because clusters with different names can share a secret, and so their pings. */
+  /** Identifies the pinset. Clusters with different names can share a secret, and then receive each other's pings. */
   readonly log: string
   /** The number of merged CRDT blocks, or the index of the last applied Raft entry. */
   readonly applied: number

@@ -65,7 +65,7 @@ export function decodePingValue (text: string): PingValue {
   const { peer_name: peerName, ipfs_id: ipfsId, ipfs_addresses: addresses, light, instance, life, reconciler } = value
   const { host, member_list: memberList } = value
   const position = parsePosition(value['position'])
-  // A state from a later release must not read as "no lag".
+  // An unknown lag state from a later release counts as `catching_up`, so that it is not mistaken for "no lag".
   const lag = typeof value['lag'] === 'string'
     ? lagStates.find((each) => each === value['lag']) ?? 'catching_up'
     : undefined

@@ -70,7 +70,7 @@ const publishPart = struct<PublishPart>('PublishPart', { json: ['j', str], data:
 const publishReply = struct<PublishReply>('PublishReply', { outcome: ['o', str], versions: ['v', list(str)] })
 
 export const maxErased = 1024
-/** The most paths in the response to `IPFSConnector.AcceptLoss`. */
+/** The maximum number of paths in the response to `IPFSConnector.AcceptLoss`. */
 export const maxLostPaths = 1000
 export const maxGaps = 1024
 export const maxHeads = 1024

@@ -49,7 +49,10 @@ export interface CopyReply {
   readonly bytes: number
 }
 
-/** A part of a publish: either the JSON of the request or of an entry, or some content of the last entry. */
+/**
+ * One message of a `Names.Publish` call. It contains the JSON of the request, the JSON of an entry, or a chunk of the
+ * most recent entry's content.
+ */
 export interface PublishPart {
   readonly json: string
   readonly data: Uint8Array
@@ -127,7 +130,10 @@ export interface RpcMethods {
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
   /** pinswarm servers only: returns `present`, `missing` or `unknown` for each DAG, whether it is pinned or not. */
   'IPFSConnector.HasContent': Unary<readonly DagRoot[], readonly string[]>
-  /** pinswarm servers only: erases removed content, each given as its root and parts, and returns the state of each. */
+  /**
+   * pinswarm servers only: erases removed content. Each item of the argument lists a root and its parts. Returns one
+   * state per item.
+   */
   'IPFSConnector.Erase': Unary<ReadonlyArray<readonly DagRoot[]>, readonly string[]>
   /** pinswarm servers only: gives up the blocks of a pin that no peer has, and returns their paths. */
   'IPFSConnector.AcceptLoss': Unary<CID, readonly string[]>
@@ -201,7 +207,10 @@ export type ClosedMethodName =
 
 export type Access = 'open' | 'trusted' | 'closed'
 
-/** The trusted methods that only report on content or add to it. Uploads and health checks depend on them. */
+/**
+ * Matches the trusted methods that only report on content or add content. `isHeld` exempts these methods, because
+ * uploads and health checks depend on them.
+ */
 const harmless = /^(PinTracker\.|Replication\.(?!Drains)|IPFSConnector\.(BlockStream|HasContent|RepoStat)$)/
 
 /** Returns true if a call must wait while this peer may have missed the revocation of the caller. */

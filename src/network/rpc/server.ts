@@ -135,7 +135,7 @@ class Call implements CallContext {
 /** An error raised by the RPC server itself rather than by a method handler. */
 class CallError extends RpcError {}
 const serverError = (text: string): CallError => new CallError(text, 'server')
-/** The reply is identical to Go's, so it has no code. */
+/** Returns the error for an unknown method. It has no error code, because the reply is identical to Go's. */
 const unknownMethod = ({ method }: ServiceId): CallError => serverError(`rpc: can't find method ${method}`)
 
 class Server {

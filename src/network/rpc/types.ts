@@ -49,7 +49,7 @@ const pinMode: Schema<PinMode> = mapped(
 /** Encoded as a single status bit. Unknown bits decode as the `undefined` status. */
 export const trackerStatus: Schema<TrackerStatus> = mapped(int, statusFromBits, (status) => trackerStatusBits[status])
 
-/** Go and earlier releases skip the fields that hold a code. */
+/** Go peers and earlier pinswarm releases ignore the fields that contain an error code. */
 const errorCode: Schema<ErrorCode | undefined> = mapped(str, parseErrorCode, (code) => code ?? '')
 
 export const pinFields: Fields<Omit<Pin, 'external'>> = {

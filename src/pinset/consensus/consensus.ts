@@ -98,7 +98,10 @@ export type TrustedPeers = '*' | readonly PeerId[]
 export interface TrustPolicy {
   /** The key and the hash of the list, for pings. Undefined if the peer has no list. */
   readonly version: string | undefined
-  /** True on a manager. Go peers may trust only the managers, so these repeat the heads of all other members. */
+  /**
+   * True if this peer is a manager. Go peers may trust only the managers, so managers rebroadcast the heads of all
+   * other members.
+   */
   readonly announcesAllHeads: boolean
   /** Returns undefined in open mode, in which the configuration decides which peers are trusted. */
   isMember: (peer: PeerId) => boolean | undefined
@@ -127,9 +130,15 @@ export interface Trust {
   /** Trusts the peer until the process exits. */
   trust: (peer: PeerId) => void
   distrust: (peer: PeerId) => void
-  /** The rules that override the configured and the added peers, if the peer supports a member list. */
+  /**
+   * The member list's rules, which override the configured trusted peers and the peers added with `trust()`. Present
+   * only if the peer supports a member list.
+   */
   readonly policy?: TrustPolicy | undefined
-  /** Sets the policy. It is called again after each change of the list, and with `hasReleased` when a hold ends. */
+  /**
+   * Sets the policy. It is called again after each change of the member list. `hasReleased` is true if the changes that
+   * `TrustPolicy.holds` delayed no longer have to wait.
+   */
   setPolicy?: (policy: TrustPolicy, hasReleased?: boolean) => void
 }
 
@@ -183,11 +192,11 @@ export interface Consensus extends Startable {
   /** Resolves once reads and writes are possible. */
   ready: (options?: AbortOptions) => Promise<void>
   progress: () => LogProgress
-  /** Resolves to the error of the last write of the pinset, unless writing works again. */
+  /** Resolves to the error of the last pinset write, or to undefined if that write succeeded or writing works again. */
   writeFailure?: () => Promise<Error | undefined>
   /** The blocks that the local history links to but lacks, by ID. Only the CRDT can have such gaps. */
   readonly gaps?: {
-    /** Lists up to `limit` of them, without those that were given up. */
+    /** Lists the IDs of up to `limit` missing blocks, excluding the blocks that were passed to `giveUp`. */
     readonly missing: (limit: number) => readonly string[],
     /** Makes `progress` ignore these blocks until the process exits. They are still merged if they turn up. */
     readonly giveUp: (ids: readonly string[]) => void

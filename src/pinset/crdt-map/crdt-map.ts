@@ -318,7 +318,7 @@ export class CrdtMap<T extends object> implements Startable {
     return this.#stored.received
   }
 
-  /** Resolves to the error of the last write, unless writing works again. */
+  /** Resolves to the error of the last write, or to undefined if that write succeeded or writing works again. */
   async writeFailure (): Promise<Error | undefined> {
     return await this.#stored.writeFailure()
   }
@@ -365,7 +365,10 @@ export class CrdtMap<T extends object> implements Startable {
     }
   }
 
-  /** Repeats the requests that follow a new connection. Call this after a time in which no peer was trusted. */
+  /**
+   * Repeats, for each connected peer, the sync requests that are sent after a new connection. Call this after a period
+   * in which no peer was trusted.
+   */
   resumeSync (): void {
     if (this.#running === undefined) return
     for (const peer of this.#components.streams?.connectedPeers() ?? []) {

@@ -33,7 +33,10 @@ export class QueueFullError extends Error {
 export interface MapWriter<T> {
   /** Resolves when the change is durable and announced. With batching, resolves as soon as the change is queued. */
   write: (change: Change<T>) => Promise<void>
-  /** Resolves when all changes whose `write` has resolved are durable, or at least those of `key`. */
+  /**
+   * Resolves when all changes whose `write` has resolved are durable. With `key`, only the changes to that key are
+   * guaranteed to be durable.
+   */
   settled: (key?: string) => Promise<void>
   /** Like `settled`, but commits the queued changes now, and rejects if a commit fails. */
   flush: () => Promise<void>
@@ -158,7 +161,7 @@ interface Waiter {
   readonly count: number
   readonly resolve: () => void
   readonly reject: (error: unknown) => void
-  /** True if the waiter needs a commit now, and fails with it. */
+  /** True if the waiter needs an immediate commit, and is rejected if that commit fails. */
   readonly isFlush: boolean
 }
 
@@ -287,7 +290,7 @@ class BatchWriter<T extends object> implements MapWriter<T> {
     } catch (error) {
       failed = true
       this.#components.logger.error('error committing batch', errorText(error))
-      // After a stop, there is no retry to wait for.
+      // A stopped writer does not retry the commit, so all of its waiters are rejected.
       for (const { reject, isFlush } of this.#waiters) if (isFlush || this.#stopped) reject(error)
       this.#waiters = this.#waiters.filter(({ isFlush }) => !isFlush && !this.#stopped)
     }

@@ -187,8 +187,8 @@ class NodeTransport implements Libp2pTransport {
         void this.#tasks.track(this.#tag(peer, this.#identified.has(connection ?? {})))
       }
     })
-    // A dial to a peer that refuses this one succeeds at first. libp2p would repeat it without a pause, so it may redial
-    // only after the peer has responded.
+    // A dial to a peer that refuses this peer succeeds at first, so libp2p would redial without any delay. Redialing is
+    // therefore enabled only after the remote peer has responded to identify.
     node.addEventListener('peer:identify', ({ detail: { peerId, connection } }) => {
       this.#identified.add(connection)
       if (this.#connections.isProtected(peerId)) void this.#tasks.track(this.#tag(peerId))
@@ -400,8 +400,8 @@ class NodeTransport implements Libp2pTransport {
   }
 
   /**
-   * Tags a peer in the peer store, so that libp2p keeps the connection to it open. With `redials`, it also dials the peer
-   * a few times if the connection drops.
+   * Tags a peer in the peer store, so that libp2p keeps the connection to it open. With `redials`, libp2p also dials
+   * the peer a few times if the connection drops.
    */
   async #tag (peer: PeerId, redials = true): Promise<void> {
     try {

@@ -29,7 +29,7 @@ import type { StreamWrapper } from './stream.ts'
 /** Maximum receive window and read buffer size of one stream, in bytes. */
 const streamWindow = 2_097_152
 const streamBuffer = 8_388_608
-/** How long a peer that the member list excludes waits for its refusal, in ms. */
+/** The delay in ms before an inbound connection is refused because the member list excludes the peer. */
 const refusalDelay = 1000
 const day = 86_400_000
 
@@ -77,7 +77,8 @@ export async function createNode (
       denyDialPeer: (peer) => bans.isRefused(peer),
       filterMultiaddrForPeer: () => true,
       denyInboundEncryptedConnection: async (peer, connection) => {
-        // Earlier releases redial at once, and the record of a newcomer may be about to arrive.
+        // Delay the refusal, because earlier releases redial immediately, and because the member list record of a new
+        // peer may be about to arrive.
         if (bans.isExcluded(peer)) await systemClock.sleep(refusalDelay)
         return bans.isRefused(peer) || await denyInboundEncryptedConnection?.(peer, connection) === true
       },

@@ -42,7 +42,7 @@ export class PeerBans {
   readonly #now: () => number
   readonly #records = new LruMap<string, Record>(maxPeers)
   readonly #lines: TokenBucket
-  /** Returns true for the peers that are refused whatever their points are. */
+  /** Returns true if the peer is refused regardless of its penalty points. */
   isExcluded: (peer: PeerId) => boolean = () => false
   #suppressed = 0
   #onBanned: ((peer: PeerId) => void) | undefined

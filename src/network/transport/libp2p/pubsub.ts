@@ -168,7 +168,7 @@ export class GossipPubSub implements PubSub {
     for (const [name, stream] of streamsOutbound) {
       if (stream.rawStream.remoteWriteStatus !== 'closed') continue
       streamsOutbound.delete(name)
-      // This never rejects. A reset instead of a close would make the remote peer forget the subscriptions again.
+      // `close` never rejects. Resetting the stream instead would make the remote peer forget the subscriptions again.
       void stream.close()
     }
   }

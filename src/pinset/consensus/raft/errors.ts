@@ -20,7 +20,7 @@ export class NoLeaderError extends Error {
 export class OutcomeUnknownError extends Error {
   override name = 'OutcomeUnknownError'
   readonly errorCode?: ErrorCode = 'outcome_unknown'
-  /** The failure, without the advice. */
+  /** The message of the cause, without the advice that this class appends to `message`. */
   readonly reason: string
   constructor (cause: unknown) {
     const reason = errorText(cause)

@@ -34,7 +34,8 @@ export function raftHandlers (voter: Voter, onContact: () => void): RaftHandlers
         return await (changes.length === 0 ? proposer?.read() : proposer?.commit(changes))
       } catch (error) {
         if (error instanceof NotAcceptedError) return undefined
-        // Raft's frames have no error code. The sender treats every failure as an unknown outcome, and adds the advice.
+        // Raft frames carry no error code. The forwarding peer treats every failure as an unknown outcome and appends
+        // the advice itself, so only the reason is sent.
         throw error instanceof OutcomeUnknownError ? new Error(error.reason) : error
       }
     }

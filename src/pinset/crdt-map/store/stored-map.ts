@@ -333,7 +333,7 @@ export class StoredMap<T extends object> {
     return winner === undefined ? [] : [winner, ...inWinningOrder(others)].map(({ value }) => value)
   }
 
-  /** Without an argument, stores the current value again. */
+  /** Stores the dirty flag. Without an argument, stores its current value again. */
   async setDirty (dirty?: boolean): Promise<void> {
     await this.#mutex.run(async () => {
       await this.#refresh()
@@ -347,7 +347,7 @@ export class StoredMap<T extends object> {
     })
   }
 
-  /** Returns the error of the last batch, unless a write that changes nothing succeeds now. */
+  /** If the last batch failed, tries a write that changes no data. Returns the error if that write also fails. */
   async writeFailure (): Promise<Error | undefined> {
     return this.#failure && await this.setDirty().then(() => undefined, asError)
   }

@@ -7,7 +7,10 @@ import { needMembers } from '../../private-members.ts'
 
 /** The sender's window is not renewed while more than this many bytes are queued. */
 const highMark = 262_144
-/** The circuit is reset above this many queued bytes. Only WebRTC can reach it, because its streams cannot pause. */
+/**
+ * The circuit is reset if more than this many bytes are queued. Only WebRTC can reach this limit, because its streams
+ * cannot pause.
+ */
 const maxQueued = 16_777_216
 
 /**
