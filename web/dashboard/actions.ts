@@ -80,7 +80,7 @@ export async function repin (session: Session, pins: readonly Pin[]): Promise<vo
   if (outcome.done.length > 0) toast({ text: `Restored ${filesText(outcome.done)}` })
 }
 
-/** Removes a name, or only one of its versions. Returns the pins, with which `repin` can undo that. */
+/** Removes a name, or only one of its versions. Returns the removed pins, which `repin` needs to undo the removal. */
 export async function removeVersions (session: Session, name: string, version?: string): Promise<readonly Pin[]> {
   const { client } = session
   const cids = version === undefined ? await versionsOf(session, name) : [version]

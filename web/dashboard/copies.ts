@@ -8,7 +8,7 @@ import type { Members } from './session/members.ts'
 export interface Copies extends Health {
   /** The number of servers that should have the pin. */
   readonly expected: number
-  /** The number of those that are offline or do not respond. */
+  /** The number of expected servers that are offline or do not respond. */
   readonly unreachable: number
   /** The number of tabs that hold the pin. They do not count as copies. */
   readonly tabs: number

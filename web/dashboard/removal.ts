@@ -7,7 +7,7 @@ import { pinListOf } from './pin-list/pin-list.ts'
 import type { Session } from './session/session.ts'
 import { confirm } from './ui/dialog.tsx'
 
-/** The names among some files, each by the CID of the version that stands for it. */
+/** The names among a set of files, keyed by the CID of the version that represents each name. */
 export type NamesByCid = ReadonlyMap<string, NameState>
 
 /** The time in ms to wait for the content's first block, which tells a file from a folder. */
@@ -41,7 +41,7 @@ async function confirmOne (session: Session, cid: string, named: NameState | und
   ])
 }
 
-/** Resolves to true if the removal may go ahead. It asks unless that is one plain, unshared file. */
+/** Resolves to true if the removal may go ahead. Asks the user, unless only one plain, unshared file is removed. */
 export async function confirmRemoval (session: Session, cids: readonly string[], names: NamesByCid): Promise<boolean> {
   if (cids[0] !== undefined && cids.length === 1) return await confirmOne(session, cids[0], names.get(cids[0]))
   const { table, inventory } = pinListOf(session)

@@ -15,7 +15,7 @@ export async function mediaUrl (
 ): Promise<string> {
   const node = await client.get(cid, { signal })
   if (node.kind === 'directory') {
-    // Reading a part of the listing ends the response.
+    // Start reading the listing and stop at once, which closes the response.
     for await (const _ of node.entries) break
   }
   if (node.kind !== 'file') throw new TypeError(`${cid} is a ${node.kind}. Pass the CID of a file, or CID/path`)

@@ -98,7 +98,7 @@ export async function loadProfile (store: string, options: ProfileOptions): Prom
   })
 }
 
-/** Returns the heads of the pinset that this profile has from a cluster, or undefined if they cannot be read. */
+/** Returns the heads of the pinset that this profile has stored for a cluster, or undefined if they cannot be read. */
 async function storedHeads (profile: Store, databases: string): Promise<readonly CID[] | undefined> {
   if (!(await knownDatabases(profile)).includes(databases)) return []
   const state = await openIdbStore(databaseNames(databases).state)

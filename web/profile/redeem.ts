@@ -1,4 +1,4 @@
-/** Exchanges an invitation key for the cluster's settings from a page. */
+/** Lets a web page exchange an invitation key for the cluster's settings. */
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { webSockets } from '@libp2p/websockets'

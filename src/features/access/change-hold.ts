@@ -11,16 +11,19 @@ import type { PeerContext } from '../../cluster/components.ts'
 import { isTab } from '../../cluster/members/peer-profile.ts'
 import type { MemberList } from './member-list.ts'
 
-/** A hold is reviewed at this interval in ms, and ends after `maxSteps` of them. */
+/** The interval in ms at which a hold is reviewed. A hold ends after at most `maxSteps` intervals. */
 const step = 5000
 const maxSteps = 6
-/** A longer time in ms between two timers means that the process has slept. A hidden tab runs one each minute. */
+/**
+ * If more than this time in ms passes between two timers, the process has slept. A hidden tab still runs a timer each
+ * minute.
+ */
 const sleepTime = 90_000
 
 export interface HoldComponents {
   /** Returns true if a listed peer is known to be a browser tab. */
   readonly isTab: (id: string) => boolean
-  /** Must try to get a current list. */
+  /** Called while the hold waits. It must try to get a current member list. */
   readonly onWaiting: () => void
   readonly onReleased: () => void
 }
@@ -61,7 +64,7 @@ export class ChangeHold implements Startable {
     await this.#tasks.stop()
   }
 
-  /** Returns true if the peer's changes must wait. The time limit of a hold runs from the first such peer. */
+  /** Returns true if the peer's changes must wait. The time limit of a hold starts when it first holds back a peer. */
   holds (peer: PeerId): boolean {
     this.#beginIfSlept()
     const hold = this.#hold
@@ -79,7 +82,10 @@ export class ChangeHold implements Startable {
     if (this.#isOnlyManager() ? this.#hasHeardAll(this.#hold) : role === 'manager' && !isSelf) this.#release()
   }
 
-  /** Two listed peers count only after the first step, so that two outdated peers cannot outrun a current one. */
+  /**
+   * Ends the hold when enough peers have sent their records, or when its time is up. The records of two listed peers
+   * suffice only after the first step, so that two outdated peers cannot end the hold before a current peer responds.
+   */
   async #limit (hold: Hold): Promise<void> {
     hold.isTimed = true
     for (let steps = 1;; steps++) {
@@ -108,8 +114,9 @@ export class ChangeHold implements Startable {
   }
 
   /**
-   * The only manager has signed every record itself, so it can lack one only if its folder was restored. It therefore
-   * waits only after a start. It waits for all servers, because the first to respond may be the revoked one.
+   * Returns true if this peer is the only manager. It has then signed every record itself, and can lack a record only
+   * if its folder was restored. It therefore holds back changes only after a start. That hold waits for all servers,
+   * because the first server to respond may be the revoked one.
    */
   #isOnlyManager (): boolean {
     const managers = this.#list.managers()
@@ -128,7 +135,7 @@ export class ChangeHold implements Startable {
     if (connected.every((peer) => isTab(monitor, peer))) this.#begin(connected)
   }
 
-  /** After a sleep, dead connections still look open for a while. */
+  /** Begins a hold if the process has slept. After a sleep, dead connections still look open for a while. */
   #beginIfSlept (): void {
     const before = this.#awakeAt
     this.#awakeAt = this.#context.clock.now()

@@ -1,4 +1,4 @@
-/** Notices that a reader has changes that the members lack, such as those that it made before it lost its rights. */
+/** Detects that a reader has changes that the members lack, such as changes that it made before it lost its rights. */
 import { onAbort } from '../../base/async/signals.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
 import type { Startable } from '../../base/component.ts'
@@ -14,7 +14,9 @@ const maxMinutes = 60
 export class DivergenceWatch implements Startable {
   readonly #context: PeerContext
   readonly #tasks: TaskGroup
-  /** For each local head, the minutes in which a member was connected since one last announced it. */
+  /**
+   * For each local head, the minutes since a member last announced it. Time without a connected member is not counted.
+   */
   #unannounced = new Map<string, number>()
   /** The text of the alert, while this peer has diverged. */
   problem: string | undefined

@@ -35,7 +35,7 @@ export interface ListManagerComponents {
   readonly beforeRevoking?: (peer: string) => Promise<void>
   readonly rewards?: {
     readonly payer: string,
-    /** Ends the pay of a revoked peer. Rejects with the steps that are left to the user. */
+    /** Stops paying rewards to a revoked peer. Rejects with an error that lists the steps that are left to the user. */
     readonly remove: (peer: string, options: AbortOptions) => Promise<void>
   } | undefined
 }
@@ -103,8 +103,9 @@ export class ListManager implements Startable {
   }
 
   /**
-   * Lists a peer that has used an invitation. It becomes a reader instead of a member if it fails the check of its
-   * changes. Earlier releases send no heads, which passes only for a peer that was never in the cluster.
+   * Adds a peer that has used an invitation to the list. The peer becomes a reader instead of a member if it may have
+   * changes that this peer lacks. Earlier releases send no heads, so such a peer passes this check only if it was never
+   * in the cluster.
    */
   async listInvited (peer: PeerId, { name, heads }: Introduction, role: 'member' | 'reader'): Promise<void> {
     const { peer: { context: { consensus: { trust }, log } }, signer } = this.#components
@@ -150,7 +151,7 @@ export class ListManager implements Startable {
       const before = this.#standings()
       const result = await this.#commit(plan, decisions)
       if (decisions.dryRun === true) return result
-      // Ending the pay starts a drain, so the record of the removal must follow it.
+      // Stopping the rewards starts a drain, so the removal must be recorded afterwards.
       const warnings = [
         ...await failureOf('rewards', rewards?.remove(id, this.#tasks)),
         ...await failureOf('repair waits for the grace period', replication?.drains.recordRemoval(peer))
@@ -272,7 +273,10 @@ export class ListManager implements Startable {
     if (reason !== undefined) throw needsForce(reason)
   }
 
-  /** Members pass on all changes that they have, including those that the cluster has ignored so far. */
+  /**
+   * Returns the reason why a peer with these heads must not become a member, if there is one. Members pass on all
+   * changes that they have, including changes that the cluster has ignored so far.
+   */
   async #whyNotMember (heads: readonly CID[] | undefined): Promise<string | undefined> {
     if (heads === undefined) return 'cannot be checked for changes that would take effect, including removals'
     return await hasHeads(this.#components.peer.consensus, heads, this.#tasks)
@@ -302,7 +306,7 @@ export class ListManager implements Startable {
         if (!signal.aborted) await enforcer.sync.with(peerIdFromText(id))
       })
     })
-    // After a timeout, the result names the peers that are left.
+    // After a timeout, the result names the peers that have not confirmed the change.
     await Promise.allSettled([sending, enforcer.closed()])
     return { ...result, unconfirmed: unconfirmed() }
   }

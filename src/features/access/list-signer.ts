@@ -8,7 +8,7 @@ import { CodedError } from '../../base/error-codes.ts'
 import type { ListStorage, MemberList } from './member-list.ts'
 import { maxRecords, modeId, signRecord, type UnsignedRecord } from './records.ts'
 
-/** From this number of listed peers on, only revocations are added. */
+/** Once the list has this many peers, a new peer can be added only as revoked. */
 export const maxListed = 4096
 
 export type ListChange = Omit<UnsignedRecord, 'number'>
@@ -63,8 +63,9 @@ export class ListSigner {
   }
 
   /**
-   * Lists a peer that has used an invitation, and resolves once that is stored. The number 0 never overrides a command.
-   * In open mode, any server can invite, and one that is not a manager lists nobody.
+   * Adds a peer that has used an invitation to the list, and resolves once the record is stored. The record has the
+   * number 0, so it never overrides the record of a command. In open mode, any server can invite, but only a manager
+   * adds the peer to the list.
    */
   async listInvited (id: string, name: string, role: 'member' | 'reader'): Promise<void> {
     if (this.list.mode === 'open' && !await this.isManager()) return
@@ -103,7 +104,8 @@ export class ListSigner {
   async #sign (changes: readonly ListChange[], numberOf: (id: string) => number): Promise<void> {
     await this.#lock.run(async () => {
       const key = await this.requireKey()
-      // Only signing is limited. If merging were, the order of delivery would decide which records a peer keeps.
+      // The limit applies only to signing. With a limit on merging, the order of delivery would decide which records a
+      // peer keeps.
       const added = changes.filter(({ id }) => id !== modeId && this.list.get(id) === undefined)
       const limit = added.every(({ value }) => value === 'revoked') ? maxRecords / 2 : maxListed
       if (added.length > 0 && this.list.peers().length + added.length > limit) {

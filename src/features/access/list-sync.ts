@@ -13,7 +13,7 @@ import { exchangeLists, membersProtocol } from './protocol.ts'
 
 /** The time limit for one exchange, in ms. */
 const timeout = 60_000
-/** The number of peers with another version that are called in one ping interval. */
+/** The maximum number of peers with a different list version that this peer calls in one ping interval. */
 const callsPerInterval = 4
 
 export class ListSync implements Startable {
@@ -62,7 +62,10 @@ export class ListSync implements Startable {
     return this.#versions.get(peer.toString()) ?? this.#context.monitor.latestPing(peer)?.memberList
   }
 
-  /** Also dials the managers and a few members, because the next periodic dial may come after a hold has ended. */
+  /**
+   * Exchanges lists with the connected peers. Also dials the managers and a few members, because the next periodic dial
+   * may come after a hold has ended.
+   */
   search (): void {
     const { self, random } = this.#context
     const members = shuffled(this.#list.peers().filter(({ value }) => value === 'member'), random)

@@ -1,4 +1,7 @@
-/** Remembers which listed peers are browser tabs. The list does not say, and a closed tab is forgotten at once. */
+/**
+ * Remembers which listed peers are browser tabs. The member list does not record this, and a peer otherwise forgets a
+ * tab as soon as the tab is closed.
+ */
 import { onAbort } from '../../base/async/signals.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
 import type { Startable } from '../../base/component.ts'
@@ -11,7 +14,7 @@ const prefix = '/listed-tab/'
 
 export interface ListedTabs {
   readonly has: (id: string) => boolean
-  /** Returns a service that adds the listed tabs that a peer meets. */
+  /** Returns a service that records each listed tab that `peer` meets. */
   readonly watching: (peer: ClusterPeer) => Startable
 }
 

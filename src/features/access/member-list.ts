@@ -45,7 +45,10 @@ export class MemberList {
   get key (): string | undefined {
     return this.#key
   }
-  /** The key and the hash of the records. It has a mark until they are stored, so that they do not count as confirmed. */
+  /**
+   * The key and the hash of the records. It ends with `?` until the records are stored, so that unstored records do not
+   * count as confirmed.
+   */
   get version (): string | undefined {
     return this.#key && `${this.#key} ${this.#hash}${this.#isSaved ? '' : '?'}`
   }

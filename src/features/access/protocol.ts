@@ -7,7 +7,7 @@ import type { MemberList } from './member-list.ts'
 
 export const membersProtocol = '/pinswarm/members/1.0.0'
 const maxFrame = 8 * 1024 * 1024
-/** More than the number of groups into which a list divides its records. */
+/** The maximum number of digests to read. It exceeds the number of groups into which a list divides its records. */
 const maxDigests = 64
 
 /** Returns the version that the remote peer has afterwards. Records are sent only if both peers have the same key. */

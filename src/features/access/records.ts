@@ -31,7 +31,10 @@ export interface MemberRecord extends UnsignedRecord {
 const rankOf = ({ id, value }: UnsignedRecord): number =>
   (id === modeId ? modes : roles as readonly string[]).findIndex((each) => each === value)
 
-/** The highest number wins, and then the more restrictive value. The signature decides between different names. */
+/**
+ * Returns true if `record` replaces `known`. The higher number wins, and then the more restrictive value. If the
+ * records differ only in the name, the greater signature wins.
+ */
 export function supersedes (record: MemberRecord, known: MemberRecord | undefined): boolean {
   if (known === undefined) return true
   const difference = record.number - known.number || rankOf(record) - rankOf(known)

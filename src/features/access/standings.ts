@@ -39,7 +39,10 @@ export function standingsOf (
   })
 }
 
-/** `before` are the standings from before the revocation, because the pings of refused peers are hidden. */
+/**
+ * Returns the access that a revoked peer still has. `before` holds the standings from before the revocation, which are
+ * needed because the pings of refused peers are hidden.
+ */
 export function remainingAccess (
   { monitor, connector }: PeerContext,
   list: MemberList,
@@ -48,7 +51,7 @@ export function remainingAccess (
 ): Omit<RemainingAccess, 'links' | 'linksWithoutCreator'> {
   const admitted = standings.filter(({ access }) => access !== 'none')
   const inside = admitted.filter((peer) => peer.list === 'none')
-  // A server that is shut out without the list still stores files, and accepts the revoked peer.
+  // A server that is refused, and that lacks the member list, still stores files and accepts the revoked peer.
   const outside = before.filter(({ id, kind, list: state }) =>
     list.refuses(id) && list.roleOf(id) === undefined
     && (state === 'none' || (state === 'unknown' && kind === 'server'))

@@ -14,7 +14,9 @@ export interface PeerStanding {
   readonly list: 'current' | 'outdated' | 'none' | 'unknown'
 }
 
-/** The peer IDs give the roles of unlisted peers, and apply only if the mode changes. */
+/**
+ * The options of a command. The lists of peer IDs set the roles of unlisted peers, and apply only if the mode changes.
+ */
 export interface Decisions {
   readonly members?: readonly string[] | undefined
   readonly readers?: readonly string[] | undefined
@@ -23,7 +25,7 @@ export interface Decisions {
   readonly dryRun?: boolean | undefined
 }
 
-/** What a revoked peer can still do. `peers` are those that lack the list. */
+/** The access that a revoked peer still has. `peers` lists the peers that lack the member list. */
 export interface RemainingAccess {
   readonly read: 'no' | 'through_peers' | 'yes'
   readonly write: 'no' | 'on_peers' | 'everywhere'

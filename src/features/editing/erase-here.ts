@@ -23,7 +23,9 @@ const pollInterval = 100
 const maxPolls = 100
 const concurrency = 16
 
-/** Describes a CID according to this peer's records. Without a record, returns `given`. */
+/**
+ * Returns the root and the parts of a target according to this peer's removal log. Without a record, returns `given`.
+ */
 export async function targetOf (
   { connector, removals }: EraseComponents,
   given: Target,
@@ -63,7 +65,10 @@ async function untilUnpinned ({ tracker, clock }: EraseComponents, roots: Target
   }
 }
 
-/** Erases all roots in one call, so that they do not protect each other's blocks. With kubo, only looks for them. */
+/**
+ * Erases all roots in one call, so that they do not protect each other's blocks. With kubo, it only checks whether the
+ * roots are still stored.
+ */
 async function eraseRoots (
   components: EraseComponents,
   roots: Target,
@@ -89,7 +94,7 @@ export async function eraseHere (
 ): Promise<readonly State[]> {
   const { self, connector, consensus: { log }, removals } = components
   const abort = { signal }
-  // Not even the pin may have arrived yet, although its blocks have.
+  // This peer may have the blocks although it has not received the pin yet, let alone its removal.
   await log.confirm?.(abort)
   if (!caller.equals(self)) await hasChangesOf(components, caller, abort)
   await untilUnpinned(components, given.flat(), abort)

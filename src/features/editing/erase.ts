@@ -40,7 +40,10 @@ interface Holder {
 /** The state of each target on a peer, or one reason for all of them. */
 type Reply = readonly string[] | { readonly reason: RemainingCopy['reason'], readonly cause?: string }
 
-/** Any member may have blocks, for example from an upload. So may a former holder that is no longer a member. */
+/**
+ * Returns the peers that may have blocks of these CIDs. Any member may have blocks, for example from an upload, and so
+ * may a former holder that is no longer a member.
+ */
 async function holdersOf (components: EraseComponents, cids: readonly CID[]): Promise<readonly Holder[]> {
   const { consensus, members, monitor, removals } = components
   const records = await Promise.all(cids.map(async (cid) => await removals.get(cid)))

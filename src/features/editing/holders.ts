@@ -34,7 +34,10 @@ export class HolderChoice {
     this.#queries = new HolderQueries(components, 'pinned')
   }
 
-  /** Reads where the other versions of these pins are, so that `allocations` keeps each name together. */
+  /**
+   * Reads the holders of the other versions of these pins, so that `allocations` keeps all versions of a name on the
+   * same peers.
+   */
   async loadVersions (pins: readonly Pin[], options: AbortOptions): Promise<void> {
     await this.#versions.load(this.#components.consensus.log.pinset, pins, options)
   }
@@ -71,8 +74,8 @@ export class HolderChoice {
   }
 
   /**
-   * Waits for evidence if a Go peer or an earlier release loses its copy, because it would not ask for any itself.
-   * Rejects if no remaining holder has all blocks.
+   * Waits until a remaining holder has checked its blocks, if the edit takes a copy from a Go peer or an earlier
+   * release. Such a peer would not request that check itself. Rejects if no remaining holder has all blocks.
    */
   async protect (
     { before, after }: { readonly before: Pin, readonly after: Pin },

@@ -62,7 +62,9 @@ async function requireParts (components: Components, root: Pin, abort: AbortOpti
   }
 }
 
-/** Allocates a new pin. With too few peers, it settles for those that exist, because one copy is better than none. */
+/**
+ * Allocates a new pin. If there are too few peers, it uses the available ones, because one copy is better than none.
+ */
 const chooser = (allocate: AllocatePin, pin: Pin): ChoosePeers => (fitOf) => {
   try {
     return allocate(pin, fitOf)
@@ -95,7 +97,8 @@ async function deliver (
         if (count++ === 0) root = block
         await streamer.put({ ...block, uploadSize: size || undefined })
       }
-      // Until the pin arrives, a holder knows an upload by its first block only if that is DAG-PB, or else by its last.
+      // Until the pin arrives, a holder identifies an upload by its first block if that is a DAG-PB node with links,
+      // and otherwise by its last block. Any other root is therefore sent again at the end.
       if (root !== undefined && count > 1 && !hasPbLinks(root)) await streamer.put(root)
       await streamer.finish()
       return streamer.delivery.delivered

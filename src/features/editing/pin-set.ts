@@ -52,7 +52,7 @@ class EditRequest {
   readonly #edit: PinEdit
   readonly #options: EditOptions
   readonly #holders: HolderChoice
-  /** The root with the highest factor among those that list a shard and are not being edited. */
+  /** For each shard, the root with the highest replication factor that lists the shard and is not being edited. */
   readonly #floors = new Map<string, Pin>()
 
   constructor (components: PinEditorComponents, edit: PinEdit, options: EditOptions) {

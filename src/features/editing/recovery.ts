@@ -16,7 +16,7 @@ const acceptTimeout = 3_600_000
 interface Server {
   readonly id: PeerId
   readonly name: string
-  /** True for this peer, and for those that should store the pin. The others rarely have a copy. */
+  /** True for this peer, and for the servers that should store the pin. Other servers rarely have a copy. */
   readonly isHolder: boolean
 }
 

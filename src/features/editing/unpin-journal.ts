@@ -161,7 +161,10 @@ class UnpinJournal {
     await forEachConcurrently(entries, concurrency, async ({ cid }) => await trackAgain(this.#components, cid))
   }
 
-  /** Ends at the first unpin that is still queued, because the tracker works in the same order. */
+  /**
+   * Deletes the entries of finished unpins. Stops at the first unpin that is still queued, because the tracker
+   * processes unpins in the same order.
+   */
   async #sweep (isRetry: boolean, abort: AbortOptions): Promise<void> {
     const { records, removals, connector } = this.#components
     for await (const entries of this.#entries(abort)) {
@@ -178,7 +181,7 @@ class UnpinJournal {
       if (isRetry && failed !== undefined) await this.#queue(failed, abort)
       this.#delay = Math.min(this.#delay, done === undefined ? busyDelay : firstDelay)
       if (queued !== undefined) return
-      // Stay before the unpins that were just queued again, so that the next sweep sees their result.
+      // A retry leaves the cursor before the unpins that it has queued again, so that the next sweep sees their result.
       if (!isRetry) this.#cursor = entries.at(-1)?.name ?? this.#cursor
     }
   }

@@ -69,7 +69,10 @@ export class CopyChecker implements Startable {
     await this.#tasks.stop()
   }
 
-  /** Serves `PinTracker.Check`. Starts a check unless there is evidence, and waits for it unless that takes long. */
+  /**
+   * Serves `PinTracker.Check`. Starts a check unless an earlier result is recent enough, and waits for the check for a
+   * limited time.
+   */
   async check (
     request: CopyRequest,
     { caller, signal }: AbortOptions & { readonly caller: PeerId }
@@ -82,14 +85,14 @@ export class CopyChecker implements Startable {
     if (known !== undefined) return { state: known, bytes: 0 }
     const job = this.#enqueue(cid, hash, isTrusted)
     if (job === undefined) return { state: 'checking', bytes: 0 }
-    // Behind a long check, waiting would only delay the caller.
+    // If the running check has already taken long, waiting would only delay the caller.
     const wait = (this.#current?.startedAt ?? 0) + longestWait - monotonicTime(clock)
     if (wait > 0) await withAnySignal([job.ended.signal, signal], async (ended) => await pauseFor(clock, wait, ended))
     const state = job.isVoid ? 'missing' : await this.#stateOf(cid, hash, since, { signal })
     return { state: state ?? 'checking', bytes: job.bytes }
   }
 
-  /** Returns undefined if a check is needed. */
+  /** Returns the known state of this peer's copy, or undefined if a check is needed. */
   async #stateOf (cid: CID, hash: boolean, since: number, options: AbortOptions): Promise<string | undefined> {
     const { connector, tracker } = this.#components
     await connector.checkStorage()

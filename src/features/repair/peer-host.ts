@@ -131,7 +131,10 @@ export class PeerHost implements ReconcilerHost {
 
   isStarting = (): boolean => this.#components.isStarting?.() === true
 
-  /** Finds retained copies, which may be too large to check in time, and other content that is not collected yet. */
+  /**
+   * Returns the CIDs of the pins whose content a server has. It finds retained copies, which may be too large to check
+   * in time, and other content that is not garbage collected yet.
+   */
   locate: NonNullable<ReconcilerHost['locate']> = async (pins, options) => {
     const components = this.#components
     const servers = components.holders.servers((peer) => components.holders.verifies(peer))
@@ -201,7 +204,10 @@ export class PeerHost implements ReconcilerHost {
   /** Returns the active reconciler according to the pings. */
   active = (): string | undefined => this.#first('reconciler')
 
-  /** Returns the server that asks the holders for the report, so that the others need not. It never lags. */
+  /**
+   * Returns the one server that queries the holders for the report, so that other servers need not query them. A server
+   * that lags is never selected.
+   */
   reporter = (): string | undefined => this.#first('reconciler', true) ?? this.#first('verifies', true)
 
   #first (flag: 'reconciler' | 'verifies', mustBeCurrent = false): string | undefined {
@@ -253,7 +259,10 @@ export class PeerHost implements ReconcilerHost {
 
   isCurrent = (): boolean => this.isSynchronized() && !this.#isAhead()
 
-  /** A gap that another server does not have is no reason to work without the missing changes. */
+  /**
+   * Returns true if changes have been missing for the grace period. A gap does not count if another server has the
+   * missing changes, because this peer must then wait for them.
+   */
   hasGap = (): boolean =>
     this.#components.isGapOverdue?.() === true && this.#components.lag?.() === undefined && !this.#isAhead()
 

@@ -176,7 +176,8 @@ export class Replication implements ReplicationService {
       'PinTracker.Check': async (request, call) => await this.copies.check(request, call),
       'Replication.Report': async (isFresh) => {
         const report = await this.#ownReport(isFresh)
-        // The caller then makes its own report. An earlier release would ignore the caveat.
+        // After this error, the caller makes its own report. A caveat is not enough, because an earlier release would
+        // ignore it.
         if (isOutdated(report)) throw outdatedError()
         return JSON.stringify(replicationJson.encode(report))
       },
@@ -206,8 +207,9 @@ export class Replication implements ReplicationService {
   }
 
   /**
-   * Returns the report of the active reconciler or, without one, of the server that asks the holders for all. If its
-   * scan takes long, the report is that of the previous one. Without `isFresh`, the last periodic scan is used.
+   * Returns the report of the active reconciler or, without a reconciler, of the server that queries the holders for
+   * all peers. If the scan takes long, the report is based on the previous scan. Without `isFresh`, the last periodic
+   * scan is used.
    */
   async report (isFresh = true): Promise<ReplicationReport> {
     return await this.#report(isFresh)
@@ -261,7 +263,10 @@ export class Replication implements ReplicationService {
     return fetched === undefined ? await this.#ownReport(isFresh) : this.#adopt(fetched)
   }
 
-  /** Without a reconciler, the advice on repair and the caveats must be those of this peer. A loss always counts. */
+  /**
+   * Adapts the report of another server. Without a reconciler, the report gets this peer's repair mode, missing changes
+   * and caveats. This peer's caveat `pinset_lost` is added even if there is a reconciler.
+   */
   #adopt (report: ReplicationReport): ReplicationReport {
     const own = this.#caveats().filter((caveat) => report.reconciler === undefined || caveat === 'pinset_lost')
     const caveats = replicationCaveats.filter((caveat) => own.includes(caveat) || report.caveats.includes(caveat))
@@ -300,7 +305,8 @@ export class Replication implements ReplicationService {
     try {
       const text = await timedCall(this.#components, peerIdFromText(from), 'Replication.Report', isFresh, { signal })
       report = replicationJson.decode(parseJson(text), 'report')
-      // A server that the holders refuse may know less than this peer can find out.
+      // A report based on pings means that the holders refuse that server's requests. This peer may find out more
+      // itself.
       if (report.basis === 'pings') report = undefined
     } catch (error) {
       signal.throwIfAborted()

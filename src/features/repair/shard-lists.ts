@@ -12,7 +12,7 @@ type Components = Pick<PeerContext, 'connector' | 'consensus' | 'clock'>
 
 /** Timeout in ms for fetching a list of shards. After a failure, none is fetched for ten times as long. */
 const listTimeout = 3000
-/** Longer lists are read for each scan, which bounds the memory. */
+/** Lists with more shards are not cached, but read again for each scan. This bounds the memory. */
 const maxCachedShards = 100
 
 export class ShardLists {

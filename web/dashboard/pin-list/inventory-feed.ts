@@ -10,7 +10,7 @@ export class InventoryFeed {
   readonly sizes = new Map<string, number>()
   readonly folders = new Set<string>()
   readonly health = new Map<string, Health>()
-  /** The current versions of names whose `health` is that of another version, which is in a worse state. */
+  /** The current versions of names whose entry in `health` describes another version, which is in a worse state. */
   readonly degraded = new Set<string>()
   readonly watch: InventoryWatch
   readonly #session: Session

@@ -184,7 +184,8 @@ export class Uploads {
           return this.#fail(id, `could not read ${unreadable} because it was changed or removed. Select it again`)
         }
         if (errorCodeOf(error) === 'heads_changed') {
-          // A lost race can be retried. A refusal because the user's confirmation is outdated cannot.
+          // An upload that lost a race with another change can be retried. An upload that was refused because the
+          // user's confirmation is outdated cannot be retried.
           return this.#fail(id, problemText(error), error instanceof Error && error.name === 'HeadsChangedError')
         }
         if (!isUnreachable(error) || !isReplayable(item) || tries === maxTries) {

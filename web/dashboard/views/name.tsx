@@ -73,7 +73,8 @@ function VersionPage ({ version, path, ...props }: VersionProps & { readonly pat
   const isEditable = isCurrent && mayChange(session)
   const details = usePinDetails(session, version.cid)
   const { statuses, progress, reload } = details
-  // The previous pin stands in while the next one loads. Sharing creates a version, and must not close its own dialog.
+  // The previous pin is used while the next one loads. Sharing creates a version, and loading that version must not
+  // close the Share dialog.
   const lastPin = useRef<Pin>(undefined)
   const pin = lastPin.current = valueOf(details.pin) ?? lastPin.current
   const hrefOf = (to: Path): string => hrefOfName(name, to, isCurrent ? undefined : version.cid)
@@ -156,7 +157,8 @@ export function NameView ({ session, name }: { readonly session: Session, readon
   }), [session])
   const state = valueOf(loaded)
   const version = state?.versions.find(({ cid }) => cid === (query['version'] ?? state.current.cid))
-  // A link to the version that is current must go on to follow the name. Otherwise, an edit would seem to have no effect.
+  // If the URL names the current version, remove that parameter, so that the page follows later versions. Otherwise, an
+  // edit would seem to have no effect.
   const namesCurrent = state !== undefined && query['version'] === state.current.cid
   useEffect(() => {
     if (namesCurrent) setQuery({ version: undefined }, { replace: true })

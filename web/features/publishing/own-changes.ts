@@ -9,7 +9,10 @@ import { parseName } from '../../../src/content/versions/syntax.ts'
 import type { Pin } from '../../../src/model/pin/pin.ts'
 import { isShared } from '../../../src/model/pin/sharing.ts'
 
-/** How long to wait for a change, in ms. The pinset never shows a version that was removed before it arrived. */
+/**
+ * How long to wait for a change to reach the pinset, in ms. A limit is needed because the pinset never shows a version
+ * that was removed before it arrived.
+ */
 const lifetime = 600_000
 
 interface Change {
@@ -41,7 +44,7 @@ export function ownChanges (peer: ClusterPeer): OwnChanges {
   const get: Names['get'] = async (given, options) => {
     const name = parseName(given)
     for (const [cid, { at }] of changes) if (timeSince(clock, at) > lifetime) changes.delete(cid)
-    // The changes are read first, so that one that reaches the pinset during this call is not missed.
+    // The changes are read before the pinset, so that a change that reaches the pinset during this call is not missed.
     const pending = [...changes.values()].filter(({ version }) => version.name === name)
     const versions = new Map((await reader.get(name, options))?.versions.map((version) => [version.cid, version]))
     for (const { version, isRemoval } of pending) {

@@ -50,7 +50,7 @@ export interface DrainsComponents extends SurveyComponents, Pick<DrainRemovalCom
 }
 
 const maxListed = 100
-/** How long evidence outlasts a removal, in ms, so that its client can ask what the removal relied on. */
+/** How long evidence is kept after a removal, in ms, so that the client can query what the removal relied on. */
 const evidenceGrace = 30_000
 
 export class Drains implements Startable {
@@ -60,7 +60,7 @@ export class Drains implements Startable {
   readonly #tasks: TaskGroup
   /** Two concurrent removals could each rely on the replicas of the other peer. */
   readonly #removals = new Mutex()
-  /** By peer ID. */
+  /** The evidence for the removal of each peer, by peer ID. */
   readonly #evidence = new Map<string, DrainEvidence>()
   #removing: string | undefined
 
@@ -208,14 +208,18 @@ export class Drains implements Startable {
   }
 
   /**
-   * Runs `remove` when this peer leaves by itself. It cannot drain first or force the removal, so that is refused only
-   * for a last replica. The check relies on statuses and has a time limit, because a shutdown waits for it.
+   * Runs `remove` when this peer leaves by itself. A leaving peer can neither drain first nor force the removal, so the
+   * removal is refused only if the peer holds the last replica of a pin. The check relies on statuses and has a time
+   * limit, because a shutdown waits for it.
    */
   async leave (remove: () => Promise<void>): Promise<void> {
     await this.#removeInTime(this.#components.self, remove, true)
   }
 
-  /** Like `leave`, for a peer that a Go peer removes. That needs evidence. */
+  /**
+   * Runs `remove` for a peer that a Go peer removes. Unlike `leave`, it requires that other servers have checked their
+   * copies.
+   */
   async removeForGo (peer: PeerId, remove: () => Promise<void>): Promise<void> {
     await this.#whileRemoving(peer, async () => await this.#removeInTime(peer, remove, false))
   }

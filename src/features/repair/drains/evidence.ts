@@ -1,6 +1,7 @@
 /**
- * Has other servers hash the copies on which the removal of one peer relies, in the background. The evidence lasts as
- * long as this object, unless a holder restarts. A holder that finds damage later no longer reports `pinned`.
+ * Collects evidence for the removal of one peer: in the background, it asks other servers to hash the copies on which
+ * the removal relies. The evidence lasts as long as this object, unless a holder restarts. A holder that finds damage
+ * later no longer reports `pinned`.
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -12,7 +13,7 @@ import { awaitConfirmation } from '../../../cluster/holders/holders.ts'
 import type { Verification } from './status.ts'
 import { DrainSurvey, type Evidence, type SurveyComponents } from './survey.ts'
 
-/** Requests that are open at once, so that a holder never waits for the next one. */
+/** The number of concurrent requests. Several are open at once, so that a holder never waits for the next request. */
 const concurrency = 8
 
 export class DrainEvidence implements Evidence {
@@ -26,7 +27,7 @@ export class DrainEvidence implements Evidence {
   readonly #components: SurveyComponents
   readonly #peer: PeerId
   readonly #tasks = new TaskGroup()
-  /** The CIDs that each process has hashed. */
+  /** The CIDs that each holder has hashed, by peer ID and process instance. */
   readonly #hashed = new Map<string, FingerprintSet>()
   /** The bytes that the running checks have read, by CID. */
   readonly #reading = new Map<string, number>()

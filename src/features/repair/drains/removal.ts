@@ -31,7 +31,7 @@ export class DrainRefusedError extends Error {
 
 /** The number of pins that a refusal names. */
 const maxNamed = 3
-/** The number of rounds of checks. Pins that arrive during one need another. */
+/** The maximum number of rounds of checks. Pins that arrive during a round need another round. */
 const maxRounds = 5
 export const enableRepair = 'run "pinswarm service replication enable"'
 

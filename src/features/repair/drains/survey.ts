@@ -20,7 +20,7 @@ export interface SurveyComponents extends PeerContext {
 
 /** Remembers which holders have hashed their copies. */
 export interface Evidence {
-  /** The monotonic time from which a check counts. */
+  /** The monotonic time from which checks count as evidence. Earlier checks do not count. */
   readonly since: number
   readonly isHashed: (holder: PeerId, cid: string) => boolean
   readonly add: (holder: PeerId, cid: string) => void
@@ -119,7 +119,7 @@ export class DrainSurvey {
     }
   }
 
-  /** Adds those of the `moved` pins to `statusOnly` whose holders all lack the means to check their blocks. */
+  /** Counts a pin of `moved` in `statusOnly` if none of its holders can check its blocks. */
   async noteUnchecked (moved: FingerprintSet): Promise<void> {
     const unable = new Set([...this.#online].flatMap(([id, peer]) => this.holders.verifies(peer) ? [] : id))
     if (unable.size === 0) return
@@ -131,7 +131,9 @@ export class DrainSurvey {
     }
   }
 
-  /** Returns the reason why the reconciler cannot take an allocated pin from the peer, if an audit is that reason. */
+  /**
+   * Returns a message that names the holder, if a pending audit keeps the reconciler from taking a pin from the peer.
+   */
   awaitedAudit ({ cid, allocations }: PinJson): string | undefined {
     const admission = this.#components.admission?.()
     const holder = allocations?.find((id) => id !== this.#id && admission?.audit(id, cid) === 'unproven')
@@ -200,7 +202,10 @@ export class DrainSurvey {
     })
   }
 
-  /** Returns true unless a holder that has hashed the pin still has it, or the peer itself lacks it. */
+  /**
+   * Returns true if a pin still needs evidence. It needs none if a holder that has hashed the pin still has it, or if
+   * the draining peer itself lacks the content.
+   */
   async needsEvidence (copy: Copy, { isHashed }: Evidence): Promise<boolean> {
     const hashed = copy.others.filter((peer) => isHashed(peer, copy.cid))
     return !await this.#isPinnedBy(copy.cid, hashed) && await this.mayHold(copy)
@@ -225,8 +230,8 @@ export class DrainSurvey {
   }
 
   /**
-   * Asks for evidence until that has taken a few seconds in total. Pins that keep arriving thus need no further round
-   * of checks, which would never end.
+   * Requests evidence for a pin at once, unless this survey has used up `checkBudget`. New pins thus need no further
+   * round of checks. If pins kept arriving, such rounds would never end.
    */
   async #checkNow ({ cid, others, code, reason }: Copy, { since, add }: Evidence): Promise<Obstacle | undefined> {
     const { clock } = this.#components

@@ -17,7 +17,10 @@ export interface AssessedPin extends Pick<InventoryFile, 'named'> {
 
 const rank = ({ state }: Assessment): number => fileStates.indexOf(state)
 
-/** The worst version decides, but a name is unavailable only if its current version is. */
+/**
+ * Returns the assessment of a name with versions in a worse state than the current one. The worst version decides, but
+ * a name is unavailable only if its current version is unavailable.
+ */
 function combine (current: Assessment, worse: readonly Assessment[]): Assessment | undefined {
   if (worse.length === 0) return undefined
   const worst = assessShards([current, ...worse])

@@ -67,8 +67,8 @@ export interface InventoryPeer extends FileTotal {
   /** The part of `failed` that does not fit on this peer. Absent before 0.4.0. */
   readonly full?: number | undefined
   /**
-   * The files that it stores: those that it should hold, without `fetching` and `failed`. Of a sharded file, only its
-   * own shards count toward `bytes`. Absent before 0.4.0.
+   * The files that this peer stores: the files that it should hold, minus `fetching` and `failed`. For a sharded file,
+   * only the shards on this peer count toward `bytes`. Absent before 0.4.0.
    */
   readonly held?: FileTotal | undefined
 }
@@ -89,7 +89,10 @@ export interface Inventory extends FileTotal {
   readonly states: Readonly<Record<FileState, FileTotal>>
   /** The number of safe files that have only one copy, which their minimum allows. */
   readonly single_copy: number
-  /** The lowest and, if it differs, the highest number of copies among the other safe files. Absent before 0.4.0. */
+  /**
+   * The lowest and, if it differs, the highest number of copies among the safe files that have more than one copy.
+   * Absent before 0.4.0.
+   */
   readonly safe_copies?: readonly number[] | undefined
   /** The number of servers that the source knows, including those that are offline. Absent before 0.4.0. */
   readonly servers?: number | undefined

@@ -1,6 +1,6 @@
 /**
- * Watches the changes of the pinset that no peer supplies, because their author died before anyone had fetched them.
- * An operator can give such changes up. Other servers then learn of that when they ask.
+ * Watches the changes of the pinset that no peer supplies, because their author failed before any peer had fetched
+ * them. An operator can give up such changes. Other servers learn of that decision through `Replication.Gaps`.
  */
 import { type AbortOptions, errorText, monotonicTime } from '../../../base/component.ts'
 import { prefixRange, type Store } from '../../../base/store/store.ts'
@@ -66,7 +66,7 @@ export class HistoryGaps {
     return ids.length
   }
 
-  /** Returns the missing blocks that are not just on their way. */
+  /** Returns the blocks that have been missing for too long to be merely in transit. */
   #stalled (): readonly string[] {
     return this.#missingFor(this.#timing.scan / 10)
   }
@@ -78,7 +78,9 @@ export class HistoryGaps {
     return consensus.gaps?.missing(maxGaps).filter((id) => now - (this.#since.get(id) ?? now) >= time) ?? []
   }
 
-  /** Returns what some of the trusted servers have given up. Each round asks the next ones. */
+  /**
+   * Returns the IDs of the blocks that a few trusted servers have given up. Each round queries the next few servers.
+   */
   async #ask (options: AbortOptions): Promise<ReadonlySet<string>> {
     const { self, monitor, consensus: { trust }, log } = this.#components
     const servers = onlinePeers(monitor)

@@ -1,6 +1,7 @@
 /**
- * Notices that this peer lacks changes of the pinset that other servers have applied. In a busy cluster, every peer
- * lacks the latest ones. So it remembers one position of each server as a goal, and measures how long it takes to reach.
+ * Detects that this peer lacks changes of the pinset that other servers have applied. In a busy cluster, every peer
+ * lacks the latest changes. The watch therefore remembers one position of each server as a goal, and measures how long
+ * this peer takes to reach that goal.
  */
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { type AbortOptions, errorText, monotonicTime, type Startable } from '../../../base/component.ts'
@@ -86,7 +87,8 @@ export class LagWatch implements Startable {
     const { positions } = this
     const now = monotonicTime(this.#components.clock)
     const [isFirst, mayFetch] = [!this.#hasReachedAny, now - this.#fetchedAt >= longInterval]
-    // The changes of a server that has left may be lost, so they count only while this peer could not store them anyway.
+    // The changes of a server that has left may be lost for good. They count as lag only while this peer cannot write,
+    // and so could not store them anyway.
     const former = cannotWrite ? Array.from(this.#goals.values(), ({ position }) => position) : []
     const latest = new Map([...former, ...positions.ofServers(cannotWrite)].map((each) => [each.peer.toString(), each]))
     const goals = new Map<string, Goal>()

@@ -1,6 +1,6 @@
 /**
- * Remembers that the database with the pinset has lost changes. They may have added pins, or extended an expiry or a
- * retention. The loss ends when another server has supplied them, or when the operator gives them up.
+ * Remembers that the database with the pinset has lost changes. The lost changes may have added pins, or extended an
+ * expiry or a retention. The loss ends when another server has supplied the changes, or the operator gives them up.
  */
 import type { CID } from 'multiformats/cid'
 import { TaskGroup } from '../../../base/async/task-group.ts'
@@ -17,7 +17,7 @@ interface LossComponents extends PeerContext {
 
 const key = '/lost-changes'
 
-/** Call it before the peer starts. */
+/** Records that the pinset has lost changes. Call this before the peer starts. */
 export async function recordPinsetLoss (store: Store): Promise<void> {
   await store.batch([{ type: 'put', key, value: new Uint8Array() }], { sync: true })
 }
@@ -26,7 +26,9 @@ export class PinsetLoss implements Startable {
   readonly #components: LossComponents
   readonly #tasks = new TaskGroup()
   #isActive = false
-  /** A stored pin that the pinset lacks. While that is true, the other pins need not be listed. */
+  /**
+   * The last orphan found: a stored pin that the pinset lacks. While it remains an orphan, no other pins are listed.
+   */
   #orphan: CID | undefined
 
   constructor (components: LossComponents) {
@@ -47,7 +49,7 @@ export class PinsetLoss implements Startable {
     await this.#tasks.stop()
   }
 
-  /** Ends the loss if another server has made up for it. Never rejects. */
+  /** Ends the loss if another server has supplied the lost changes. Never rejects. */
   async check (): Promise<void> {
     const { store, hasCaughtUp, log } = this.#components
     if (!this.#isActive || store === undefined || !hasCaughtUp()) return
@@ -64,7 +66,10 @@ export class PinsetLoss implements Startable {
     return true
   }
 
-  /** The other server may be new, or may never have received the lost changes. */
+  /**
+   * Returns true if this peer stores a pin that the pinset lacks. Catching up with another server is not enough to end
+   * a loss, because that server may be new, or may never have received the lost changes.
+   */
   async #hasOrphans (store: Store, options: AbortOptions): Promise<boolean> {
     const components = { ...this.#components, store }
     const { connector } = components

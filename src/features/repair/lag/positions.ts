@@ -19,14 +19,14 @@ export interface ServerPosition extends LogPosition {
 interface Announcement {
   readonly heads: readonly CID[]
   readonly at: number
-  /** The last ping of its sender at that time. */
+  /** The sender's latest ping at the time of the announcement. */
   readonly ping: PingValue | undefined
 }
 
 /** How long an announcement counts, in ms. Some peer repeats every head within about half of this time. */
 const announcementLifetime = 300_000
 const maxAnnouncers = 4096
-/** The number of characters of the topic that tell the pinsets on one network apart. */
+/** The number of trailing characters of the topic that distinguish the pinsets on one network. */
 const logIdLength = 8
 
 export class Positions {
@@ -37,7 +37,10 @@ export class Positions {
     this.#components = components
   }
 
-  /** Records the heads that peers announce, which are all that Go peers tell. Returns a function that ends this. */
+  /**
+   * Records the heads that peers announce, because Go peers report no other position. Returns a function that stops the
+   * recording.
+   */
   listen (): () => void {
     const { transport, consensus, monitor, clock } = this.#components
     if (!isCrdt(consensus)) return () => {}
@@ -56,7 +59,7 @@ export class Positions {
     return { log: consensus.topic.slice(-logIdLength), applied: merged, heads: highest.map(({ cid }) => cid) }
   }
 
-  /** Returns a value that changes whenever this peer applies a change of another one. */
+  /** Returns a value that changes whenever this peer applies a change from another peer. */
   progress (): string {
     const { consensus } = this.#components
     // While Raft restores a snapshot, only the number of pins grows.
@@ -70,7 +73,8 @@ export class Positions {
     const { self, transport, consensus, consensus: { trust }, monitor } = this.#components
     const { log } = this.own()
     const { synced, known } = consensus.progress()
-    // A Go voter reports no position. Only the leader tells of its entries, and not while a failed write pauses Raft.
+    // A Go voter reports no position, so one is assumed. This peer learns of entries only from the leader, and learns
+    // of none while a failed write pauses Raft.
     const assumed = isCrdt(consensus) ? undefined : { log, applied: cannotWrite ? synced + 1 : known, heads: [] }
     const pinging = new Map(monitor.latestValid('ping').map(({ peer }) => [peer.toString(), peer]))
     // With a wrong clock, the pings of connected servers seem to have expired.
@@ -91,7 +95,8 @@ export class Positions {
     const { consensus } = this.#components
     const { synced, wanted } = consensus.progress()
     if (!isCrdt(consensus)) return synced >= applied
-    // The count shows what the heads cannot: that the server has blocks which are missing below them, or more heads.
+    // The count of applied changes reveals two cases that the heads hide: the server has blocks below the heads that
+    // this peer lacks, or it has more heads than a position can list.
     if (synced < applied && (wanted > 0 || heads.length >= maxPositionHeads)) return false
     const own = consensus.stats().heads
     return await hasHeads(consensus, heads.filter((head) => !own.some(({ cid }) => cid.equals(head))), options)
@@ -103,7 +108,7 @@ export class Positions {
     if (isCrdt(consensus)) consensus.fetchHeads(heads, peer)
   }
 
-  /** Returns the heads that a peer has announced, unless a later ping has its position. */
+  /** Returns the heads that a peer has announced, unless a later ping of that peer includes its position. */
   #announced (id: string, ping: PingValue | undefined): readonly CID[] {
     const last = this.#announcements.get(id)
     if (last === undefined || (ping !== last.ping && ping?.position !== undefined)) return []

@@ -30,7 +30,7 @@ export interface Transfer {
   readonly isRepair: boolean
 }
 
-/** What the sizes of pins add to a layout. See `PinSizes`. */
+/** The corrections to a layout that follow from the sizes of pins. See `PinSizes`. */
 interface SizeSums {
   readonly extraLoads: ReadonlyMap<string, number>
   readonly extraTotal?: number
@@ -42,11 +42,13 @@ type Host<Peer extends PeerPresence> =
   & ReportHost<Peer>
   & Partial<Pick<ReconcilerHost, 'draining' | 'audit' | 'isAccepted'>>
   & {
-    /** Makes every pin that seems safe `unknown` while the local peer lags. @default false */
+    /** If true, a pin that seems safe is assessed as `unknown` while the local peer lags. @default false */
     readonly doubtsOldPins?: boolean | undefined
   }
 
-/** The number of assessments that are shared between pins. A scan must not hold one for every pin. */
+/**
+ * The maximum number of assessments that are cached and shared between pins. A scan must not keep one for every pin.
+ */
 const maxAssessments = 10_000
 
 export class ClusterView<Peer extends PeerPresence = PeerPresence> {
@@ -58,17 +60,26 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   draining: ReadonlySet<string> = new Set()
   /** The number of pins allocated to each holder. */
   loads = new Map<string, number>()
-  /** The shards whose own minimum is below that of a root that lists them, with that minimum. */
+  /** For each shard whose minimum is lower than the minimum of a root that lists it, the minimum of that root. */
   floors: ReadonlyMap<string, number> = new Map()
   /** The number of allocations, without those beyond a pin's maximum. */
   total = 0
   #servers: readonly string[] = []
-  /** The servers that hold the pins with factor -1. Those with a storage budget count only if the others are too few. */
+  /**
+   * The servers that hold the pins with factor -1. Servers with a storage budget count only if there are too few other
+   * servers.
+   */
   #holdersOfAll: readonly string[] = []
   #minimumOfAll = 1
-  /** The peers of the last poll, and those that listed what they have skipped. Undefined if only pings are used. */
+  /**
+   * The peers that the last poll queried, and the peers that it also asked to list the pins that they have skipped.
+   * Undefined if only pings are used.
+   */
   #poll: { readonly asked: ReadonlySet<string>, readonly withSkipped: ReadonlySet<string> } | undefined
-  /** The assessments since the last refresh, by their key and by the minimum and allocations of pins without problems. */
+  /**
+   * Caches the assessments since the last refresh. For a pin without problems, the cache key is its minimum and its
+   * allocations. For any other pin, it is the `key` of the assessment.
+   */
   readonly #assessments = new Map<string, Assessment>()
   /** With rewards, the known peers and holders that are neither admitted nor trusted. They are treated as draining. */
   #strangers: ReadonlySet<string> = new Set()
@@ -163,8 +174,9 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   }
 
   /**
-   * Assesses the parts of sharded content. A shard that another root shares must also meet the minimum of this root.
-   * `isOwn` marks the assessments that differ from those of the parts as pins. Such minimums are added to `floors`.
+   * Assesses the parts of sharded content. A shard that is shared with another root must also meet the minimum of this
+   * root. If that minimum is higher than the shard's own, it is added to `floors`. `isOwn` is true if an assessment
+   * differs from the one that the part gets as a separate pin.
    */
   async assessParts (
     root: PinJson,
@@ -178,7 +190,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       if (part === undefined) return { assessment: missingShard, isOwn: true }
       const min = this.minimumOf(root)
       if (part.type === 'clusterdag-pin') {
-        // Every server holds the list of shards. Unless it lacks copies, that must not make them holders of the file.
+        // Every server holds the list of shards, but that must not make every server a holder of the file. The list
+        // therefore counts only if it lacks copies.
         const assessment = this.assess(part)
         const isShort = ['unavailable', 'at_risk'].includes(assessment.state) && assessment.copies < min
         return isShort ? { assessment, isOwn: false } : []
@@ -204,7 +217,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   #reasonOf (cid: string, peer: string): MissingReason | undefined {
     const { kind, hasFailed = false } = this.statuses.problemsOf(cid)?.get(peer) ?? {}
     const ofPeer = this.problemOf(peer)
-    // What an incomplete listing does contain is known.
+    // Even if a peer's listing was incomplete, the problems that it did list are known.
     if (ofPeer !== null && (kind === undefined || kind === 'outdated' || !this.#isResponsive(peer))) return ofPeer
     if (this.#host.audit?.(peer, cid) === 'failed') return 'error'
     if (kind === 'absent' && this.peers.get(peer)?.lag === 'behind') return 'error'
@@ -299,7 +312,10 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     return [...new Set([...this.loads.keys(), ...needed, ...failed])].filter((peer) => !this.isUp(peer))
   }
 
-  /** Summarizes the peers as far as they affect the assessments. Tabs and followers that come and go mostly do not. */
+  /**
+   * Summarizes the state of the peers that affects the assessments. Tabs and followers that come and go rarely change
+   * the summary.
+   */
   summary (): string {
     const lagOf = (peer: string): string | undefined => this.peers.get(peer)?.lag
     const sound = this.#holdersOfAll.filter((peer) => this.problemOf(peer) === null && lagOf(peer) === undefined).length

@@ -80,7 +80,10 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, ConflictSource, S
   hasGap?: (() => boolean) | undefined
   /** Returns the CIDs of those pins whose content an online server has, whether it is a holder or not. */
   locate?: ((pins: readonly PinJson[], options: AbortOptions) => Promise<ReadonlySet<string>>) | undefined
-  /** Has the holders check their blocks before another copy is given up. `checking` means that it must be called again. */
+  /**
+   * Asks the holders to check their blocks before another copy is removed. If it returns `checking`, the caller must
+   * call it again.
+   */
   verify?:
     | ((cid: string, holders: readonly string[], options: AbortOptions) => Promise<'confirmed' | 'checking' | 'failed'>)
     | undefined
@@ -91,7 +94,7 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, ConflictSource, S
   audit?: ((peer: string, cid: string) => 'failed' | 'unproven' | undefined) | undefined
   /** With rewards, returns true if the peer is admitted or trusted. The replicas of other holders are moved. */
   isAccepted?: ((peer: string) => boolean) | undefined
-  /** Learns the sizes of pins. Without it, only those of shards are known. */
+  /** Provides the sizes of pins. Without it, only the sizes of shards are known. */
   readonly sizes?: Pick<FileSizes, 'stored' | 'measure'> | undefined
   /** Returns a number in [0, 1). */
   random: () => number

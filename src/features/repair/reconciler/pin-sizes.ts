@@ -19,7 +19,10 @@ export interface SizeScan {
   readonly end: () => boolean
 }
 
-/** The time in ms that one scan waits for holders to report sizes. The next scan continues, and repair is not delayed. */
+/**
+ * The time in ms that one scan waits for holders to report sizes. The next scan requests the remaining sizes, so that
+ * repair is not delayed.
+ */
 const requestBudget = 10_000
 
 const add = (sums: Map<string, number>, peer: string, amount: number): void =>
@@ -31,7 +34,10 @@ export class PinSizes {
   readonly #sizes = new WeakMap<PinJson, number>()
   /** The average size of a replica, or 0 unless a scan has weighed the pinset. */
   #average = 0
-  /** The space of the largest peer. A pin that declares more repeats its blocks, or lies. */
+  /**
+   * The capacity of the largest peer. A pin that declares a larger size either repeats its blocks or declares a false
+   * size.
+   */
   #limit = Infinity
   /** For each peer, the total weight of its pins minus their number. */
   extraLoads = new Map<string, number>()
@@ -61,10 +67,13 @@ export class PinSizes {
     return size === undefined || size > this.#limit || this.#average === 0 ? 1 : size / this.#average
   }
 
-  /** Reads the stored sizes of these pins and, with `mayAsk`, requests the others. Returns the ms spent on requests. */
+  /**
+   * Reads the stored sizes of these pins. With `mayAsk`, also requests the missing sizes from the holders. Returns the
+   * time in ms spent on requests.
+   */
   async load (pins: readonly PinJson[], options: AbortOptions, mayAsk = true): Promise<number> {
     const { sizes, self } = this.#host
-    // The root of any other pin declares more than the pin holds.
+    // Only ordinary recursive pins are measured. The root of any other pin declares more bytes than the pin holds.
     const whole = pins.filter(({ type, max_depth: depth }) => type === 'pin' && depth < 0)
     if (sizes === undefined || whole.length === 0) return 0
     const note = (pin: PinJson | undefined, size: number | null | undefined): void => {
@@ -114,7 +123,10 @@ export class PinSizes {
         total.replicas++
       }
     }
-    /** Corrects the counts of the scanner, which include every version (-1), but no name (1). */
+    /**
+     * Corrects the scanner's counts, which include every version but no name. `change` is -1 to subtract a version, and
+     * 1 to add a name.
+     */
     const recount = (change: 1 | -1, holders: readonly string[], max: number): void => {
       for (const peer of holders) add(extraLoads, peer, change)
       extraTotal += change * Math.max(0, Math.min(holders.length, max))

@@ -96,9 +96,10 @@ export function highestBy<T> (items: readonly T[], scoreOf: (item: T) => number)
 }
 
 /**
- * Selects up to `count` of the candidates: unused failure domains first, then unused hosts, then the highest affinity.
- * If all of those peers are busy with transfers, selects no more, so that the caller waits for them. Among them, it
- * prefers peers that can fit `size` bytes besides those on their way, then stable peers, and then draws by free space.
+ * Selects up to `count` of the candidates. It narrows them down to unused failure domains, then to unused hosts, and
+ * then to the highest affinity. If all remaining peers are busy with transfers, it selects no more, so that the caller
+ * waits for them. Otherwise, it prefers peers that can fit `size` bytes in addition to their arriving bytes, then
+ * stable peers, and then draws at random, weighted by free space.
  */
 export function place (
   candidates: readonly Site[],

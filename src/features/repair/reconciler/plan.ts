@@ -81,9 +81,11 @@ interface Situation extends Demand, Policy {
 
 /** The number of holders that may report a lack of space before a pin is offered only to peers that can fit it. */
 const maxRefusals = 2
-/** Lighter pins are not moved. All of them together make up less than 1% of the bytes. */
+/** Pins with a lower weight are not moved. Together, such pins make up less than 1% of the bytes. */
 const minWeight = 0.01
-/** A move chooses among this many peers at most, because each scan plans one for every pin. */
+/**
+ * The maximum number of target peers that a move considers. It is small because each scan plans a move for every pin.
+ */
 const maxMoveTargets = 4
 
 /** Applies the first rule that matches. `replicas` has one entry per allocation. Undefined means nothing is due. */
@@ -122,7 +124,8 @@ function placeBeside (
 ): readonly string[] {
   const domains = holders.map((peer) => domainOf(layout, peer))
   const hosts = holders.map((peer) => hostOf(layout, peer))
-  // The other versions follow the first one, so even a small version prefers a peer that can fit the current one.
+  // The other versions of a name go to the same peers as the first version placed. Even a small version therefore
+  // prefers a peer that can fit the current version.
   const needed = name === undefined ? size : Math.max(ownSize, name.size ?? 0)
   return place(candidates, domains, count, random, hosts, needed, name?.affinity)
 }
@@ -131,8 +134,8 @@ function placeBeside (
 const hasVersion = ({ name }: Situation, { id }: Site): boolean => name !== undefined && name.affinity(id) > 0
 
 /**
- * Returns the load of a peer, changed by `change`, relative to its quota. Moves and trims compare peers with half of
- * the pin on each. Every move then lowers the sum of load² / quota, so that moves cannot form a cycle.
+ * Returns the load of a peer plus `change`, relative to its quota. Moves and trims compare two peers as if each held
+ * half of the pin. Every move then lowers the sum of load² / quota, so that moves cannot form a cycle.
  */
 const fullnessOf = (site: Site | undefined, change: number): number =>
   site === undefined ? 1 : site.quota === 0 ? Infinity : (site.load + change) / site.quota
@@ -176,7 +179,8 @@ function repair (situation: Situation): Decision | undefined {
   }
   const eligible = newcomers(situation, layout.eligible)
   const fits = ({ free }: Site): boolean => free >= (size ?? 0)
-  // A peer with less space may already store most of the blocks. Only it can tell, and it refuses without fetching.
+  // A peer with too little space may already store most of the blocks. Only that peer knows whether the pin fits, and
+  // if it does not fit, the peer refuses it without fetching.
   const mayOffer = replicas.filter(({ outOfSpace }) => outOfSpace).length < maxRefusals
   const isOffer = mayOffer && !eligible.some(fits)
   const candidates = eligible.filter((site) => isOffer || fits(site) || (mayOffer && hasVersion(situation, site)))

@@ -65,10 +65,10 @@ export class Reconciler {
   #waiting: string[] = []
   /** The CIDs that wait for their holders to check their blocks. */
   #checking: string[] = []
-  /** The CIDs without a source among their holders, whose content another server has. */
+  /** The CIDs whose content no holder can supply, but another server has. */
   #located: ReadonlySet<string> = new Set()
   #findings: Findings | undefined
-  /** The peers as they were at the last scan. */
+  /** The summary of the peers at the last scan. */
   #presence: string | undefined
   /** The inputs and the time of the last scan of the pinset, if it found nothing to do. */
   #idle: { readonly inputs: string, readonly at: number } | undefined
@@ -106,7 +106,7 @@ export class Reconciler {
     return this.#active
   }
 
-  /** True while this peer is active, but removals wait for the first scan after their pause. */
+  /** True while this peer is active but removes no replicas. Removals resume with the first scan after the pause. */
   get isPaused (): boolean {
     return this.#active === this.#host.self && this.#scannedAt - this.#pausedAt < this.timing.pause
   }

@@ -28,7 +28,7 @@ export type BlockedReason = typeof blockedReasons[number]
 export const replicationCaveats = ['starting', 'isolated', 'syncing', 'catching_up', 'behind', 'pinset_lost'] as const
 export type ReplicationCaveat = typeof replicationCaveats[number]
 
-/** Returns true if a report or an inventory comes from a peer that does not speak for the cluster. */
+/** Returns true if a report or an inventory comes from a peer that lacks changes which another server has applied. */
 export const isOutdated = ({ caveats }: Pick<ReplicationReport, 'caveats'>): boolean =>
   caveats.includes('catching_up') || caveats.includes('behind')
 
@@ -62,8 +62,8 @@ export interface ReplicationReport {
   /** The active reconciler, if there is one. */
   readonly reconciler: NamedPeer | undefined
   /**
-   * With `statuses`, the holders were asked. With `pings`, they refuse this peer's requests, and a replica counts as
-   * healthy if its holder is online and its storage works.
+   * The source of the report. With `statuses`, the holders were queried. With `pings`, the holders refuse this peer's
+   * requests, and a replica counts as healthy if its holder is online and its storage works.
    */
   readonly basis: 'statuses' | 'pings'
   /** When the pinset was last scanned, in Unix ms. A scan is skipped if its result cannot have changed. */

@@ -47,8 +47,8 @@ export class Reporter {
   }
 
   /**
-   * Returns the findings, after a scan if they may be outdated. A holder that goes down or comes back always outdates
-   * them. Other changes are ignored until the findings are `maxAge` ms old.
+   * Returns the findings, and scans first if they may be outdated. A holder that goes down or comes back always makes
+   * the findings outdated. Other changes are ignored until the findings are `maxAge` ms old.
    */
   async findings (maxAge = 0): Promise<ReporterFindings> {
     if (!this.#tasks.isRunning('scan') && this.#last !== undefined && !this.#isDue(this.#last, maxAge)) {

@@ -138,7 +138,7 @@ export class Scanner {
     let total = 0
     // A holder that has not received a pin does not list it as missing, so new pins are checked individually.
     const recent = formatGoTime((this.#lastScan ?? now - this.#timing.scan) - propagationTime)
-    // So are pins of the last day that reach this peer late, for example after a restart.
+    // Pins of the last day that reach this peer late, for example after a restart, are also checked individually.
     const lastDay = formatGoTime(now - this.#timing.day)
     let newest = this.#newest > lastDay ? this.#newest : lastDay
     const scanned = newest

@@ -17,7 +17,7 @@ export interface Problem {
   readonly erredAt: number
   /** True if an attempt has failed since the replica last made progress. */
   readonly hasFailed: boolean
-  /** The highest progress that the holder has reported. A retry has to pass it. */
+  /** The highest progress that the holder has reported. A retry counts as progress only once it exceeds this value. */
   readonly progress: number | undefined
   /** True if the replica waits in the holder's queue. */
   readonly isQueued: boolean
@@ -67,7 +67,10 @@ export class StatusLog {
     return this.#problems.get(cid)
   }
 
-  /** Returns the time from which a fetch counts as stalled. A queued one waits for as long as its holder is busy. */
+  /**
+   * Returns the time from which a fetch counts as stalled. A queued fetch does not stall while other transfers to its
+   * holder make progress.
+   */
   stalledSince (peer: string, { since, isQueued, hasFailed }: Problem): number {
     return isQueued && !hasFailed ? Math.max(since, this.#activeAt.get(peer) ?? since) : since
   }
@@ -94,8 +97,9 @@ export class StatusLog {
   }
 
   /**
-   * Records that the scan found a pin, and forgets the problems of its former holders. Returns true if the poll omitted
-   * one of its known problems. That confirms nothing, so the pin needs a `check`. `servers` hold the pins with factor -1.
+   * Records that the scan found a pin, and forgets the problems of its former holders. Returns true if the last poll
+   * omitted a known problem of the pin. An omission does not prove that the problem is solved, so the pin then needs a
+   * `check`. `servers` lists the holders of the pins with factor -1.
    */
   visit ({ cid, allocations, replication_factor_min: min }: PinJson, servers: readonly string[]): boolean {
     const problems = this.#problems.get(cid)

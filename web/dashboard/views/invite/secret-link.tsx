@@ -1,4 +1,7 @@
-/** Invites to a cluster without a member list. Shows a join link that works, or the one step that is needed to get one. */
+/**
+ * The invite form for a cluster without a member list. It shows a working join link, or the one step that is needed to
+ * get such a link.
+ */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'

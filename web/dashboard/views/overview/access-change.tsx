@@ -19,7 +19,7 @@ import { Select } from '../../ui/field.tsx'
 import { Button, Checkbox, Dialog, Failure, Loading, Notice, Tag, useLoaded, valueOf } from '../../ui/index.ts'
 
 export interface Pending {
-  /** The routes, with admin rights. */
+  /** The client for the member list API, with admin rights. */
   readonly calls: ClientOf<typeof memberListApi>
   readonly change: AccessChange
 }

@@ -17,7 +17,7 @@ export interface RowText {
   readonly isNamed: boolean
   readonly type: FileType
   readonly sharing: string
-  /** For a name, the number of its conflicts, or else of its versions. */
+  /** For a name, the number of its conflicts or, if it has none, the number of its versions. */
   readonly history: string
   readonly hasConflicts: boolean
   readonly tone: Tone

@@ -45,7 +45,7 @@ function CopiesDialog (
   )
 }
 
-/** Asks for the number of copies, starting from those of `pin`, and sets it. */
+/** Asks the user for the number of copies, and sets it. The dialog starts with the number of copies of `pin`. */
 export async function changeCopies (
   session: Session,
   cids: readonly string[],

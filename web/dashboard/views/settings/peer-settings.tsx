@@ -26,7 +26,7 @@ export function PeerSettings (
     'settings',
     async (signal) => await unlessNotFound(loadSettings(session, { signal }))
   )
-  // The storage figures emit no events.
+  // Poll, because no event reports a change of the storage metrics.
   useInterval(reload, 10_000)
   if (loaded.kind === 'loading') return <Loading />
   if (loaded.kind === 'failed') {

@@ -28,7 +28,10 @@ export interface ShareSectionProps extends ShareState {
   readonly session: Session
   readonly item: Shareable
   readonly isBusy: boolean
-  /** Runs a change, and loads the state again. Shows the warnings that it returns, or its error under `failure`. */
+  /**
+   * Runs a change, and reloads the state. Shows the warnings that `work` returns or, if it fails, its error with the
+   * text `failure`.
+   */
   readonly act: (failure: string, work: () => Promise<readonly string[]>) => void
 }
 
