@@ -57,7 +57,7 @@ export const endpoints: readonly Endpoint[] = [
   ['POST', '/token', 'token']
 ]
 
-/** Adds the access rules of its definition to a route. */
+/** Adds the access rules from a route's definition to the route. */
 function guarded ([method, path, handler, operation]: RestRoute): Route<RouteContext> {
   const { scopes, needs }: Pick<Definition, 'scopes' | 'needs'> = allRoutes[operation]
   return [method, path, handler, scopes, uploadScopes[operation], needs]

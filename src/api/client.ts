@@ -188,7 +188,8 @@ export class ClusterClient {
   }
   /**
    * Changes the given options of the pins with these CIDs, or of all selected pins, and yields one result per pin. An
-   * empty selection means all pins. Go peers and browser tabs respond with 404, as for the next three methods.
+   * empty selection means all pins. Go peers and browser tabs respond with 404 to this method, and to `removedPins`,
+   * `pinRestore` and `pinErase`.
    */
   pinSet (
     pins: readonly Identifier[] | SelectionRequest,
@@ -324,7 +325,10 @@ export class ClusterClient {
   async removeReappeared (cid: Identifier, options?: AbortOptions): Promise<Pin> {
     return pinFromJson(await this.json.removeReappeared(cid, options))
   }
-  /** Gives up the changes of the pinset that no peer supplies, and returns their number. Requires the `admin` scope. */
+  /**
+   * Stops waiting for the missing pinset changes that no peer supplies, and returns their number. Requires the `admin`
+   * scope.
+   */
   async giveUpMissing (options?: AbortOptions): Promise<number> {
     return decoded(replicationApi.giveUpMissing, await this.json.giveUpMissing(options)).changes
   }

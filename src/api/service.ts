@@ -35,7 +35,7 @@ export interface ServiceOptions {
   readonly login?: Login | undefined
   /** Scoped tokens to accept in addition to the credentials. @default none */
   readonly tokens?: TokenGate | undefined
-  /** Receives the causes of the failures that upload tokens are not told. @default silent */
+  /** Logs the error details that are hidden from callers with an upload token. @default silent */
   readonly log?: Logger | undefined
   /** @default systemClock */
   readonly clock?: Clock | undefined

@@ -11,7 +11,10 @@ import type { Grant } from './tokens.ts'
 /** Maps user names to passwords. */
 export type Credentials = Readonly<Record<string, string>>
 
-/** Marks the JWTs of the Pinning Service API, which other APIs refuse. kubo stores them, so they cannot expire. */
+/**
+ * The `aud` claim of the Pinning Service API's JWTs. The other APIs refuse these tokens. The tokens cannot expire,
+ * because kubo stores them.
+ */
 export const pinsvcAudience = 'pinsvcapi'
 
 const realm = 'realm="Restricted IPFS Cluster API"'
@@ -42,7 +45,7 @@ export interface Auth {
   readonly token: (user: string) => Promise<ApiResponse>
 }
 
-/** Creates the authenticator of an API, which passes in its error format and its scoped tokens. */
+/** Creates the authenticator of an API. The API passes in its error format and its scoped tokens. */
 export type Login = (
   problem: Problem,
   options: { readonly tokens?: TokenGate | undefined, readonly clock: Clock, readonly audience?: string | undefined }

@@ -9,7 +9,7 @@ import { type Grant, uploadPrefix } from './tokens.ts'
 export interface Rights {
   /** For each right, the reason why the caller lacks it, or undefined if the caller has it. */
   readonly whyNot: Readonly<Record<Right, string | undefined>>
-  /** When the caller's token expires, in Unix ms. Nothing that it creates may give access for longer. */
+  /** When the caller's token expires, in Unix ms. Nothing that the caller creates may grant access beyond this time. */
   readonly expiresAt?: number | undefined
 }
 

@@ -65,7 +65,7 @@ type Administration =
   | 'repoGcParts'
   | 'verify'
 
-/** Every other member needs a rule here, so a new one does not compile without a decision. */
+/** Every other member of `Cluster` needs a rule, so a new member causes a compile error until its access is decided. */
 type Rules = { readonly [Name in Exclude<keyof Cluster, Reads | Administration>]: Cluster[Name] }
 
 type Described = Pick<PinSummary, 'name' | 'metadata' | 'origins'>
@@ -83,7 +83,10 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   const { owner, namePrefix, maxPins } = grant
 
   const checkName = (pinName: string): void => checkNamePrefix(grant, pinName)
-  /** Checks the name that a request gives to a pin. A forged version could replace or displace the real ones. */
+  /**
+   * Checks the name that a request gives to a pin. The pin name of a version needs the scope `admin`, because a forged
+   * version could replace or displace the real versions.
+   */
   const checkNewName = (name = ''): void => {
     if (name.startsWith(versionPrefix)) requireAdminForVersions()
     checkName(name)
@@ -110,7 +113,10 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     if (typeof metadata?.[shareKey] === 'string') requireSharing(grant, source)
   }
   const mayRead = hasScope(grant, 'read')
-  /** Removes what a result has taken from the pin of another owner, unless the token may read that pin. */
+  /**
+   * Removes the name, metadata and origins that `result` inherited from the pin `source`, if that pin belongs to
+   * another owner and the token lacks the scope `read`.
+   */
   const hiding = <T extends Described>(result: T, source: Described | undefined): T =>
     mayRead || source === undefined || source.metadata[ownerKey] === owner ? result : {
       ...result,
@@ -121,7 +127,9 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       origins: []
     }
   const visible = <T extends Described>(result: T): T => hiding(result, result)
-  /** Runs a request that may copy from the pin of a CID. */
+  /**
+   * Runs `make`, which may copy options from the pin of `cid`, and hides the copied values that the token may not read.
+   */
   const copying = async (cid: CID | undefined, { signal }: AbortOptions, make: () => Promise<Pin>): Promise<Pin> => {
     const source = mayRead || cid === undefined ? undefined : await existing(cid, signal)
     return hiding(await make(), source)
@@ -133,7 +141,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   }
   const owned = <T extends Partial<PinOptions>>(options: T): T => ({
     ...options,
-    // An imported version keeps its metadata, so that the import can be repeated.
+    // An imported version gets no owner added to its metadata, so that the import can be repeated.
     metadata: { ...options.metadata, ...options.name?.startsWith(versionPrefix) !== true && { [ownerKey]: owner } }
   })
   /**
@@ -171,7 +179,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       release(made)
     }
   }
-  /** Applies to an upload that keeps the options of an existing pin. The pin also keeps its owner, or stays without. */
+  /** Restricts an upload that keeps the options of an existing pin. The upload cannot set or change the pin's owner. */
   const restrict = (merged: Pin, before: Pin): Pin => {
     checkName(before.name)
     const { [ownerKey]: _, ...metadata } = merged.metadata
@@ -235,7 +243,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       // copies.
       if (!isUpdate || name !== '') checkNewName(name)
       await checkExisting(cid, abort.signal)
-      // Any token may keep the mark of a pin that is already shared, unless it would then cover more blocks.
+      // Any token may keep the share mark of an already shared pin, unless the mark would then cover more blocks.
       const before = isShared({ cid, metadata: options.metadata ?? null }) && await existing(cid, abort.signal)
       const keepsMark = before && isShared(before) && (before.mode === 'recursive' || options.mode === 'direct')
       checkMetadata(keepsMark ? { metadata: unshared(options.metadata ?? {}) } : options)

@@ -18,7 +18,7 @@ export function scopedNames (cluster: Cluster, names: Names, grant: Grant): Name
     if (!name.startsWith(namePrefix.normalize())) {
       throw forbidden(`this token only allows names that begin with ${JSON.stringify(namePrefix)}`)
     }
-    // One host can be the prefix of another, as example.co is of example.com.
+    // A prefix match is not enough for a site, because one host can be a prefix of another (example.co, example.com).
     if (name.startsWith(sitePrefix) && name !== namePrefix && !hasScope(grant, 'admin')) {
       throw forbidden(
         `changing this site needs a token with the name prefix ${JSON.stringify(name)}, or the scope admin`

@@ -3,10 +3,13 @@ import { forbidden } from '../errors.ts'
 import { hasScope } from './scopes.ts'
 import type { Grant } from './tokens.ts'
 
-/** `uploaded` content consists only of bytes that the request has sent. Any other may include `stored` blocks. */
+/**
+ * The origin of content. `uploaded` content consists only of bytes that the request has sent. `stored` content may
+ * include blocks that the cluster already stores.
+ */
 export type ContentSource = 'uploaded' | 'stored'
 
-/** Throws a 403 error unless the token may share such content. */
+/** Throws a 403 error unless the token may share content from this source. */
 export function requireSharing (grant: Grant, source: ContentSource): void {
   if (!hasScope(grant, 'share')) throw forbidden('sharing needs the scope share')
   // The token could otherwise read any stored content through the gateway.

@@ -1,4 +1,4 @@
-/** Keeps the details of failures from the holders of upload tokens, because they can name machines, paths and files. */
+/** Hides error details from callers with an upload token, because the details can name machines, paths and files. */
 import type { Logger } from '../../base/component.ts'
 import { asObject, parseJson } from '../../base/encoding/go/json.ts'
 import { type ErrorCode, parseErrorCode } from '../../base/error-codes.ts'

@@ -6,7 +6,10 @@ import { type Clock, monotonicTime } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { maxTokens } from './tokens.ts'
 
-/** The most links that an owner can have, and can create per day. Servers remember even the revoked ones. */
+/**
+ * The maximum number of links that an owner can have, and can create per day. The daily limit exists because servers
+ * also remember revoked links.
+ */
 const maxLinks = 100
 
 const exceeded = (message: string): Error => new CodedError(message, { errorCode: 'quota_exceeded' })

@@ -9,7 +9,10 @@ import { type Grant, ownerKey, uploadPrefix } from './tokens.ts'
 
 const [maxEntries, maxDepth, maxPathLength] = [1000, 16, 1024]
 
-/** Bounds the structure of a folder, which stays in memory and is not counted by the quota until the upload ends. */
+/**
+ * Limits the number of entries in an upload, and the length and depth of their paths. The folder structure stays in
+ * memory, and does not count against the quota until the upload ends.
+ */
 async function* bounded (entries: AsyncIterable<AddEntry> | Iterable<AddEntry>): AsyncGenerator<AddEntry> {
   let count = 0
   for await (const entry of entries) {
@@ -29,7 +32,10 @@ function requireDefaults (
   }
 }
 
-/** Lists each method and each option instead of spreading them, so that a new one is not allowed by accident. */
+/**
+ * Wraps `names` for an upload token. Each method and option is listed explicitly instead of being spread, so that a new
+ * one is not allowed by accident.
+ */
 export function uploadNames (names: Names, grant: Grant): Names {
   const prefix = uploadPrefix(grant)
   const own = (given: string): string => {
@@ -48,7 +54,8 @@ export function uploadNames (names: Names, grant: Grant): Names {
     publish: async (given, source, options = {}) => {
       const name = own(given)
       const { signal, share, replaces, request, attempt, refuseShrink, size, preserveMode, preserveMtime } = options
-      // A name is not a path, but an application may use it as one, and would then leave the prefix.
+      // A name is not a path, but an application may use it as one. A segment such as ".." would then escape the
+      // prefix.
       if (name.split(/[/\\]/).some((part) => /^\.{0,2}$/.test(part))) {
         throw badRequest('no part of the name between slashes may be empty, "." or ".."')
       }
@@ -71,7 +78,8 @@ export function uploadNames (names: Names, grant: Grant): Names {
           preserveMode,
           preserveMtime,
           keep: 1,
-          // No other token can have this owner, so the pin does not count against the pin limit of a namesake.
+          // No other token can have this owner, so the pin does not count against the pin limit of another token whose
+          // owner has the same name as this token's owner.
           metadata: { [ownerKey]: prefix.slice(0, -1) },
           quota: { prefix, maxBytes: grant.maxBytes ?? 0 }
         }

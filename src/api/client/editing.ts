@@ -39,7 +39,7 @@ export function* editingCalls (
   const selection = Symbol.iterator in pins ? {} : pins
   const [query, since] = [selectionQuery(selection), sinceOf(selection)]
   const all = selection === pins && query.size === 0 && since === undefined
-  // Every option is sent, also to a route that lacks it. The peer then refuses a dry run of `pinErase`.
+  // Every option is sent, even if the route does not support it, so that the peer refuses a dry run of `pinErase`.
   const withOptions = { ...route, query: editingApi.pinRestore.query }
   const request = requestOf(withOptions, { since, all, 'dry-run': dryRun, 'include-expired': includeExpired }, query)
   const call = (cids?: readonly Identifier[]) =>

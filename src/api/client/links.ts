@@ -26,17 +26,20 @@ export interface PrivateLink {
   readonly createdAt: number
   readonly expiresAt?: number | undefined
   readonly expired: boolean
-  /** The server that created the link, and the name of the token that was used. Upload tokens are not told. */
+  /** The server that created the link, and the name of the token that was used. Hidden from upload tokens. */
   readonly creator?: { readonly id: string, readonly name: string, readonly token?: string | undefined } | undefined
 }
 
 /** Manages private links, through which anyone can read one file or folder from a gateway. */
 export interface PrivateLinkClient {
-  /** Append `urlPath` to the address of a gateway. It is not stored, so it cannot be requested again. */
+  /**
+   * Creates a link. Append `urlPath` to the address of a gateway to get the link's URL. The server does not store
+   * `urlPath`, so it cannot be requested again.
+   */
   create: (request: PrivateLinkRequest, options?: AbortOptions) => Promise<PrivateLink & { readonly urlPath: string }>
   /** Lists the links that are not revoked, oldest first. */
   list: (options?: AbortOptions) => AsyncIterable<PrivateLink>
-  /** `unconfirmed` lists the servers that may still serve the link. */
+  /** Revokes a link. `unconfirmed` lists the servers that may still serve it. */
   revoke: (id: string, options?: AbortOptions) => Promise<{ readonly unconfirmed: readonly string[] }>
 }
 

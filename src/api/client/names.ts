@@ -47,8 +47,9 @@ const hasStatus = (error: unknown, ...codes: number[]): boolean =>
 const probeLength = 16_384
 
 /**
- * Firefox reads a response only after it has sent the whole body, so it reports an early refusal as a network error.
- * Returns the start of the upload, which gets the same refusal. The server never publishes a truncated upload.
+ * Returns a request with only the start of the upload, to find out whether the server refuses the upload. Firefox reads
+ * a response only after it has sent the whole body, so it reports an early refusal as a network error. The server never
+ * publishes a truncated upload.
  */
 function probeOf (
   source: NameSource<UploadEntries>

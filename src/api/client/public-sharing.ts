@@ -23,7 +23,10 @@ async function mark (client: JsonClient, cid: string, value: string | null, opti
   return isChanged
 }
 
-/** Returns the CID that became public. A version cannot gain the mark, so a name is published again with it. */
+/**
+ * Shares a pin or a name, and returns the CID that became public. The share mark cannot be added to an existing
+ * version, so a name is published again as a shared version.
+ */
 export async function makePublic (client: JsonClient, pin: Shareable, options: AbortOptions = {}): Promise<string> {
   const [name, names] = [publishedName(pin), nameCalls(client)]
   const state = name === undefined ? undefined : await names.get(name, options)
@@ -42,12 +45,12 @@ export async function makePublic (client: JsonClient, pin: Shareable, options: A
   return content
 }
 
-/** Returns false if the pin or name was not shared. */
+/** Stops sharing a pin or a name. Returns false if it was not shared. */
 export async function makePrivate (client: JsonClient, pin: Shareable, options: AbortOptions = {}): Promise<boolean> {
   const name = publishedName(pin)
   if (name === undefined) return await mark(client, pin.cid, null, options)
   const versions = await nameCalls(client).unshare(name, options).catch(absent) ?? []
-  // The mark remains if the pin has no valid record, or if the peer runs a release without names.
+  // `unshare` leaves the share mark if the pin has no valid version record, or if the peer's release lacks names.
   const { metadata } = await client.allocation(pin.cid, options)
   const isMarked = shareKey in asObject(metadata ?? {}, 'metadata')
   return (isMarked && await mark(client, pin.cid, null, options)) || versions.length > 0

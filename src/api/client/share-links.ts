@@ -22,7 +22,7 @@ export function shareLink ({ url }: SharingInfo, item: Shareable): string {
   }`
 }
 
-/** Says who can reach the gateway once it is on. */
+/** Returns a message that describes who can reach the gateway once it is on. */
 export function gatewayAudience ({ hosts }: GatewayState): string {
   const reachable = hosts.find(({ is_private }) => !is_private) ?? hosts[0]
   const audience = reachable === undefined
@@ -33,7 +33,7 @@ export function gatewayAudience ({ hosts }: GatewayState): string {
   return `Links need the gateway, a read-only web server on this machine. ${audience} It does not encrypt connections.`
 }
 
-/** Says what the gateway serves once it is on. */
+/** Returns a summary of the content that the gateway serves once it is on, and the titles of the shared files. */
 export function gatewayContent (state: GatewayState): { readonly summary: string, readonly titles: readonly string[] } {
   const { serves_all, pins, pin_count, link_count } = state
   if (serves_all) return { summary: 'Every file becomes public, because gateway.serve is "all".', titles: [] }

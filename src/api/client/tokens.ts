@@ -11,7 +11,7 @@ export interface TokenRequest {
   readonly scopes: readonly Scope[]
   /** The quota in bytes. It is required for an upload token, and refused for any other. */
   readonly maxBytes?: number | undefined
-  /** The lifetime, such as `12h`. @default that of the caller's credentials */
+  /** The lifetime, such as `12h`. @default the lifetime of the caller's credentials */
   readonly expires?: string | undefined
 }
 
@@ -26,7 +26,7 @@ export interface TokenInfo extends Omit<TokenRequest, 'expires'> {
 
 /** Manages the API tokens of one server. All methods need admin rights. */
 export interface TokenClient {
-  /** The server does not store `token`, so it cannot be requested again. */
+  /** Creates a token. The server does not store the secret `token`, so it cannot be requested again. */
   create: (request: TokenRequest, options?: AbortOptions) => Promise<TokenInfo & { readonly token: string }>
   list: (options?: AbortOptions) => Promise<readonly TokenInfo[]>
   revoke: (id: string, options?: AbortOptions) => Promise<void>

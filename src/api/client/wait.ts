@@ -21,7 +21,7 @@ export interface WaitOptions extends AbortOptions {
   readonly clock?: Clock | undefined
 }
 
-/** Tells whether a result of an add has its own pin. The last result has one too, whatever this returns. */
+/** Returns true if a result of an add has its own pin. The last result always has one, even if this returns false. */
 export function hasOwnPin (
   name: string,
   cid: CID,

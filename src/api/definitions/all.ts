@@ -26,7 +26,7 @@ import { sharingApi } from './sharing.ts'
 import { statementsApi } from './statements.ts'
 import { tokensApi } from './tokens.ts'
 
-/** Go's routes have a hand-written OpenAPI operation, and all others a definition. */
+/** Routes that the Go implementation also has are listed as OpenAPI operations, and all other routes as definitions. */
 export const allRoutes = {
   ...peerOperations,
   ...pinOperations,

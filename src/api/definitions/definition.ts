@@ -11,10 +11,10 @@ import type { Right, Scope } from '../auth/scopes.ts'
 import type { Operation } from '../openapi/operation.ts'
 import { goBoolean } from '../openapi/parameters.ts'
 
-/** `answers` and `parameters` add to those that are derived from the schemas. */
+/** The documentation of a route. `answers` and `parameters` extend the entries derived from the route's schemas. */
 export interface RouteDoc extends Partial<Omit<Operation, 'body' | 'scopes'>> {
   readonly summary: string
-  /** Describes the successful response. Omitted if `answers` does, as for a binary response. */
+  /** Describes the successful response. Omit it if `answers` describes that response, such as a binary one. */
   readonly returns?: string
   readonly body?: string
   /** The media type of a request body that is not JSON. The handler reads such a body itself. */
@@ -24,14 +24,14 @@ export interface RouteDoc extends Partial<Omit<Operation, 'body' | 'scopes'>> {
 interface Options {
   /** The right that every caller must prove, also on an API without credentials. */
   readonly needs?: Right | undefined
-  /** Each codec decodes a string. Other parameters are ignored. */
+  /** The query parameters, each with a codec that decodes a string. Unlisted parameters are ignored. */
   readonly query?: Readonly<Record<string, AnyCodec>>
   readonly body?: AnyCodec
-  /** In characters. @default 16_384 */
+  /** The maximum length of the request body, in characters. @default 16_384 */
   readonly maxBody?: number
   /** The response, if it is one JSON value. With neither this nor `lines`, the response is 204. */
   readonly response?: AnyCodec
-  /** Each item, if the response is a list with one JSON value per line. */
+  /** The codec of each item, if the response is a list with one JSON value per line. */
   readonly lines?: AnyCodec
   /** Sends `Cache-Control: no-store`. */
   readonly noStore?: true
@@ -41,13 +41,13 @@ export interface Definition extends Options {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'DELETE'
   /** `:name` is a parameter. `:cid` must be a CID, and `:peer` a peer ID. */
   readonly path: string
-  /** A scoped token must have all of them. */
+  /** The scopes that the route requires. A scoped token must have all of them. */
   readonly scopes: readonly Scope[]
-  /** For `/openapi.json`. Browser builds omit it. */
+  /** The route's documentation in `/openapi.json`. Browser builds omit it. */
   readonly doc: RouteDoc
 }
 
-/** Starts a definition, which `about` completes with its description. */
+/** Starts a route definition. Call `about` on the result to add the documentation and complete the definition. */
 export const route = <Method extends Definition['method'], Path extends string, const S extends Options = object>(
   method: Method,
   path: Path,

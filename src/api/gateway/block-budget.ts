@@ -12,7 +12,7 @@ export const blockBudget = 16 << 20
 const reservation = 1 << 20
 /** The bytes that are counted for each block in addition to its size. */
 const overhead = 4096
-/** Blocks are read ahead only up to this many used bytes, so that new requests need not wait. */
+/** Read-ahead stops when this many bytes of the budget are in use, so that new requests need not wait. */
 const readAheadLimit = blockBudget * 3 / 4
 /**
  * While requests wait for memory, a timer ticks at this interval, in ms. A block is then dropped if it has not been used
@@ -22,7 +22,7 @@ const readAheadLimit = blockBudget * 3 / 4
 const tickInterval = 10
 const idleTicks = 8
 const turnTicks = 128
-/** A block that has not been used for this long is dropped at once, even for read-ahead, in ms. */
+/** The idle time in ms after which a block is dropped as soon as its memory is needed, even for read-ahead. */
 const idleTime = 2000
 
 /** A block in memory. The budget drops it by clearing `bytes`. */
@@ -56,7 +56,7 @@ export class BlockBudget {
     return this.#nextQueue().size === 0 && this.#free(readAheadLimit)
   }
 
-  /** Calls `read` as soon as there is memory for a block. Its result counts until it is dropped. */
+  /** Calls `read` as soon as there is memory for a block. The block counts against the budget until it is dropped. */
   async load (
     read: () => Promise<Uint8Array | undefined>,
     request: 'new' | 'running',

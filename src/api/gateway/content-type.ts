@@ -34,7 +34,10 @@ function sniffType (start: Uint8Array): string {
   return signatures.find(([pattern]) => pattern.test(text))?.[1] ?? (start.some(isControl) ? unknownType : 'text/plain')
 }
 
-/** The short table of the REST API comes first, so that both agree. Tabs load only that table. */
+/**
+ * Returns the content type for a file name. The REST API's short table of types is checked first, so that the gateway
+ * and the REST API agree. Browser tabs load only that table.
+ */
 function typeByName (name: string): string {
   const [common = unknownType] = contentTypeOf(name).split(';')
   return common === unknownType && name.includes('.') ? mime.getType(name) ?? unknownType : common

@@ -48,7 +48,7 @@ export class IpnsNames {
   readonly #config: () => GatewayConfig
   readonly #tasks = new TaskGroup()
   readonly #outcomes = new Map<string, Outcome & { readonly at: number }>()
-  /** The canonical names of each list that the configuration has had. */
+  /** Caches the set of canonical names for each value that `gateway.ipns` has had. */
   readonly #lists = new WeakMap<readonly string[], ReadonlySet<string>>()
 
   constructor (components: IpnsComponents, config: () => GatewayConfig) {

@@ -13,7 +13,7 @@ export type LimitOptions = Pick<GatewayConfig, 'clientRate' | 'clientRequests' |
 const maxClients = 10_000
 /** A request is stalled, and may lose its slot, once its client has accepted no data for this long, in ms. */
 const stallTime = 5000
-/** The same time for the limits of a single client. It is longer, because that client can free a slot itself. */
+/** Replaces `stallTime` for the per-client limits. It is longer, because the client can free a slot itself. */
 const ownStallTime = 120_000
 
 export const busy = (): ApiError => new ApiError(503, 'the gateway is busy. Try again later')
@@ -48,8 +48,8 @@ export function clientOf ({ remoteAddress = '', headers }: ApiRequest): string {
 }
 
 /**
- * Selects the stalled request to cancel: the oldest one of the client that has the most. A client with many stalled
- * downloads thus loses them before another client loses its paused video.
+ * Selects the stalled request to cancel: the oldest one of the client with the most stalled requests. A client with
+ * many stalled downloads thus loses them before another client loses its paused video.
  */
 function firstToCancel (stalled: readonly RunningRequest[]): RunningRequest | undefined {
   const oldestFirst = stalled.toSorted((one, other) => one.waitingSince - other.waitingSince)

@@ -1,4 +1,4 @@
-/** A mount is the content that a host name or the start of a URL path stands for, with the rules for serving it. */
+/** A mount maps a host name or a URL path prefix to content, and holds the rules for serving that content. */
 import type { CID } from 'multiformats/cid'
 import { plainCid } from '../../base/encoding/content-name.ts'
 import { segmentsOf } from '../../content/sites/redirects.ts'

@@ -17,12 +17,12 @@ const maxRemoteReads = 12
 /** The longest wait until a read from another peer can start, in ms. */
 const maxRemoteWait = 30_000
 /**
- * A chunk cannot be dropped while its client does not read. The requests therefore divide this many bytes among their
- * chunks, but each gets at least `minChunk`.
+ * The total size in bytes of the response chunks of all requests. A chunk cannot be dropped while its client is not
+ * reading, so the requests divide this amount among themselves. Each request gets at least `minChunk`.
  */
 const chunkBytes = 2 << 20
 const minChunk = 16_384
-/** Number of recent blocks that a request keeps until its body starts. Until then, it often returns to a block. */
+/** Number of recent blocks that a request keeps before its body starts, when it often reads the same block again. */
 const initialRecent = 4
 
 /** The state that all requests of a gateway share. */
@@ -98,7 +98,10 @@ export class RequestBlocks {
     this.#ahead.set(key, loading)
   }
 
-  /** Returns the start of `bytes`. It is a copy if a view would keep more memory alive than this request's share. */
+  /**
+   * Returns the next chunk to send, from the start of `bytes`. The chunk is a copy if a view would keep more memory
+   * alive than this request's share of `chunkBytes`.
+   */
   chunk (bytes: Uint8Array): Uint8Array {
     const share = this.#progress.hasStarted ? Math.max(minChunk, chunkBytes / this.#shared.requests) : minChunk
     return bytes.buffer.byteLength <= share ? bytes : new Uint8Array(bytes.subarray(0, share))

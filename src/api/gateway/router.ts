@@ -30,12 +30,12 @@ export interface RouterComponents extends IpnsComponents {
 /** A mount, or a response that needs no content, such as a redirect. */
 type Route = Mount | ApiResponse
 
-/** Where a CID is mounted, and which pins may authorize it there. The default is `gateway.serve`. */
+/** Where a CID is mounted. `serve` selects the pins that may authorize it there, and defaults to `gateway.serve`. */
 type Place = Pick<Mount, 'prefixLength' | 'headers'> & { readonly serve?: Serve }
 
 const underPath: Place = { prefixLength: 2 }
 const onSite: Place = { prefixLength: 0 }
-/** The host name contains the CID, which is the only secret of a share link, so it is not passed on. */
+/** The Referrer-Policy hides the host name from other sites, because its CID is the only secret of a share link. */
 const onSubdomain: Place = { prefixLength: 0, serve: 'shared', headers: [['Referrer-Policy', 'same-origin']] }
 
 /**
@@ -115,7 +115,7 @@ export class Router {
     let granted: Access | undefined
     const access: Mount['access'] = async () => {
       if (root.equals(probeCid)) return { pin: pinWith(root), followsLinks: false }
-      // The renewal lets a download finish although its version of a name has been replaced.
+      // Renewing the permission lets a download finish even if a newer version of the name has replaced its version.
       const renewed = granted && await content.renewed(granted, { signal })
       granted = renewed ?? await content.access(root, serve ?? this.#config().serve, { signal })
       return granted
@@ -123,7 +123,10 @@ export class Router {
     return { ...place, root, access, cacheControl: 'immutable', ipfsPath: `/ipfs/${root}` }
   }
 
-  /** Names can be guessed, so they need the mark even with `serve: "all"`. A request stays with one version. */
+  /**
+   * Mounts the current version of a name, and keeps that version for the whole request. Names can be guessed, so the
+   * version needs the share mark even with `serve: "all"`.
+   */
   async #nameMount (name: string, { prefixLength }: Place, { signal }: Visit): Promise<Mount> {
     const { content } = this.#components
     const version = await content.named(name, { signal })

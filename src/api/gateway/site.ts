@@ -42,7 +42,7 @@ async function entryIn (folder: CID, name: string, read: Read): Promise<SiteEntr
   return target && { node: target.cid, link: node?.kind === 'symlink' ? node.target : undefined }
 }
 
-/** Like `findTarget`, but follows the links within the site, and does not find its `_headers`. */
+/** Like `findTarget`, but follows symbolic links within the site, and never returns the site's `_headers` file. */
 async function findInSite (root: CID, path: readonly string[], read: Read): Promise<Target | undefined> {
   if (path.join('/') === headersFile) return undefined
   const direct = await findTarget(root, path, read)
@@ -69,7 +69,10 @@ async function findPage (root: CID, path: readonly string[], hasSlash: boolean, 
   return page === undefined ? exact && { target: exact } : { target: page, ...hasSlash && { location: urlPath(path) } }
 }
 
-/** Returns the requested page. Requests for blocks or CAR files do not follow symbolic links, so that they verify. */
+/**
+ * Returns the requested page. Requests for blocks or CAR files do not follow symbolic links, so that the client can
+ * verify the response.
+ */
 export async function requestedPage (root: CID, exchange: Exchange): Promise<Page | undefined> {
   const { path, segments, query, headers, read } = exchange
   const isExact = asksForBlocks(query, headers.get('accept')) && segments.join('/') !== headersFile
@@ -100,7 +103,7 @@ async function rewrite (root: CID, { to, status }: Redirect, exchange: Exchange)
   if (segments === undefined || target === undefined) return undefined
   const rewritten = { ...exchange, segments, path: urlPath([...segments, '']) }
   if (status === 200) return await contentResponse(target, rewritten)
-  // An error page is always sent in full, and as a page.
+  // The request's headers and query are dropped, so that an error page is always sent in full, and as a page.
   const page = await contentResponse(target, { ...rewritten, headers: new Headers(), query: new URLSearchParams() })
   return new ApiResponse({ status, headers: page.headers, body: page.body })
 }

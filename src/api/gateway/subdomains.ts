@@ -56,7 +56,10 @@ function redirectTo (
   return redirect(301, withQuery(`${scheme}://${host}${path || '/'}`, query))
 }
 
-/** Blocks, CAR files and records need no origin, and the IPFS nodes that request them may not follow redirects. */
+/**
+ * Returns true for a request for a block, a CAR file or an IPNS record. These responses need no origin of their own,
+ * and the IPFS nodes that request them may not follow redirects.
+ */
 const isTrustless = ({ query, headers }: Visit): boolean =>
   /^(?:raw|car|ipns-record)$/.test(query.get('format') ?? '')
   || /application\/vnd\.(?:ipld\.(?:raw|car)|ipfs\.ipns-record)/.test(headers.get('accept') ?? '')

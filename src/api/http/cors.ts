@@ -57,7 +57,7 @@ export function isSameOrigin ({ headers }: ApiRequest): boolean {
   return origin === null || origin.replace(/^https?:\/\//, '') === headers.get('host')
 }
 
-/** Returns the origin of a Referer header, or `null` as a browser does for an unknown one. */
+/** Returns the origin of a Referer header, or the string `null`, which browsers send for an unknown origin. */
 export const originOf = (referer: string): string => URL.canParse(referer) ? new URL(referer).origin : 'null'
 
 function matchesOrigin (pattern: string, origin: string): boolean {
@@ -93,7 +93,10 @@ export function createCors (
         : matchesOrigin(pattern.toLowerCase(), origin.toLowerCase())
     )
   const isAllowed = (origin: string, method: string): boolean => methods.has(method) && admits(origin)
-  /** A page cannot read the document that a link opens. For an embedded file, it sends no Origin header. */
+  /**
+   * Returns true if the request may read a response. A navigation is always allowed, because a page cannot read the
+   * document that a link opens. A request for an embedded file has no Origin header, so its Referer is checked.
+   */
   const mayRead = ({ headers: given }: ApiRequest): boolean =>
     !isPrivate || given.get('sec-fetch-dest') === 'document'
     || admits(given.get('origin') ?? originOf(given.get('referer') ?? ''))

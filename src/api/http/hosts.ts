@@ -7,7 +7,10 @@
 export const isOwnName = (host: string): boolean =>
   /^(localhost|\d{1,3}(\.\d{1,3}){3}|\[[0-9a-f:.]+\])(:\d+)?$/i.test(host)
 
-/** Returns why a request with this Host header is refused, or undefined if it is not. Browsers always send one. */
+/**
+ * Returns the reason why a request with this Host header is refused, or undefined if it is accepted. A request without
+ * the header is accepted, because browsers always send it.
+ */
 export function whyHostRefused (host: string | null, allowed: readonly string[]): string | undefined {
   if (host === null || isOwnName(host)) return undefined
   const name = host.replace(/:\d+$/, '').toLowerCase()

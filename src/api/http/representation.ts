@@ -79,7 +79,10 @@ export function respondWith (
   })
 }
 
-/** Reads at least `length` bytes of a body, so that the status can still report an early failure. Returns all of it. */
+/**
+ * Reads ahead at least `length` bytes of a body, so that the response status can still report an early failure. Returns
+ * the whole body, including those bytes.
+ */
 export async function started (body: AsyncIterable<Uint8Array>, length: number): Promise<AsyncIterable<Uint8Array>> {
   const rest = body[Symbol.asyncIterator]()
   const first: Uint8Array[] = []

@@ -110,10 +110,10 @@ export const noContent = (headers: HeaderList = []): ApiResponse =>
   new ApiResponse({ status: 204, headers: [...jsonType, ...headers] })
 export const empty = (status: number): ApiResponse => new ApiResponse({ status })
 
-/** The codes of refusals that have no more specific one. Go's API does not use these statuses. */
+/** The fallback error codes by HTTP status, for errors without a code. The Go API does not use these statuses. */
 const generalCodes: Readonly<Record<number, ErrorCode>> = { 403: 'forbidden', 409: 'conflict' }
 
-/** The errors that Go also has keep its exact JSON, which has no code. */
+/** The codes of errors that the Go implementation also has. Their JSON omits the error code, to match Go's exactly. */
 const goCodes = new Set<ErrorCode | undefined>([
   'pin_not_found',
   'invalid_pin',

@@ -42,7 +42,9 @@ export interface RequestBody {
 export type Failure = 400 | 401 | 403 | 404 | 406 | 409 | 429 | 500 | 503 | 504
 
 export interface Operation {
-  /** A scoped token must have all of them. A route without scopes never requires authentication. */
+  /**
+   * The required scopes. A scoped token must have all of them. A route without scopes never requires authentication.
+   */
   readonly scopes: readonly Scope[]
   readonly summary: string
   readonly description?: string | undefined

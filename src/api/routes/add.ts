@@ -193,7 +193,8 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
       } catch (error) {
         throw failed = error
       } finally {
-        // An add that fails for lack of copies has replaced the pin too.
+        // Send the reports after a failure too, because an add that fails for lack of copies has still replaced the
+        // pin.
         for (const report of reports) yield `${encodeJson(report)}\n`
       }
     }

@@ -20,7 +20,7 @@ export const backupRoutes: readonly RestRoute[] = [
       timeout,
       request,
       async ({ signal }, onBytes) => {
-        // Under a bandwidth limit, the block may wait for its turn for longer than the timeout.
+        // `onBytes` restarts the timeout, because a bandwidth limit can delay the block for longer than the timeout.
         const options = { signal, onBytes }
         return await backup.block(cidParameter(root), cid, options)
       }

@@ -98,7 +98,7 @@ async function unixFsResponse (path: string, context: RouteContext, options: Res
   ])
   const { status, headers, body } = response
   if (node.kind !== 'file' || !isStream(body)) return response
-  // A file of which only the root block is available is reported as missing.
+  // Read the first byte before responding, so that a file is reported as missing if only its root block is available.
   return new ApiResponse({ status, headers, body: await started(body, 1) })
 }
 

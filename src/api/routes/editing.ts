@@ -86,7 +86,7 @@ export const editingRoutes: readonly RestRoute[] = [
   handle(editingApi.pinErase, (context, { body: { cids } }) => {
     const { cluster, request: { signal }, query } = context
     if (cluster.pinErase === undefined) throw unsupported()
-    // The neighboring routes have `dry-run` and filters. Ignoring one of them here would delete content.
+    // The other editing routes accept `dry-run` and filters. Silently ignoring those here would delete content.
     if (query.size > 0) throw badRequest('this route takes no parameters')
     if (cids.length === 0) throw badRequest('give cids in the body')
     const results = mapped(cluster.pinErase(cidsOf(cids), { signal }), withCidText)

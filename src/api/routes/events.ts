@@ -64,7 +64,7 @@ class Outbox {
     this.#wake()
   }
 
-  /** Ends as soon as `isAuthorized` fails, without sending the events that were waiting then. */
+  /** Yields the encoded events. Ends as soon as `isAuthorized` returns false, without sending the queued events. */
   async *read (signal: AbortSignal, isAuthorized: () => Promise<boolean>): AsyncGenerator<Uint8Array> {
     yield encodeComment('connected')
     while (!signal.aborted) {

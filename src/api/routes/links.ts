@@ -49,7 +49,7 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
     name,
     expired: links.isExpired(link)
   })
-  /** Makes the changes visible that were acknowledged before this request. */
+  /** Waits until the pinset shows all changes that were acknowledged before this request. */
   const catchUp = async ({ request: { signal } }: RouteContext): Promise<void> => {
     await log.settled()
     await log.confirm?.({ signal })

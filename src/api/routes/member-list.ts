@@ -5,7 +5,7 @@ import { peerParameter } from '../query.ts'
 import { handle } from './handle.ts'
 import type { RestRoute } from './route.ts'
 
-/** A peer ID has several spellings, and the list uses only one. */
+/** Normalizes the peer IDs in a request. A peer ID has several string forms, and the member list uses only one. */
 function normalized (body: RoleDecisions): RoleDecisions {
   const ids = (list: readonly string[] = []): readonly string[] => list.map((id) => peerParameter(id).toString())
   return { ...body, members: ids(body.members), readers: ids(body.readers), unlisted: ids(body.unlisted) }

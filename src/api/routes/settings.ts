@@ -25,7 +25,10 @@ export interface SettingsHost {
   readonly emptyBin?: ((options: AbortOptions) => Promise<void>) | undefined
   readonly testWebhook: (options: AbortOptions) => Promise<void>
   readonly tokens: () => Promise<readonly TokenRecord[]>
-  /** Returns why users could avoid the limits of an upload token. `requiresLogin` describes the running REST API. */
+  /**
+   * Returns the reason why users could bypass the limits of an upload token, or undefined if they could not.
+   * `requiresLogin` is true if the running REST API requires credentials.
+   */
   readonly whyNoUploadTokens: (requiresLogin: boolean) => string | undefined
   readonly addToken: (record: TokenRecord) => Promise<void>
   /** Returns false if there is no such token. */

@@ -48,7 +48,7 @@ export class ArchiveCheck {
     this.#options = options
   }
 
-  /** Returns undefined if the archive has every block of a file. */
+  /** Returns the unreadable paths of a file, or undefined if the archive has all of its blocks. */
   async lossOf ({ pin, parts }: BackupFile): Promise<Loss | undefined> {
     if (pin.type === 'meta-pin') {
       for (const { cid, maxDepth } of parts) if ((await this.#below(cid, maxDepth)).count > 0) return whole
@@ -56,11 +56,12 @@ export class ArchiveCheck {
     }
     const { paths, count } = await this.#below(pin.cid, pin.maxDepth)
     if (count === 0) return undefined
-    // Users know the paths below `content`. A loss outside it is the record, without which the whole version is lost.
+    // The paths of a version are reported relative to `content`, as users know them. A missing block outside `content`
+    // belongs to the version record, without which the whole version is lost.
     return { count, paths: isVersion(pin) ? paths.map((path) => /^content\/(.*)/s.exec(path)?.[1] ?? '') : paths }
   }
 
-  /** Returns the loss below a block. `depth` is the number of levels of links to follow, or -1 for all. */
+  /** Returns the unreadable paths below a block. `depth` is the number of levels of links to follow, or -1 for all. */
   async #below (cid: CID, depth: number): Promise<Loss> {
     this.#options.signal?.throwIfAborted()
     if (depth !== 0 && !isSupportedCodec(cid)) return whole

@@ -26,7 +26,7 @@ export interface BlockArchive {
   readonly put: (block: Block) => Promise<void>
 }
 
-/** One file cannot be backed up or restored. Any other error ends the whole run. */
+/** Thrown when a single file cannot be backed up or restored. Any other error ends the whole run. */
 export class IncompleteFileError extends Error {
   override name = 'IncompleteFileError'
 }
@@ -40,7 +40,10 @@ export const blocksIn = (archive: BlockArchive): BlockGet => async (cid, { signa
   return inlineBlock(cid) ?? await archive.get(cid) ?? await Promise.reject(missingFromBackup(cid))
 }
 
-/** Allocations are left out, because they mean nothing to another cluster, and change without the file changing. */
+/**
+ * Converts a pin to JSON without its allocations. They mean nothing to another cluster, and can change while the file
+ * stays the same.
+ */
 const portable = (pin: Pin) => ({ ...pinToJson({ ...pin, allocations: [] }) })
 
 /** Encodes a file as one line of JSON, without the newline. */

@@ -13,7 +13,7 @@ export interface BackupSource {
   readonly block: (root: CID, cid: CID) => Promise<Uint8Array>
 }
 
-/** Each missing block costs a timeout, so a file is given up after this many. */
+/** The number of missing blocks after which the backup of a file is abandoned. Each missing block costs a timeout. */
 const maxMissing = 8
 
 async function verifiedBlock (source: BackupSource, root: CID, cid: CID): Promise<Uint8Array> {
@@ -22,7 +22,7 @@ async function verifiedBlock (source: BackupSource, root: CID, cid: CID): Promis
   throw new IncompleteFileError(`the cluster's copy of block ${cid.toString()} is damaged`)
 }
 
-/** Looks up the parts of a pin. */
+/** Returns a pin with its parts, which are the shards and the cluster DAG of sharded content. */
 export async function backupFileOf (pin: Pin, source: BackupSource): Promise<BackupFile> {
   const { type, reference } = pin
   if (type !== 'meta-pin' || reference === undefined) return { pin, parts: [] }

@@ -15,13 +15,16 @@ export interface NameTarget extends RestoreTarget {
   readonly pinsNamed: (name: string) => Promise<readonly Pin[]>
 }
 
-/** A direct pin does not keep the content, so it is not a version. */
+/** Returns the version that a pin stores. A direct pin does not keep the content, so it is not a version. */
 const storedVersion = (pin: Pin): NameVersion | undefined => pin.maxDepth < 0 ? versionOf(pin) : undefined
 const versionsIn = (pins: readonly Pin[]): NameVersion[] => pins.flatMap((pin) => storedVersion(pin) ?? [])
 
 export const isNameVersion = (pin: Pin): boolean => storedVersion(pin) !== undefined || hasUnknownFormat(pin)
 
-/** Sorts the versions of one name from newest to oldest, so that an interrupted restore has the right current one. */
+/**
+ * Sorts the versions of one name from newest to oldest, so that the name has the right current version even if the
+ * restore is interrupted.
+ */
 export const inRestoreOrder = (files: readonly BackupFile[]): readonly BackupFile[] =>
   files.map((file) => ({ file, version: storedVersion(file.pin) }))
     .sort(({ version: one }, { version: other }) =>
@@ -37,7 +40,7 @@ const expendableAt = (state: NameState, times: Omit<RetentionTimes, 'delay'>): R
 const removedEventually = (state: NameState): ReadonlySet<NameVersion> =>
   expendableAt(state, { now: Infinity, replacedFor: () => Infinity })
 
-/** Returns the versions that only the delay of retention still protects at the time `now`. */
+/** Returns the versions that retention would remove at the time `now` if it had no delay. */
 const removedSoon = (state: NameState, now: number): ReadonlySet<NameVersion> =>
   expendableAt(state, { now, replacedFor: () => 0 })
 

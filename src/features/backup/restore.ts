@@ -17,7 +17,10 @@ export interface RestoreTarget extends BackupSource {
   readonly pinImport: (request: PinImport) => Promise<ImportResult>
 }
 
-/** `repaired`: the pin existed, but the cluster had no copy. `too_few_copies`: restored, but below its minimum. */
+/**
+ * The result of restoring a file. `repaired` means that the pin existed, but the cluster had no copy of its content.
+ * `too_few_copies` means that the file was restored with fewer copies than its minimum.
+ */
 export type RestoreOutcome = 'restored' | 'too_few_copies' | 'repaired' | 'exists'
 
 async function* blocksOf ({ cid: root, maxDepth, type }: Pin, archive: BlockArchive): AsyncGenerator<Block> {
@@ -30,7 +33,7 @@ async function* blocksOf ({ cid: root, maxDepth, type }: Pin, archive: BlockArch
     {
       children: ({ cid, depth }, bytes) =>
         depth === maxDepth ? [] : linksOf(cid, bytes).map((link) => ({ cid: link, depth: depth + 1 })),
-      // To bound the memory, a large DAG may send a repeated leaf again.
+      // To limit memory use, the leaves of a large DAG are not all remembered, so a repeated leaf may be sent again.
       key: ({ cid, depth }) =>
         count > maxRemembered && archive.stat(cid)?.hasLinks === false
           ? undefined

@@ -1,4 +1,4 @@
-/** Allocates the versions that a backup restores, so that those of one name go to the same peers. */
+/** Allocates the versions that a backup restores, so that all versions of a name go to the same peers. */
 import type { PeerId } from '@libp2p/interface'
 import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../base/component.ts'
@@ -27,7 +27,8 @@ export class ImportPlacement {
     return (pin, fitOf) => {
       holders.set(pin, this.#lastChoice.get(pin.name) ?? [])
       const affinity = holders.affinityOf(pin)
-      // The space that is reserved for the other versions is mostly for the same blocks.
+      // Space that a peer has reserved for other versions of the name counts as free, because the versions share most
+      // of their blocks.
       const sharedFit: FitOf = (peer) => {
         const rank = fitOf?.(peer) ?? fit.free
         return rank === fit.reserved && (affinity?.(peer) ?? 0) > 0 ? fit.free : rank

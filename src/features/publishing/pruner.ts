@@ -25,7 +25,10 @@ export class VersionPruner {
     this.#holders = new Holders(components)
   }
 
-  /** Call it when a pin leaves the pinset, so that a restored version gets the full delay again. */
+  /**
+   * Forgets when a version was replaced. Call it when a pin leaves the pinset, so that a restored version gets the full
+   * retention delay again.
+   */
   unpinned (cid: CID): void {
     if (this.#replacedAt.size > 0) this.#replacedAt.delete(cid.toString())
   }

@@ -140,7 +140,8 @@ export class Publication {
   /** Writes a version that replaces the heads of `state`, unless nothing has changed. The name must be locked. */
   async commit (stored: Linked, state: NameState | undefined): Promise<PublishResult> {
     const request = this.#request
-    // An edit of a version that has been replaced in the meantime would silently undo that change.
+    // Content that builds on the base version may replace only the original heads. Otherwise it would silently undo a
+    // version that was published during the upload.
     const replaces = this.#reliesOnBase ? headsOf(this.#base?.state).map(({ cid }) => cid) : request.replaces
     const settings = settingsFor(state, { ...request, replaces, hidden: this.#check?.allowed ?? request.hidden })
     if (this.#base?.state.current.shared === true && state?.current.shared !== true) {
@@ -195,7 +196,8 @@ export class Publication {
   ): Promise<NameVersion> {
     const { self, store, clock } = this.#components
     const { name, request, signal } = this.#request
-    // `keepFor` counts from the number, so a wrong clock is corrected to that of the other peers.
+    // `keepFor` is measured from the version number, which is based on the time. If this peer's clock is wrong, the
+    // time is corrected to match the other peers.
     const now = clock.now() - (wrongClocks(this.#components).find(({ peer }) => peer.equals(self))?.ahead ?? 0)
     const lastNumber = Number(new TextDecoder().decode(await store.get(lastNumberKey(name)))) || 0
     const record = { ...wanted, ...successorOf(state, now, lastNumber), name, request, author: self.toString() }

@@ -12,7 +12,7 @@ const isBetween = (value: number, min: number, max: number): boolean =>
   Number.isInteger(value) && value >= min && value <= max
 
 export function validateOptions ({ keep = 1, keepFor = 0, hidden = [], request = 'none' }: PublishOptions): void {
-  // With `keep` at the limit, no version could ever be added or removed.
+  // `keep` must stay below `maxVersions`. Otherwise a name at the limit could never gain or lose a version.
   if (!isBetween(keep, 1, maxVersions - 1)) throw invalidRequest('keep', `must be from 1 to ${maxVersions - 1}`)
   if (!isBetween(keepFor, 0, century)) throw invalidRequest('keep-for', 'must be whole milliseconds, up to 100 years')
   if (hidden.length > maxHidden || !hidden.every((name) => /^\.[^/\p{Cc}\p{Cs}]{1,254}$/u.test(name))) {

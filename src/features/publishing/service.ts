@@ -65,7 +65,7 @@ export function nameService (components: PublicationComponents): Names {
     try {
       await log.writable?.({ signal })
       await catchUp(components, { signal })
-      // A version that this peer has yet to receive may be shared, or have other settings.
+      // Require a synced pinset, because a version that has not arrived yet may be shared, or have other settings.
       await requireSynced(components, { signal })
       const state = view(await reader.get(name, { signal }))
       const earlier = earlierResult(state, request)
@@ -108,7 +108,7 @@ export function nameService (components: PublicationComponents): Names {
       const run = async (meter?: Meter): Promise<PublishResult> =>
         await turns.run(wanted, async (view) => await publish(source, wanted, view, meter))
       if (quota === undefined) return await run()
-      // The retry of a request that has filled the quota must still succeed.
+      // Look for an earlier result first, so that a retry succeeds even if the original request has filled the quota.
       return earlierResult(await reader.get(name, options), request) ?? await quotas.run(quota, options, run)
     },
 

@@ -19,7 +19,7 @@ import { sitePrefix } from '../../content/versions/syntax.ts'
 /** Yields the content of a `_redirects` file, and throws if the gateway could not use it. */
 async function* validRedirects (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const buffered = await bufferUpTo(maxRedirectsSize, content)
-  // The parser reports the size limit for any input that exceeds it.
+  // An oversized file is replaced by a buffer just over the limit, so that the parser reports its size error.
   const bytes = buffered instanceof Uint8Array ? buffered : new Uint8Array(maxRedirectsSize + 1)
   try {
     parseRedirects(bytes)
@@ -44,7 +44,7 @@ async function* withoutPrivateKey (content: AsyncIterable<Uint8Array>): AsyncGen
   }
 }
 
-/** Passes the content of a file on, and throws if it is not allowed. */
+/** Passes the content of a file through unchanged, and throws if the content is not allowed. */
 type FileCheck = (content: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>
 
 export class SharedContentCheck {

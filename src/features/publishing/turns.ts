@@ -9,9 +9,9 @@ import type { AbortOptions, Clock } from '../../base/component.ts'
 import { replaces, stateOf } from '../../content/versions/history.ts'
 import { HeadsChangedError, type NameState, type NameVersion } from '../../content/versions/names.ts'
 
-/** How long the turn is kept after the first refusal, in ms. The time doubles with each attempt. */
+/** How long an update keeps its turn after its first refusal, in ms. The time doubles with each attempt. */
 const firstReservation = 2000
-/** How long one update can delay the others, in ms. */
+/** The longest time for which one update can delay other updates of the same name, in ms. */
 const longestTurn = 20_000
 /** From this attempt on, an update ignores what other servers publish during its turn. */
 const isolatedFrom = 5
@@ -35,8 +35,9 @@ interface Reservation {
 const everything: View = (state) => state
 
 /**
- * Hides the versions of other servers that arrived after `heads`, because those servers do not wait for this one's
- * turns. The result is the same as if they had arrived a little later: they are not replaced, and become conflicts.
+ * Returns a view that hides the versions that other servers published after `heads`, because other servers do not wait
+ * for this server's turns. The hidden versions are not replaced and become conflicts, as if they had arrived a little
+ * later.
  */
 const asOf = (heads: readonly NameVersion[], self: string): View => (state) =>
   stateOf(
@@ -89,7 +90,7 @@ export class UpdateTurns {
     return reservation
   }
 
-  /** Returns a function that ends the turn. */
+  /** Waits for a turn to update the name, and returns a function that ends the turn. */
   async #awaitTurn (name: string, signal: AbortSignal | undefined): Promise<() => void> {
     const release = await this.#locks.acquire(name, signal)
     const stopTimer = startTimer(this.#clock, longestTurn, release)

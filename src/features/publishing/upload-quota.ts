@@ -12,13 +12,15 @@ type Quota = NonNullable<PublishRestrictions['quota']>
 
 const dayLength = 86_400_000
 const uploadsPerDay = 1000
-/** Further uploads of an owner wait, so that one owner cannot fill the server's memory. */
+/**
+ * Maximum number of concurrent uploads per owner. Further uploads wait, so one owner cannot fill the server's memory.
+ */
 const concurrentUploads = 8
 
 /** An upload that sends nothing for this many ms is ended, so that its share of the quota becomes free. */
 export const stallTimeout = 60_000
 
-/** What an owner has sent on one day, which is counted in UTC from 1970. */
+/** An owner's uploads and bytes on one day. `day` is the number of days since 1970, in UTC. */
 interface DailyUse {
   readonly day: number
   uploads: number
@@ -37,9 +39,9 @@ interface Account {
 
 /** Accounts for one upload. Both methods throw an error with the code `quota_exceeded` at a limit. */
 export interface Meter {
-  /** Call it before storing more bytes. */
+  /** Counts bytes against the limits. Call it before storing them. */
   readonly count: (bytes: number) => void
-  /** Runs `write`, which must not resolve until its version of this size is in the pinset. */
+  /** Charges a version of `size` bytes and runs `write`, which must not resolve until the version is in the pinset. */
   readonly commit: (size: number, write: () => Promise<PublishResult>) => Promise<PublishResult>
 }
 
@@ -130,7 +132,7 @@ export class UploadQuotas {
           await this.#locks.run(prefix, async () => {
             const charged = Math.max(size, minVersionBytes)
             reserve(charged)
-            // A write can fail after it has taken effect, so it is always charged. The next upload measures again.
+            // A failed write may still have taken effect, so it is always charged. The next upload recounts the usage.
             account.stored += charged
             setReserved(0)
             return await write()

@@ -21,7 +21,7 @@ const keptMisses = 100
 const concurrentRequests = 16
 
 interface History {
-  /** The latest audit, other than those without a challenge. */
+  /** The latest audit. Audits that had no challenge are ignored. */
   latest: Pick<AuditJson, 'at' | 'verdict'>
   passedAt: number
   /** The pins of the missed audits, by the time of the audit. */

@@ -57,8 +57,8 @@ export class Exposure {
   }
 
   /**
-   * Returns the normalized path in a pin and, if it exists, its CID. Of a version of a name, only the content can be
-   * selected.
+   * Returns the normalized path in a pin and, if the path exists, its CID. If the pin is a version of a name, the path
+   * must be within `content`.
    */
   async resolve (pin: Pin, given: string, options: AbortOptions): Promise<{ path: string, content?: CID }> {
     const segments = given.split('/').filter((segment) => segment !== '')
@@ -109,7 +109,10 @@ export class Exposure {
     }
   }
 
-  /** Looks in the block index, and reads the folders of those shared pins that this peer has not indexed. */
+  /**
+   * Finds a shared pin that contains each CID. Uses the block index, and reads the folders of the shared pins that this
+   * peer has not indexed.
+   */
   async sharedParents (cids: readonly CID[], options: AbortOptions): Promise<SharedParents> {
     const { content, clock } = this.#components
     const found = new Map<string, Pin | undefined>(cids.map((cid) => [blockKey(cid), undefined]))

@@ -174,7 +174,7 @@ export class PublicContent implements Startable {
     if (this.#indexed === 'all' || isShared(pin)) this.#enqueue(pin.cid)
   }
 
-  /** Call it when a pin is removed, because that can make an earlier version of a name current. */
+  /** Handles the removal of a pin, which can make an earlier version of a name the current version. */
   removed (cid: CID): void {
     if (this.#names.changed(cid)) this.#refreshNames()
   }

@@ -16,7 +16,10 @@ export class SharedNames {
   readonly #mutex = new Mutex()
   readonly #byName = new Map<string, NameVersion>()
   readonly #byContent = new Map<string, Set<NameVersion>>()
-  /** For each name with a marked version, the CID of its current version. Its removal changes what is public. */
+  /**
+   * The CID of the current version of each name that has a version with the share mark. Removing the current version
+   * changes what is public.
+   */
   readonly #currentCids = new Map<string, string>()
   readonly #namesByCid = new Map<string, string>()
   /** The names that must be read again before the cache is used. */
@@ -29,7 +32,7 @@ export class SharedNames {
     this.#onChange = onChange
   }
 
-  /** Call it when a pin is added, changed or removed. Returns true if a name is affected. */
+  /** Marks the names that an added, changed or removed pin affects as stale. Returns true if there is such a name. */
   changed (cid: CID, pinName = ''): boolean {
     const names = [
       this.#namesByCid.size === 0 ? undefined : this.#namesByCid.get(cid.toString()),
@@ -85,7 +88,7 @@ export class SharedNames {
     if (current !== undefined) {
       this.#currentCids.set(name, current.cid)
       this.#namesByCid.set(current.cid, name)
-      // A removal that was reported while the name was being read could not be attributed to it.
+      // Check the pin again, because `changed` could not map its CID to this name while the name was being read.
       if (await this.#pinset.get(CID.parse(current.cid)) === undefined) this.#stale.add(name)
     }
     this.#serve(name, current?.shared === true ? current : undefined)

@@ -9,11 +9,11 @@ export interface Shareable {
   readonly path?: string | undefined
 }
 
-/** Returns the name of which a pin is a version, if it is one. */
+/** Returns the published name if the pin is a version of a name, and undefined otherwise. */
 export const publishedName = ({ name }: Shareable): string | undefined =>
   name.startsWith(versionPrefix) ? name.slice(versionPrefix.length) : undefined
 
-/** Returns the pin of a version, or a path in its content. */
+/** Returns the `Shareable` for the content of a version, or for a path in that content. */
 export const shareableOf = ({ cid, name }: NameVersion, path: readonly string[] = []): Shareable => ({
   cid,
   name: versionPrefix + name,

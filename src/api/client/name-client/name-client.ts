@@ -36,7 +36,10 @@ interface Client {
 }
 
 interface NameClientOptions extends Partial<Pick<WatchComponents, 'clock' | 'isStopped'>> {
-  /** Reads content through its name. Only servers have that route, and upload tokens can use no other. */
+  /**
+   * If true, content is downloaded through `/names/` instead of `/ipfs/`. Only servers have that route, and upload
+   * tokens cannot download through any other route.
+   */
   readonly readsByName?: boolean
 }
 
@@ -70,7 +73,7 @@ export function nameClient (
     },
     watch: (name, options) => watchName(components, name, options),
     update: async (name, updater, options) => {
-      // Concurrent updates from one client would only invalidate each other.
+      // Updates of a name run one at a time, because concurrent updates from one client would invalidate each other.
       const release = await updating.acquire(name, options?.signal)
       return await updateName(components, name, updater, options).finally(release)
     }

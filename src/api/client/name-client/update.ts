@@ -32,7 +32,10 @@ export async function updateName (
   const { signal } = options
   const request = newRequestId()
 
-  /** The request is not sent again, because it could reach a server that has not received its version yet. */
+  /**
+   * Polls for the version of a request whose response was lost. The request is not sent again, because the retry could
+   * reach a server that has not received that version yet.
+   */
   async function findResult (cause: unknown): Promise<PublishResult> {
     for (let lookup = 0; lookup < lookups; lookup++) {
       await clock.sleep(lookupInterval, { signal })

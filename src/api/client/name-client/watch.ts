@@ -81,7 +81,8 @@ export async function* watchName (
         yielded = text
       }
     } catch (error) {
-      // A wrong address or a revoked token would otherwise look like a name that never changes.
+      // Only temporary errors after a successful connection are retried. A wrong address or a revoked token would
+      // otherwise look like a name that never changes.
       const isTemporary = error instanceof ApiError && (error.code === 0 || error.code >= 500)
       if (!hasConnected || !isTemporary) throw error
     }

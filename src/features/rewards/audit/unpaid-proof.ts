@@ -13,7 +13,10 @@ export const unpaidQuestion = 'a block of '
 export const provenReason = 'the peer holds no paid pin, and has proven an unpaid one'
 const maxSteps = 32
 
-/** Identity CIDs contain their data, so anyone can answer for them. */
+/**
+ * Returns true if a challenge can prove that a peer holds this CID. Identity CIDs contain their data, so anyone can
+ * answer a challenge for them.
+ */
 export const isProvable = (cid: CID): boolean => cid.multihash.code !== 0 && isRequestable(cid)
 
 /** Fetches the blocks on a random path from the root, down to a leaf or to `maxDepth`. Rejects if one is missing. */

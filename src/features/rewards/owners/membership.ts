@@ -79,7 +79,7 @@ export class Membership {
     })
   }
 
-  /** Stops paying a peer that was revoked. Rejects if a step is left that this peer cannot take. */
+  /** Stops paying a peer that was revoked. Rejects if that peer is still an auditor in the policy. */
   async revoked (peer: string, options: AbortOptions): Promise<void> {
     const { ledger } = this.#components
     const [owner] = await ownersOf(ledger, peer)

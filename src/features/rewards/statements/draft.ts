@@ -60,7 +60,8 @@ export function draftOf (
   const waiting = withheldForLastPayments(chain, ordinary)
   if (waiting === undefined) return ordinary
   const withLastPayments = bodyWith(withoutMinimum(chain), waiting)
-  // Thousands of small balances may not fit in a record, which must not block the other payments.
+  // Thousands of small balances may not fit in a record. The ordinary statement is then used, so that the other
+  // payments are not blocked.
   return dagCbor.encode(withLastPayments).length > maxBodyBytes ? ordinary : withLastPayments
 }
 

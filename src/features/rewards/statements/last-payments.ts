@@ -11,7 +11,10 @@ import type { WithholdingJson } from './views.ts'
 /** The reason with which such a statement withholds a balance. */
 export const belowMinimum = 'below the minimum payout'
 
-/** Returns the policy without a minimum. It never applies to an epoch, because the original has a higher version. */
+/**
+ * Returns a copy of the policy without a minimum payout. The copy never applies to an epoch, because the original has a
+ * higher version.
+ */
 export const withoutMinimum = ({ policy: { body }, terms }: Chain): Body<'policy'> => ({
   ...body,
   version: body.version - 1,
@@ -22,8 +25,9 @@ export const paysBelowMinimum = ({ terms }: Chain, body: Body<'statement'>): boo
   linesIn(body).some(({ amount }) => amount > 0n && amount < terms.minimumMicro)
 
 /**
- * Takes a statement with the minimum applied, and returns the addresses to withhold without it. Returns undefined if no
- * last payment is due. One is due to an address that no admitted peer uses after the statement's period.
+ * Takes a statement that applies the minimum payout, and returns the addresses that the same statement must withhold
+ * under the policy without a minimum. Returns undefined if no last payment is due. A last payment is due to an address
+ * that no admitted peer uses after the statement's period.
  */
 export function withheldForLastPayments (
   { roster, terms }: Chain,

@@ -14,7 +14,10 @@ const prefix = '/private-links/'
 
 /** Servers compare their records in 256 buckets, so that a change does not resend all of them. */
 const bucketOf = (id: string): number => Number.parseInt(id.slice(0, 2), 16)
-/** An ID is a hash, so two of its parts can serve as the hashes of its two states. */
+/**
+ * Returns the hash of a record. The ID is already a hash, so one part of it is used for the active link, and another
+ * part for the revocation.
+ */
 const hashOf = ({ id, link }: LinkRecord): bigint => BigInt(`0x${link === undefined ? id.slice(48) : id.slice(32, 48)}`)
 
 export class LinkSet {
@@ -69,7 +72,7 @@ export class LinkSet {
     return [...this.#byPin.get(pin) ?? []].flatMap((id) => this.#records.get(id)?.link ?? [])
   }
 
-  /** Applies a record at once, unless it is known or revoked. `save` stores it. */
+  /** Applies a record in memory, unless the record is already known or its link is revoked. Call `save` to store it. */
   merge (record: LinkRecord): void {
     if (this.#put(record)) this.#unsaved.add(record)
   }

@@ -29,7 +29,7 @@ export interface PrivateLinksComponents {
 
 export interface CreatedLink {
   readonly id: string
-  /** It is not stored anywhere. */
+  /** The secret in the link's URL. It is not stored anywhere. */
   readonly token: string
   readonly link: Link
   /** The names of the servers that do not have the link yet. */
@@ -45,7 +45,7 @@ type Server = { readonly name: string } & Partial<Delivery>
 const syncInterval = 2000
 /** How long a change waits for the other servers, in ms. */
 const deliveryTimeout = 12_000
-/** How long an expired link is listed at least, in ms. */
+/** The minimum time for which an expired link stays listed, in ms. */
 const expiredLifetime = 7 * 86_400_000
 
 const servesAllError = (machine: string): Error =>
@@ -197,7 +197,7 @@ export class PrivateLinks implements Startable {
     })
   }
 
-  /** Includes offline servers, and new ones that are not in the list of members yet. */
+  /** Returns the other servers, including offline servers and new ones that are not in the list of members yet. */
   #otherServers (): ReadonlyArray<{ readonly id: PeerId, readonly name: string }> {
     const { self, monitor } = this.#peer.context
     const online = onlinePeers(monitor).map((id) => ({

@@ -28,7 +28,7 @@ export interface LinkProtocolComponents extends Pick<PeerContext, 'transport' | 
 
 /** The response of a server. If it trusts the sender, it has stored all revocations. */
 export interface Delivery extends Omit<Greeting, 'digests'> {
-  /** True if it has also stored all active links. */
+  /** True if the server has also stored all active links. */
   readonly hasLinks: boolean
 }
 
@@ -132,14 +132,17 @@ async function mergeRecords (components: LinkProtocolComponents, { read, signal 
   if (!isCaughtUp && !await hasHeads(consensus, heads, { signal })) return false
   let hasAll = unknown.length < maxLinks
   for (const record of unknown) {
-    // A gap in the history may never close, so it holds back only the links whose pins are missing.
+    // A gap in the pinset's history may never close, so a gap delays only the links whose pins are missing.
     if (isCaughtUp || (record.link && await consensus.log.pinset.has(record.link.pin))) await admit(components, record)
     else hasAll = false
   }
   return hasAll
 }
 
-/** Adds a link, and revokes it if its pin is gone. In this order, no removal can pass unnoticed between the two steps. */
+/**
+ * Adds a link, and then revokes it if its pin is gone. This order ensures that a removal of the pin between the two
+ * steps is not missed.
+ */
 export async function admit ({ links, consensus }: LinkProtocolComponents, record: LinkRecord): Promise<void> {
   links.merge(record)
   if (record.link !== undefined && !await consensus.log.pinset.has(record.link.pin)) links.merge({ id: record.id })

@@ -25,7 +25,10 @@ const link = struct({
   label: textUpTo(maxLabel),
   createdAt: unixTime,
   expiresAt: optional(unixTime),
-  /** The server that created the link, as it says itself. Releases up to 0.4.0 omit this field, and drop it. */
+  /**
+   * The server that created the link, as reported by that server. Releases up to 0.4.0 omit this field, and drop it
+   * from the records that they receive.
+   */
   creator: optional(struct({ id: textUpTo(maxName), name: textUpTo(maxName), token: optional(textUpTo(maxName)) }))
 })
 export type Link = Infer<typeof link>
