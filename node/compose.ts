@@ -39,7 +39,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // 1. The folder and the datastore.
     const storage = await openStorage(options, stack)
 
-    // 2. The network, the IPFS connector and the peer. Three features have hooks that these need from the start.
+    // 2. The network, the IPFS connector and the peer. They need the hooks of three features from the start.
     const prepared = {
       access: await prepareAccess(options, storage.store),
       rewards: prepareRewards(),

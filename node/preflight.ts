@@ -78,7 +78,7 @@ export async function inspectStart (components: StartComponents, { resync = fals
       await inspectStore(folder, config)
     })
   }
-  // A server with a database may have a copy of the list there.
+  // Skip this check if the server has a database, which may hold a copy of the member list.
   if (!await hasStore(folder.at(config.datastore.leveldb.folder))) {
     await check('cluster.member_list_key', async () => await requireManagersList(folder, cluster))
   }

@@ -34,7 +34,10 @@ export interface ContentTickets {
   readonly accept: (api: Api) => Api
 }
 
-/** The ticket shows that the page may use the API, although its request names no origin. */
+/**
+ * Copies a request with the given authorization. It also sets `sec-fetch-site` to `none`, because the ticket proves
+ * that the page may use the API even though the request names no origin.
+ */
 function withAuthorization ({ method, url, headers, signal }: ApiRequest, authorization: string | null): ApiRequest {
   const replaced = new Map([['authorization', authorization], ['sec-fetch-site', 'none']])
   return {

@@ -12,7 +12,7 @@ import type { Issuer } from '../invitations/issuer.ts'
  */
 export interface FeatureHooks {
   readonly list: MemberList
-  /** Decides on the connections that are made with an invitation. */
+  /** Decides whether to admit the peers that connect with an invitation. */
   readonly issuer: Issuer
   /** Creates the service that applies the member list from the first connection on. */
   readonly enforceList: (context: PeerContext) => Startable
@@ -22,6 +22,6 @@ export interface FeatureHooks {
   readonly keepsVersion: (cid: string) => boolean
   /** Returns which peers may receive allocations, or undefined if all may. */
   readonly admission: () => Admission | undefined
-  /** Returns true if the peer audits this one, so that its first block is exempt from the upload limit. */
+  /** Returns true if `peer` audits this peer. An auditor's first block is exempt from the upload limit. */
   readonly isAuditor: (peer: PeerId) => boolean
 }

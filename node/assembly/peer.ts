@@ -40,7 +40,7 @@ export interface ServerPeer {
   readonly headsOf: (peer: PeerId) => Promise<readonly CID[] | undefined>
 }
 
-/** `connector` is that of `components.ipfs`, or a wrapper of it. */
+/** Creates the peer. `connector` is either `components.ipfs.connector` or a wrapper around it. */
 export async function createServerPeer (
   components: ServerComponents,
   connector: IpfsConnector,
@@ -49,7 +49,8 @@ export async function createServerPeer (
   const { initialConfig: config, logger, store, raft, ipfs, measures, tracing, knownAddresses } = components
   const { transport, monitor, lanes, exchange, stateBlocks } = components
   const resetAt = await readStateReset(components.folder)
-  // The following callbacks use `peer`. Only the running peer calls them, apart from the factories of the consensus.
+  // The following callbacks use `peer` before its declaration. All of them except the consensus factories are called
+  // only once the peer is running.
   const clusterUsed = async (abort: AbortOptions): Promise<number> => {
     const { repoSize, reclaimable = 0n } = await peer.repoStat(abort)
     return Number(repoSize - reclaimable)

@@ -1,6 +1,6 @@
 /**
- * The only places where a bundle differs from the published packages. Each concerns a whole module or file, and the SBOM
- * has its note. No build step changes the body of a function.
+ * Defines the only differences between a bundle and the published packages. Each substitution affects a whole module or
+ * file, and is noted in the SBOM. No build step changes the body of a function.
  */
 import type { Plugin } from 'esbuild'
 import { readFile } from 'node:fs/promises'

@@ -1,6 +1,7 @@
 /**
- * Opens the database with the pinset, the private links and the ledger, and reports lost changes. A counter grows at
- * each start and stop, in the database and in a file outside it. If the file is ahead, the database is older or new.
+ * Opens the database that holds the pinset, the private links and the ledger, and reports lost changes. A counter is
+ * incremented at each start and stop, both in the database and in a separate file. If the file's counter is higher, the
+ * database is an older copy or was created again.
  */
 import { basename } from 'node:path'
 import { errorText, type Logger } from '../../src/base/component.ts'
@@ -38,7 +39,7 @@ export async function openDatastore (
   const file = folder.at(`${basename(path)}.counter`)
   const store = await openLevelStore(path, { ...options, verifiesTables: true })
   const stored = async (): Promise<number> => counterIn(new TextDecoder().decode(await store.get(counterKey)))
-  // The database comes first, so that a crash cannot leave the file ahead.
+  // Write the database first, so that a crash cannot leave the file with the higher counter.
   const count = async (): Promise<void> => {
     const next = counterText(await stored() + 1)
     await store.batch([{ type: 'put', key: counterKey, value: new TextEncoder().encode(next) }], { sync: true })

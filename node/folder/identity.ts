@@ -16,7 +16,10 @@ export interface Identity {
 
 const identityOf = (privateKey: PrivateKey): Identity => ({ privateKey, peerId: peerIdFromPrivateKey(privateKey) })
 
-/** Throws unless the key can sign. A stored Ed25519 key contains its public half, so damage keeps its peer ID. */
+/**
+ * Returns the key, or throws if it cannot produce a valid signature. A stored Ed25519 key includes its public key, so a
+ * damaged private key still yields the same peer ID.
+ */
 export async function checkedKey (key: PrivateKey): Promise<PrivateKey> {
   const message = Uint8Array.of(0)
   if (await key.publicKey.verify(message, await key.sign(message))) return key

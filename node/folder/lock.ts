@@ -130,8 +130,8 @@ async function startedAfter (pid: number, path: string): Promise<boolean> {
 const writeGracePeriod = 50
 
 /**
- * Without the flush, a power loss leaves an empty file, like that of a Go peer. It would count as held if any file system
- * has a locked file with the same inode number.
+ * Without the flush, a power loss leaves an empty lock file, which looks like the lock file of a Go peer. The lock
+ * would then count as held if any file system has a locked file with the same inode number.
  */
 const writeOptions = { flag: 'wx', mode: 0o600, flush: true } as const
 

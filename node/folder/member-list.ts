@@ -55,7 +55,10 @@ export async function createManagerKey (folder: Folder): Promise<string> {
   return publicKeyOf(key)
 }
 
-/** Returns true if the peerstore is still as set-up wrote it. A folder that was rebuilt from a few files has none. */
+/**
+ * Returns true if the `peerstore` file exists and is still empty, as setup wrote it. A folder that was rebuilt from a
+ * few files has no such file.
+ */
 export const hasNoPeers = async (folder: Folder, cluster: ClusterConfig): Promise<boolean> =>
   await readIfExists(peerstorePath(folder, cluster)) === ''
 
@@ -63,10 +66,11 @@ export const hasNoPeers = async (folder: Folder, cluster: ClusterConfig): Promis
 export async function requireManagersList (folder: Folder, cluster: ClusterConfig): Promise<void> {
   const { memberListKey: key } = cluster
   if (key === '' || await listsInFolder(folder).read(key) !== undefined) return
-  // A server with a damaged or outdated key is no manager, and gets the list from the others.
+  // A server with a damaged or outdated key is not a manager, and receives the list from other servers.
   const own = await readManagerKey(folder).catch(() => undefined)
   if (own === undefined || publicKeyOf(own) !== key) return
-  // pinswarm 0.4.0 wrote the list at the first start, before its tokens.
+  // pinswarm 0.4.0 wrote the list at the first start, before the tokens. A folder without `invite.token` may therefore
+  // have no list yet.
   if (await hasNoPeers(folder, cluster) && await readIfExists(folder.at('invite.token')) === undefined) return
   throw new InvalidConfigError(
     listPath(folder, key),

@@ -39,7 +39,11 @@ export interface SetupOptions {
    * @default false
    */
   readonly repair?: boolean | undefined
-  /** Makes this peer the manager of a member list, unless a secret shows that the cluster exists. @default false */
+  /**
+   * Makes this peer the manager of a member list, unless a secret is given, which shows that the cluster already
+   * exists.
+   * @default false
+   */
   readonly manager?: boolean | undefined
   /** @default false */
   readonly randomPorts?: boolean | undefined
@@ -57,8 +61,8 @@ export interface SetupOptions {
 export const exists = async (path: string): Promise<boolean> => await access(path).then(() => true, () => false)
 
 /**
- * Returns true if the folder has no configuration yet. Throws if it has lost it, because the defaults would run its
- * data in a new cluster, without credentials or a member list.
+ * Returns true if the folder has no configuration yet. Throws if the folder has a peer's data but has lost its
+ * configuration, because the defaults would run that data in a new cluster, without credentials or a member list.
  */
 export async function needsSetup (folder: Folder): Promise<boolean> {
   if (await exists(folder.config)) return false

@@ -1,7 +1,8 @@
 /**
- * Compresses listings and dashboard files for browsers, which may be on a slow link. Other clients are left out even
- * though Go's and Node's offer gzip: they usually run on the same machine, where compression only costs time.
- * A response that declares `Vary: Accept-Encoding`, as the files of websites do, is compressed for every client.
+ * Compresses listings and dashboard files for browsers, which may be on a slow link. Responses to other clients are not
+ * compressed, although the HTTP clients of Go and Node.js accept gzip: they usually run on the same machine, where
+ * compression only costs time. A response that declares `Vary: Accept-Encoding`, as website files do, is compressed for
+ * every client.
  */
 import { promisify } from 'node:util'
 import { brotliCompress, constants, createGzip, gzip } from 'node:zlib'

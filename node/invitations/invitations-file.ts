@@ -6,7 +6,10 @@ import type { Infer } from '../../src/base/encoding/json-codec.ts'
 import { checked, listOf, optional, struct, text } from '../../src/base/encoding/json-codec.ts'
 import { maxRecords } from '../../src/features/access/records.ts'
 
-/** The first bytes of every inbound connection are compared with each key, so their number is limited. */
+/**
+ * The number of invitations is limited, because the first bytes of every inbound connection are compared with each
+ * invitation key.
+ */
 export const maxInvitations = 64
 
 const stored = struct({

@@ -25,7 +25,7 @@ export interface InvitingCluster {
   /** Returns the reason why this peer cannot admit newcomers on these terms at present, if there is one. */
   readonly whyNot: (terms: Terms) => Promise<string | undefined>
   readonly isRevoked: (peer: string) => boolean
-  /** Returns the revoked peers if this peer is the only manager, and so has revoked them itself. */
+  /** Returns the revoked peers if this peer is the only manager, which means that it revoked them itself. */
   readonly revokedHere: () => readonly string[]
   /** Durably adds a peer to the member list, if this peer is a manager. Repeating the call has no effect. */
   readonly list: (peer: PeerId, introduction: Introduction, role: JoinRole) => Promise<void>
@@ -54,7 +54,7 @@ export class Issuer implements InvitationListener, Startable {
   /** The invitation key of each open connection. */
   readonly #connections = new Map<MultiaddrConnection, string>()
   #stored: readonly StoredInvitation[] = []
-  /** The revocations that the file knows of. */
+  /** The revoked peers that `invitations.json` lists. */
   #revoked: readonly string[] | undefined
 
   constructor (components: IssuerComponents) {
@@ -81,8 +81,9 @@ export class Issuer implements InvitationListener, Startable {
   }
 
   /**
-   * Ends the invitations if the member list has a revocation that the file lacks. The file is then an older copy, which
-   * may not show that a revoked peer has one of them, or that one was cancelled.
+   * Invalidates all but the public invitations if the member list has a revocation that `invitations.json` lacks. The
+   * file is then an older copy, which may not show that a revoked peer holds an invitation, or that an invitation was
+   * cancelled.
    */
   endIfOutdated (): void {
     const { path, cluster, log } = this.#components
@@ -176,8 +177,8 @@ export class Issuer implements InvitationListener, Startable {
   }
 
   /**
-   * Records the use before it lists the peer or reveals the secret. After a crash between these steps, only the same
-   * peer can complete them.
+   * Admits or refuses a peer. The use of the invitation is saved before the peer is added to the member list or
+   * receives the secret. After a crash between these steps, only the same peer can complete them.
    */
   async #admit (key: string, peer: PeerId, introduction: Introduction): Promise<Welcome | Refusal> {
     const { cluster, log } = this.#components
@@ -199,7 +200,10 @@ export class Issuer implements InvitationListener, Startable {
     return cluster.welcome(role)
   }
 
-  /** A revoked peer still has its invitation, and could otherwise use it again under a new identity. */
+  /**
+   * Returns true if a revoked peer has joined with this invitation. That peer still holds the invitation, and could
+   * otherwise use it again under a new identity.
+   */
   #isRevoked ({ joined }: StoredInvitation): boolean {
     return joined.some(this.#components.cluster.isRevoked)
   }

@@ -47,7 +47,9 @@ function whyUnavailable ({ cluster, ipfsConnector }: Config, name: SettingName):
 
 /** The time in ms after which a disk that does not respond is left out. */
 const measureTimeout = 5000
-/** A disk that hangs occupies the threads of one measurement, however many requests follow. */
+/**
+ * Concurrent requests share one measurement per disk, so that a hung disk blocks only the threads of that measurement.
+ */
 const measurements = new TaskGroup()
 
 const measure = async (path: string) =>
@@ -134,7 +136,8 @@ export const settingsHost = (
 
   whyNoUploadTokens: (requiresLogin) => whyNoUploadTokens(config().api, requiresLogin),
 
-  // A web app creates an upload token at every login, so those would displace all other entries of the history.
+  // Upload tokens are left out of the history. A web app creates one at every login, so they would displace all other
+  // entries.
   addToken: async (record) => {
     await addToken(folder, record)
     if (!isUploadToken(record)) history.add({ kind: 'settings:changed', text: 'Created an API token' })

@@ -12,8 +12,8 @@ const maxSyncReads = 64
 /** Threshold in ms above which a synchronous read may have waited for the disk. */
 const slowReadTime = 1
 /**
- * Once slow reads have taken this many ms within `asyncPeriod`, all reads go to worker threads for that period. A single
- * one proves little, because a busy machine also interrupts reads of cached data.
+ * Once slow reads have taken this many ms within `asyncPeriod`, all reads go to worker threads for that period. A
+ * single slow read is not enough, because a busy machine also interrupts reads of cached data.
  */
 const slowReadBudget = 20
 const asyncPeriod = 1000

@@ -195,7 +195,8 @@ class LevelStore implements Store {
   async #reopen (): Promise<void> {
     try {
       await checkFreeSpace(this.#folder)
-      // This write fails on a read-only disk, where the database could not be opened again, even for reading.
+      // Write before closing the database. On a read-only disk, this write fails and the database stays open. Once
+      // closed, it could not be opened again, even for reading.
       await markOpen(this.#folder, this.mayHaveGaps)
       await yieldToEventLoop() // Let reads that are already queued run before the database closes.
       await this.#database.close()

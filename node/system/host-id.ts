@@ -15,6 +15,9 @@ function machineName (): string {
   }
 }
 
-/** Hashes the configured name, or else the machine's own. The secret makes the ID meaningless outside the cluster. */
+/**
+ * Returns a hash of the configured name, or of the machine's name if none is configured. The hash is keyed with the
+ * secret, so the ID is meaningless outside the cluster.
+ */
 export const hostIdOf = (configured: string, secret: string): string =>
   createHmac('sha256', secret.toLowerCase()).update(`host ${configured || machineName()}`).digest('hex').slice(0, 16)

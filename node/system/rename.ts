@@ -10,8 +10,8 @@ import { backoffTime } from '../../src/base/async/backoff.ts'
 const inUseCodes: ReadonlySet<string | undefined> = new Set(['EPERM', 'EACCES', 'EBUSY'])
 
 /**
- * Runs `attempt`. On Windows, repeats it while it fails because a file is in use. The default attempts take about 5 s
- * in total, because Windows reports a missing permission with the same codes.
+ * Runs `attempt`. On Windows, retries it while it fails because a file is in use. By default, the retries stop after
+ * about 5 s, because Windows reports a missing permission with the same error codes.
  */
 export async function retryWhileInUse<T> (attempt: () => T | Promise<T>, maxAttempts = 12): Promise<T> {
   for (let count = 1;; count++) {

@@ -1,6 +1,6 @@
 /**
- * Outside open mode, replaces `*` and the peers that are no members in `trusted_peers` with the managers. An earlier
- * release would otherwise trust revoked peers again.
+ * Unless the cluster is in open mode, replaces `*` and any non-members in `trusted_peers` with the managers. Otherwise,
+ * a downgrade to an earlier release would trust revoked peers again.
  */
 import { onAbort } from '../../../src/base/async/signals.ts'
 import { TaskGroup } from '../../../src/base/async/task-group.ts'

@@ -28,7 +28,10 @@ export interface Access extends Feature {
 export interface PreparedAccess {
   readonly signer: ListSigner
   readonly hooks: Pick<FeatureHooks, 'list' | 'issuer' | 'enforceList'>
-  /** A revocation reports the peer's private `links`, and ends its `rewards`. */
+  /**
+   * Attaches the feature. When a peer is revoked, `links` is used to report its private links, and `rewards` to end its
+   * rewards.
+   */
   readonly attach: (server: Server, links: PrivateLinks, rewards: Rewards | undefined) => Access
 }
 

@@ -11,8 +11,8 @@ const namesOthers = ({ cluster, consensus: { crdt: { trustedPeers } } }: Config,
   cluster.peerAddresses.length > 0 || (trustedPeers !== '*' && trustedPeers.some((peer) => !peer.equals(self)))
 
 /**
- * Returns true if a server has no list, and its folder knows no other server. `init` cannot create the list, because
- * in Go's procedure every peer runs it before it gets the secret.
+ * Returns true if a server has no member list, and its folder refers to no other server. `init` cannot create the list,
+ * because in the setup procedure of the Go implementation every peer runs `init` before it gets the secret.
  */
 export async function mayCreateList ({ folder, config, file }: SignerOptions, self: PeerId): Promise<boolean> {
   const { cluster, consensus: { raft } } = config()
@@ -21,8 +21,9 @@ export async function mayCreateList ({ folder, config, file }: SignerOptions, se
 }
 
 /**
- * Writes a list that has only a mode and its manager, and returns its public key. A manager keeps its key, and
- * these records have the number 0, so the first server that joins again brings back the former roles and mode.
+ * Writes a member list that contains only a mode and its manager, and returns the list's public key. If the server is
+ * already a manager, it keeps its key. The new records have the number 0, so the first server that rejoins then
+ * restores the former roles and mode.
  */
 export async function createList (options: SignerOptions, self: PeerId, mode: Mode): Promise<string> {
   const { folder, config } = options

@@ -1,6 +1,6 @@
 /**
- * Keeps the member list of a server in its file, and a copy in the database. Both are merged at the start, so that a
- * missing, older or damaged file brings back no revoked peer.
+ * Stores the member list of a server in a file, with a copy in the database. The two are merged at startup, so that a
+ * missing, outdated or damaged file cannot readmit a revoked peer.
  */
 import { errorText, type Logger } from '../../../src/base/component.ts'
 import { InvalidConfigError } from '../../../src/base/errors.ts'

@@ -18,7 +18,7 @@ export interface SignerOptions {
 
 export const listKeySetting = 'cluster.member_list_key'
 
-/** The configuration comes first. If it is read-only, the old key is kept. */
+/** Saves a new list key. The configuration is written first, so that the old key is kept if it is read-only. */
 export async function saveListKey ({ folder, file }: SignerOptions, key: PrivateKey): Promise<void> {
   await file.edit(
     [listKeySetting],

@@ -15,7 +15,10 @@ export interface Place {
 /** A slot is a key, followed by the file, the offset, and the size with the two flags. File 0 marks an empty slot. */
 const [keySize, slotSize] = [12, 24]
 
-/** An open addressing hash table. Its keys are salted 96-bit hashes, so a collision can be neither met nor forged. */
+/**
+ * An open addressing hash table. Its keys are salted 96-bit hashes, so a collision neither occurs by chance nor can be
+ * forged.
+ */
 export class BlockIndex {
   readonly #salt = randomBytes(16)
   #slots = Buffer.alloc(64 * slotSize)

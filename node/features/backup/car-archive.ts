@@ -32,11 +32,11 @@ export interface ArchiveOptions extends AbortOptions {
 
 export interface DamagedCar {
   readonly path: string
-  /** The number of its blocks that cannot be read, and that no other file has. */
+  /** The number of blocks in this file that cannot be read and have no intact copy in another file. */
   readonly lost: number
 }
 
-/** Returns undefined for an error that means that data is gone, and throws any other. */
+/** Returns undefined if the error means that data is lost. Rethrows any other error. */
 function ifLost (error: unknown): undefined {
   if (!['ENOENT', 'EIO', 'EBADMSG'].includes(codeOf(error) ?? '')) throw error
 }
@@ -62,7 +62,7 @@ export class CarArchive implements BlockArchive {
     this.#folder = folder
     this.#options = options
     this.#files = [...numbers(/^(\d{6,9})\.(?:car|index|partial)$/)].toSorted((one, other) => one - other)
-    // A copy of a backup that was updated without deletions can have both forms of a file.
+    // If a copy of a backup was updated without deleting old files, it can contain both `N.partial` and `N.car`.
     const finished = numbers(/^(\d{6,9})\.car$/)
     this.#partial = new Set([...numbers(/^(\d{6,9})\.partial$/)].filter((file) => !finished.has(file)))
   }
@@ -81,7 +81,7 @@ export class CarArchive implements BlockArchive {
     return place?.isDamaged === false ? place : undefined
   }
 
-  /** Also tries a block that is marked as damaged, because the fault may have been in a cable. */
+  /** Reads a block, even one that is marked as damaged, because the fault may have been temporary (a bad cable). */
   async get (cid: CID): Promise<Uint8Array | undefined> {
     const place = this.#index.get(cid)
     if (place === undefined) return undefined
@@ -184,7 +184,7 @@ export class CarArchive implements BlockArchive {
     return scanned
   }
 
-  /** Finishes the file of an interrupted run, without the end that did not reach the disk intact. */
+  /** Finishes the CAR file of an interrupted run, and discards any tail that did not reach the disk intact. */
   async #resume (file: number): Promise<readonly Entry[]> {
     const path = this.#pathOf(file)
     const scanned = await scanCar(path).catch(ifLost) ?? []

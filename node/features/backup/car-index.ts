@@ -32,7 +32,7 @@ function hasLinks ({ cid, bytes }: Block): boolean {
   try {
     return repeatedLinksOf(cid, bytes).length > 0
   } catch {
-    // Every walk then reads the block, and reports that it is malformed.
+    // Report links for a malformed block, so that every DAG walk reads the block and reports the error.
     return true
   }
 }

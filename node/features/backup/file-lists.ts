@@ -88,7 +88,10 @@ export async function saveList (
   }
 }
 
-/** Returns the lists that make up a snapshot, newest first: a selection adds to the lists before it. */
+/**
+ * Returns the lists that make up a snapshot, newest first. A list with the scope `selection` extends the lists before
+ * it.
+ */
 export function snapshotAt (lists: readonly FileList[], number = Infinity): readonly FileList[] {
   const earlier = lists.filter((list) => list.number <= number)
   return earlier.slice(Math.max(0, earlier.findLastIndex(({ scope }) => scope === 'all'))).toReversed()

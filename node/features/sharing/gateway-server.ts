@@ -21,7 +21,8 @@ export function gatewayServer (
       facility: 'gateway',
       maxHeaderBytes: 16_384,
       readTimeout: 30_000,
-      // A paused video may stay connected for long, because it loses its memory and its slot when others need them.
+      // The timeout is long so that a paused video can stay connected. A stalled response gives up its memory and its
+      // slot when other requests need them.
       stallTimeout: 1_800_000,
       highWaterMark: 16_384,
       stopTimeout: 1000,

@@ -36,8 +36,8 @@ export const gatewayHosts = ({ cluster }: Config, addresses: readonly string[]):
   }).map((address) => ({ host: inUrl(address.getComponents()[0]?.value ?? ''), is_private: isLocal(address) }))
 
 /**
- * Returns the address with which share links begin, or an empty string. If the gateway listens on all interfaces, the
- * address has the host name under which the client reached the REST API, unless only this machine can use that name.
+ * Returns the base URL of share links, or an empty string. If the gateway listens on all interfaces, the URL uses the
+ * host name under which the client reached the REST API, unless that name works only on this machine.
  */
 export function linkBase (config: Config, addresses: readonly string[], apiHost: string | null): string {
   const { gateway } = config

@@ -42,8 +42,8 @@ export interface Sharing extends Feature {
 }
 
 /**
- * Reports the changes of the pinset to `content`. Indexing blocks is left to the first public listener, so that other
- * peers do not scan their pinset.
+ * Reports pinset changes to `content`. Block indexing begins only with the first public listener, so that a peer
+ * without public listeners does not scan its pinset.
  */
 function tracking (
   peer: ClusterPeer,

@@ -64,7 +64,10 @@ export async function dialNode (
   })
 }
 
-/** Node.js runs two lookups at a time, and cannot cancel those that wait. They wait here instead, until their dial ends. */
+/**
+ * Node.js runs two DNS lookups at a time, and cannot cancel queued ones. Lookups therefore wait on this semaphore,
+ * where they are cancelled when their dial ends.
+ */
 const lookups = new Semaphore(2)
 
 async function isPublicName (name: string, signal: AbortSignal): Promise<boolean> {
@@ -74,13 +77,13 @@ async function isPublicName (name: string, signal: AbortSignal): Promise<boolean
 }
 
 /**
- * A libp2p node needs all three parts. libp2p resolves and filters all addresses of a peer before it dials the first,
- * so any DNS query at that stage would make IP addresses wait for DNS.
+ * Restricts the addresses that a libp2p node dials. The node needs all three members: libp2p resolves and filters all
+ * addresses of a peer before it dials the first, so any DNS query at that stage would also delay dials to IP addresses.
  */
 export interface AddressGuard {
   /** Returns true if the node may try an address. Resolves no names. */
   readonly allows: (address: Multiaddr) => boolean
-  /** Resolves the configured `/dnsaddr` names, and drops all others. `dialNode` resolves those when they are needed. */
+  /** Resolves only the configured `/dnsaddr` names. Other names are dropped, and `dialNode` resolves them on demand. */
   readonly dnsaddr: MultiaddrResolver
   /** Makes a transport refuse to dial a name that has a private address. */
   readonly checkingNames: <C>(create: (components: C) => Transport) => (components: C) => Transport

@@ -53,7 +53,7 @@ function targetOf ({ id, addresses }: EncodedPeer): PeerId | Multiaddr[] {
 
 export function regionOf ({ responding, known }: Closest): Region {
   const reached = known.filter(({ state }) => state === 'responded').length
-  // If failures have shortened the list, it must not pass for the whole of a small network.
+  // If failures have shortened `responding`, use `known`. A short list would be mistaken for a whole small network.
   const bounds = responding.length < known.length ? known : responding
   return {
     servers: responding.map(({ id }) => peerIdFromBytes(id)),

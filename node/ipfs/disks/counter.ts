@@ -15,7 +15,10 @@ import { closeFile, type FileSystem, unlinkIfExists } from './file-system.ts'
 
 const prefix = 'counter/'
 const startedKey = `${prefix}started`
-/** An advance waits for this multiple of the duration of the last one, which limits its share of the disk's time. */
+/**
+ * After an advance, the next one waits for this multiple of its duration. This limits the share of disk time that the
+ * counter uses.
+ */
 const pauseFactor = 20
 
 interface Count {
@@ -32,12 +35,12 @@ export function decodeCounterName (name: string): Count | undefined {
   return id === undefined ? undefined : { id, number: Number(number) }
 }
 
-/** Records that a disk without a counter is no longer trusted. */
+/** Records that counters are in use. From then on, a disk without a counter is no longer trusted. */
 export async function startCounting (records: Store): Promise<void> {
   await records.batch([{ type: 'put', key: startedKey, value: new Uint8Array() }], { sync: true })
 }
 
-/** Like `startCounting`, but the store must also open on a full disk. The next start then tries again. */
+/** Like `startCounting`, but ignores a full disk, on which the store must still open. The next start tries again. */
 export async function endUpgrade (records: Store): Promise<void> {
   await startCounting(records).catch((error: unknown) => {
     if (!isDiskFull(error)) throw error
@@ -111,7 +114,8 @@ export class DiskCounter {
       const found = names.filter(isCounterName)
       const { age, count } = found.length === 0 && isUpgrade ? { age: 'current' as const } : await this.#ageOf(found)
       if (age !== 'current') await onMismatch(age)
-      // With a new ID, every other copy of the database also finds the disk newer.
+      // If the disk is newer, its counter gets a new ID, so that every other copy of the database also treats the disk
+      // as newer.
       this.#count = count ?? { id: (this.#components.newId ?? randomId)(), number: 0 }
       this.#names = found
       this.#isSaved = count !== undefined
@@ -141,7 +145,7 @@ export class DiskCounter {
   async advanceIfDue (): Promise<void> {
     if (!this.#isUsed || this.#components.now() < this.#nextAt) return
     this.#nextAt = Infinity
-    // The disk stays in use, so that `flush` also covers the pin records that follow.
+    // Leave `#isUsed` set, so that `flush` also covers the pin records that are written afterwards.
     await this.#advance()
   }
 
@@ -165,7 +169,7 @@ export class DiskCounter {
         await fs.syncFolder(folder)
         this.#isSaved = true
         for (const old of outdated) await unlinkIfExists(fs, join(folder, old))
-        // After a power loss, the counter of another database must not return.
+        // Sync the deletion of another database's counter file, so that it cannot reappear after a power loss.
         if (outdated.some((old) => decodeCounterName(old)?.id !== id)) await fs.syncFolder(folder)
         this.#names = [name]
       } catch {

@@ -1,6 +1,7 @@
 /**
- * The blocks whose last read failed, or returned wrong bytes. They count as missing, but keep their bytes, because the
- * fault may be in a cable or in memory. The list is stored, so that a restart does not make them count again.
+ * Tracks the blocks whose last read failed or returned wrong bytes. They count as missing, but their bytes are kept,
+ * because the fault may be in a cable or in memory. The list is stored, so that they still count as missing after a
+ * restart.
  *
  * damaged/<block key>   the pack or the folder that holds the block
  */
@@ -11,7 +12,7 @@ import { isBlockKey } from '../../../src/model/blocks/block-key.ts'
 
 const prefix = 'damaged/'
 
-/** Returns the time in ms until damage is read again. */
+/** Returns the delay in ms before damaged data is read again. */
 export const rereadDelay = (attempts: number): number => backoffTime(attempts, 5000, 86_400_000)
 
 export const damageProblem = (count: number, folder: string): string =>
@@ -61,7 +62,7 @@ export class DamagedBlocks {
     }
   }
 
-  /** Never rejects. A block that cannot be recorded is found again by the next read. */
+  /** Lists a block as damaged. Never rejects: if the list cannot be saved, the next read detects the damage again. */
   async add (key: string, place: string): Promise<void> {
     const { records, now } = this.#components
     if (this.#blocks.get(key)?.place === place) return

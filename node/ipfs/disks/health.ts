@@ -87,7 +87,7 @@ export class DiskHealth {
     return await promise
   }
 
-  /** After a failed write, runs a test write, and ends the failure unless that fails too. Never rejects. */
+  /** Runs a test write if an earlier write has failed, and clears the failure if the test passes. Never rejects. */
   async probe (write: () => Promise<void>): Promise<void> {
     const failure = this.#writeFailure
     if (failure === undefined || this.#hung.size > 0) return
@@ -102,7 +102,10 @@ export class DiskHealth {
     this.#stopTimer = undefined
   }
 
-  /** Counts ticks instead of reading the clock, so that a suspended process does not blame its disks. */
+  /**
+   * Detects hung calls. It counts timer ticks instead of reading the clock, so that the time for which the process was
+   * suspended is not mistaken for a hung disk.
+   */
   readonly #tick = (): void => {
     for (const call of this.#running) {
       if (++call.seconds <= hangSeconds(call.name)) continue

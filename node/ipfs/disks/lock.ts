@@ -1,6 +1,7 @@
 /**
- * Gives a disk one owner. The lock is that of an empty LevelDB, because Node.js has no file locks of its own. The
- * operating system releases it when the process ends, and it also works between containers.
+ * Ensures that only one process uses a disk. It opens an empty LevelDB database for its file lock, because Node.js has
+ * no file locks of its own. The operating system releases the lock when the process ends, and the lock also works
+ * between containers.
  */
 import { ClassicLevel } from 'classic-level'
 import { mkdir, rm, stat } from 'node:fs/promises'
@@ -33,8 +34,8 @@ export class DiskLock {
   }
 
   /**
-   * Takes or keeps the lock, and returns false if another process has it. A disk on which the lock cannot be written is
-   * used without it, so that it can still be read, and a full one can be compacted.
+   * Acquires or keeps the lock, and returns false if another process holds it. If the lock cannot be written, the disk
+   * is used without a lock, so that it can still be read, and compacted if it is full.
    */
   async hold (): Promise<boolean> {
     return await this.#mutex.run(async () => {
@@ -45,7 +46,7 @@ export class DiskLock {
       try {
         await this.#open().catch(async (error: unknown) => {
           if (isLocked(error)) throw error
-          // The other files have no content, and may be damaged.
+          // Delete all files except `LOCK`, and retry. They hold no data, and may be damaged.
           for (const name of await namesIn(this.#folder)) if (name !== fileName) await rm(join(this.#folder, name))
           await this.#open()
         })
@@ -63,7 +64,7 @@ export class DiskLock {
   }
 
   async #open (): Promise<void> {
-    // LevelDB would also create a disk's folder that is missing.
+    // Create the lock folder without its parents. LevelDB would also create the disk's folder if it is missing.
     await mkdir(this.#folder).catch((error: unknown) => {
       if (codeOf(error) !== 'EEXIST') throw error
     })

@@ -27,7 +27,8 @@ export function watchedFileSystem (fs: FileSystem, health: DiskHealth): FileSyst
       write: async (parts, position) => await write('write', () => calls.track(file.write(parts, position))),
       sync: async () => await write('sync', () => calls.track(file.sync())),
       close: async () => {
-        // An abandoned call still uses the descriptor, whose number the next file would get.
+        // Wait for abandoned calls before closing. They still use the descriptor, whose number would be reused for the
+        // next file that is opened.
         const closing = calls.idle().then(async () => await closeFile(file))
         if (calls.taskCount === 0) await health.run('close', () => closing)
       }

@@ -1,4 +1,4 @@
-/** Recognizes a DAG-PB leaf by its damaged bytes, because block files have no index that could tell. */
+/** Recognizes a DAG-PB leaf from its damaged bytes, because block files have no index that records the leaves. */
 import { varint } from 'multiformats'
 import type { CID } from 'multiformats/cid'
 import { isPbLeaf, matchesCid } from '../../../src/model/blocks/block.ts'
@@ -12,6 +12,9 @@ function withLeafPrefix (bytes: Uint8Array): Uint8Array {
   return copy
 }
 
-/** If the damage is in the first bytes, restoring those of a leaf makes the hash match. */
+/**
+ * Returns true if the damaged bytes belong to a DAG-PB leaf. If the damage is in the first bytes, replacing them with
+ * the prefix of a leaf makes the hash match.
+ */
 export const isDamagedLeaf = async (cid: CID, bytes: Uint8Array): Promise<boolean> =>
   isPbLeaf(bytes) || await matchesCid(cid, withLeafPrefix(bytes))

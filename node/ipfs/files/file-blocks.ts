@@ -31,7 +31,7 @@ import { UsedSpace } from './used-space.ts'
 
 /** Maximum number of open files. A batch may contain thousands of blocks, and file descriptors are limited. */
 const maxOpenFiles = 64
-/** A write that hangs still changes the size of the store when it ends. */
+/** Writes are awaited even if they hang, because a hung write still changes the size of the store when it ends. */
 const awaitedWrite = { isWrite: true, isAwaited: true } as const
 const isMissing = (error: unknown): boolean => codeOf(error) === 'ENOENT'
 
@@ -231,7 +231,7 @@ export class FileBlocks implements BlockStorage {
     await this.check()
     this.#requireSpace(growth)
     try {
-      // Until it is synced, a new file must not replace one that was perhaps only read wrongly.
+      // Sync the new file before it replaces an existing one, which may be intact and only have been misread.
       const sync = present !== undefined && this.#unsynced !== undefined
       await this.#used.change(folder, growth, async () => await this.#writeFile(file, bytes, sync))
       await this.#unsynced?.add(folder, file, { isNew: present === undefined })
@@ -244,7 +244,10 @@ export class FileBlocks implements BlockStorage {
     await this.#health.run('write', async () => await this.#folder.write(file, bytes, { sync }), awaitedWrite)
   }
 
-  /** Syncs a file of any age. A clean file costs little, and timestamps cannot show which process wrote it. */
+  /**
+   * Adds an existing block file to the next sync, whatever its age. Syncing an unchanged file costs little, and
+   * timestamps cannot show which process wrote it.
+   */
   async reuse (cid: CID): Promise<void> {
     this.#counter?.use()
     if (this.#unsynced === undefined) return
@@ -278,7 +281,8 @@ export class FileBlocks implements BlockStorage {
       this.#log.warn('removed block %s, which the disk failed to sync', cid)
       return
     }
-    // `get` could wait forever, because the writers that hold all open files wait for this sync.
+    // Read the file directly. `get` could deadlock, because writers that are waiting for this sync may hold all the
+    // slots for open files.
     const bytes = await readFile(file).catch(() => undefined)
     if (bytes !== undefined && await matchesCid(cid, bytes)) await this.#writeFile(file, bytes, true)
   }

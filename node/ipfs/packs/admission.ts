@@ -36,10 +36,11 @@ export class Admission {
     return growth > 0 && this.size + growth + dead > this.#limit()
   }
 
-  /** Resolves when it is worth calling `diskFor` again. */
+  /** Tries to free space for a block, and resolves when the caller should try `diskFor` again. */
   async waitForRoom (size: number, growth: number): Promise<void> {
     const { disks, signal } = this.#context
-    // A block that exceeds the limit by now must not fail the other writes that share its compaction.
+    // A block that now exceeds the storage limit counts as fitting here. Otherwise, its error would also fail the other
+    // writes that wait for the same compaction.
     const fits = (): boolean => this.#exceedsLimit(growth) || this.diskFor(size, growth) !== undefined
     await this.#tasks.singleFlight('measure', async () => {
       await disks.probe()
@@ -50,7 +51,7 @@ export class Admission {
     const hasProgress = disks.capacity() >= size + maxPrefixLength
       && await this.#tasks.singleFlight('reclaim', async () => {
         for (const disk of disks.present) await disk.waitForSpace(signal)
-        // Another write can take the space again, which is no reason to give up.
+        // If the block fitted at any point, that counts as progress, even if another write has since taken the space.
         let hasFitted = false
         const hasCompacted = await this.#maintenance.compactNext(({ dead }) => !(hasFitted ||= fits()) && dead > 0)
         if (!hasCompacted) await this.#maintenance.restoreReserves()

@@ -1,4 +1,4 @@
-/** Compares the index with the packs, and scans those that it does not explain. */
+/** Compares the index with the packs, and scans the packs whose bytes the index does not account for. */
 import { join } from 'node:path'
 import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
 import { isDiskFull } from '../disk-full.ts'
@@ -7,7 +7,7 @@ import { Pack } from './pack.ts'
 import { packIdOf } from './records.ts'
 import { noteFailure, scan, type ScanContext } from './scan.ts'
 
-/** Receives the bytes that are scanned, and the bytes to scan. */
+/** Receives the number of bytes scanned so far, and the total number of bytes to scan. */
 export type ScanProgress = (done: number, total: number) => void
 
 interface PackFile {
@@ -16,7 +16,7 @@ interface PackFile {
   readonly size: number | undefined
 }
 
-/** Its caller runs only one audit or compaction at a time. */
+/** Audits the packs. The caller must run only one audit or compaction at a time. */
 export class Audit {
   /** The paths of packs that also exist on another disk. Only the longest file is used. */
   strayCopies: readonly string[] = []
@@ -62,13 +62,13 @@ export class Audit {
         await this.#scan(pack, pack.state.indexed ?? 0)
       }
     }
-    // An index that lacks a pack cannot tell whether others are missing.
+    // If the index lacks a pack, it cannot show whether other packs are missing, so the scan is reported as damage.
     await (longer.some(({ state }) => state.indexed === undefined) ? onDamage(scanLonger) : scanLonger())
 
     // A pack that was not found may be on a missing disk, and then keeps its entries and marks.
     const hasAllDisks = disks.missing.length === 0 && disks.present.every((disk) => listed.includes(disk))
     const lost = packs.filter((pack) => pack.isPresent ? excess(pack) < 0 : hasAllDisks)
-    // A duplicate may now be the only copy of its block.
+    // Allow all packs to be scanned again, because a duplicate may now be the only copy of its block.
     if (lost.length > 0) this.#scannedGaps = new WeakMap()
     const acceptLosses = async (): Promise<void> => {
       for (const pack of lost) await (pack.isPresent ? this.#scan(pack, 0) : index.forget(pack))
@@ -123,7 +123,10 @@ export class Audit {
     return files
   }
 
-  /** Returns false if the scan did not reach the end. One bad pack must not make the others unavailable. */
+  /**
+   * Scans a pack, and returns false if the scan did not reach the end. Errors are recorded on the pack, because one bad
+   * pack must not make the other packs unavailable.
+   */
   async #scan (pack: Pack, from: number): Promise<boolean> {
     const { index, onDamage } = this.#context
     try {

@@ -22,8 +22,9 @@ export const toOpenPack = ({ disks, writer }: CompactionContext): Destination =>
 }
 
 /**
- * Why a pack is compacted. A pack with damage is skipped for `space`, and fails a `move`. `erase` must not wait: it
- * copies damaged blocks, and discards bytes that no entry names once two scans have read the same.
+ * The reason for a compaction, which determines how a damaged pack is handled. `space` skips the pack, and `move`
+ * fails. `erase` cannot be postponed: it copies damaged blocks, and discards bytes that have no index entry once two
+ * scans have read identical bytes.
  */
 export type Purpose = 'space' | 'move' | 'erase'
 
@@ -32,7 +33,10 @@ export class DamagedPackError extends Error {
   override name = 'DamagedPackError'
 }
 
-/** Keeps the pack if any step fails. Its caller runs only one audit or compaction at a time. */
+/**
+ * Moves the live blocks of a pack to `destination`, and deletes the pack. Keeps the pack if any step fails. The caller
+ * must run only one audit or compaction at a time.
+ */
 export async function compact (
   context: CompactionContext,
   pack: Pack,

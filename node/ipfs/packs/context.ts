@@ -5,11 +5,11 @@ import type { Disks } from './disks.ts'
 import type { NewerPacks } from './newer-packs.ts'
 import type { PackIndex } from './pack-index.ts'
 
-/** What the parts of one pack store share. */
+/** The state and callbacks that the components of one pack store share. */
 export interface PackContext {
   readonly index: PackIndex
   readonly disks: Disks
-  /** The place of a damaged block is the ID of its pack. */
+  /** The list of damaged blocks. The `place` of each block is the ID of its pack. */
   readonly damaged: DamagedBlocks
   readonly newer: NewerPacks
   readonly log: Logger

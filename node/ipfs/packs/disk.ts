@@ -60,9 +60,9 @@ export class Disk {
   #hasReserve = false
   #spaceFailure: Error | undefined
   #space: Space = { free: 0, total: Infinity, device: NaN }
-  /** The bytes that the store has written in total, and before `#space` was measured. */
+  /** The number of bytes that the store has written: in total, and up to the last measurement of `#space`. */
   readonly #written = { total: 0, measured: 0 }
-  /** An unlink on the full disk whose space has not appeared yet. */
+  /** Set after a pack is deleted from a full disk, until the free space increases. */
   #unlinked: { readonly at: number, readonly free: number } | undefined
 
   constructor (settings: DiskSettings, { fs, clock, records, newId }: DiskComponents) {
@@ -104,7 +104,10 @@ export class Disk {
     return this.#space.free - (this.#written.total - this.#written.measured) - this.claimed - this.packSize / 16
   }
 
-  /** The bytes that new blocks may take now. Dead bytes keep room for their compaction, which spares the reserve. */
+  /**
+   * The number of bytes available to new blocks now. Space is held back for compacting the dead bytes, so that
+   * compaction does not need the reserve.
+   */
   get room (): number {
     return this.free - (this.#lacksReserve ? this.#restoreSpace : Math.min(this.totals.dead, this.packSize))
   }
@@ -116,12 +119,18 @@ export class Disk {
     return free < this.#restoreSpace ? 0 : free - this.#reserveSize
   }
 
-  /** The bytes that compaction may write. It can take the reserve only if it then frees a pack on this disk. */
+  /**
+   * Returns the number of bytes that compaction may write to this disk. This includes the reserve only if the pack
+   * being compacted is on the same device.
+   */
   roomForCopies (source: Disk): number {
     return source.device === this.device ? this.free + (this.#hasReserve ? this.#reserveSize : 0) : this.room
   }
 
-  /** True while the space of an unlinked pack is overdue or still expected. Another compaction would only use more. */
+  /**
+   * True while the space of a deleted pack has not become free, even if it is overdue. Another compaction would only
+   * use more space.
+   */
   get awaitsSpace (): boolean {
     return this.#unlinked !== undefined
   }
@@ -158,7 +167,7 @@ export class Disk {
     })
   }
 
-  /** Ends the claim of a record, whether or not its write succeeded. */
+  /** Moves the bytes of a record from `claimed` to the written total, whether or not the write succeeded. */
   wrote (bytes: number): void {
     this.claimed -= bytes
     this.#written.total += bytes
@@ -184,7 +193,7 @@ export class Disk {
   /** Deletes a pack durably, and checks that a full disk gains space. Snapshots can retain an unlinked file. */
   async unlink (path: string, size: number): Promise<void> {
     await this.measure()
-    // Other writes to the disk can hide the gain from a small pack.
+    // Check only large packs, because other writes to the disk can hide the space that a small pack frees.
     const before = this.room < this.packSize && size >= this.packSize / 2 ? this.#space.free : undefined
     const written = this.#written.measured
     await this.fs.unlink(path)
@@ -207,7 +216,7 @@ export class Disk {
   async findReserve (): Promise<void> {
     await this.#reserveLock.run(async () => {
       const size = await this.fs.size(this.#reservePath).catch(() => undefined)
-      // The reported size of some file systems varies.
+      // Accept a slightly smaller reserve, because some file systems report a varying total size.
       this.#hasReserve = size !== undefined && size >= 0.9 * this.#reserveSize
       this.needsReserve ||= size !== undefined
       if (size !== undefined && !this.#hasReserve) await this.#deleteReserve()

@@ -31,7 +31,7 @@ const firstOfEachDevice = (disks: readonly Disk[]): readonly Disk[] =>
 export class Disks {
   all: readonly Disk[] = []
   readonly #components: DisksComponents
-  /** These hold no packs, only a reserve. */
+  /** The disks of the databases. They hold no packs, only a reserve. */
   readonly #databases: readonly Disk[]
   readonly #createsReserves: boolean
   #current: Disk | undefined
@@ -51,7 +51,7 @@ export class Disks {
     return this.all.filter(({ failure, isEmpty }) => failure !== undefined && !isEmpty)
   }
 
-  /** The disks for which a request waits. One that hangs without having packs must not delay the others. */
+  /** The disks that requests wait for. Disks without packs are left out, so that they cause no delay if they hang. */
   get inUse (): readonly Disk[] {
     const used = this.present.filter(({ totals }) => totals.packs > 0)
     return used.length > 0 ? used : this.present
@@ -65,7 +65,10 @@ export class Disks {
     return this.all.filter(({ isWritable }) => isWritable)
   }
 
-  /** The dead bytes on a disk that takes no writes do not count, because compaction cannot reclaim them. */
+  /**
+   * Returns the total live or dead bytes. Dead bytes on a disk that accepts no writes are excluded, because compaction
+   * cannot reclaim them.
+   */
   total (name: 'live' | 'dead'): number {
     const counts = (disk: Disk): boolean =>
       disk.failure === undefined && (name === 'live' || disk.writeFailure === undefined)
@@ -90,7 +93,10 @@ export class Disks {
     if (cause !== undefined) throw new Error(`nothing is deleted while a disk is missing: ${cause.message}`, { cause })
   }
 
-  /** Applies a new list. A disk that it omits is given up. `isUpgrade` trusts the disks that have no counter. */
+  /**
+   * Applies a new list of disks, and stops using any disk that the list omits. With `isUpgrade`, disks that have no
+   * counter are trusted.
+   */
   async set (list: readonly DiskSettings[], isUpgrade = false): Promise<void> {
     const disks: Disk[] = []
     for (const settings of list) {
@@ -174,7 +180,10 @@ export class Disks {
     await Promise.all(disks.map(async (disk) => await disk.measure()))
   }
 
-  /** Returns a disk that has the space. It stays with one until that is full, so that a pin's blocks stay together. */
+  /**
+   * Returns a disk with enough free space. Keeps choosing the same disk until it is full, so that the blocks of a pin
+   * stay together.
+   */
   choose (bytes: number, roomOf = (disk: Disk) => disk.room): Disk | undefined {
     // A fast upload can fill a small disk before the next `restoreReserves`.
     if (this.#current?.needsReserve !== true) this.#planReserves()
@@ -195,11 +204,14 @@ export class Disks {
     const disks = [...this.present, ...this.#databases]
     for (const disk of disks) await disk.measure()
     const full = disks.filter(({ free, packSize }) => free < 2 * packSize)
-    // The free space does not show that a quota is exceeded.
+    // If no disk looks full, release all reserves. A quota may be exceeded, which the free space does not show.
     for (const disk of full.length > 0 ? full : disks) await disk.releaseReserve()
   }
 
-  /** Returns the disks that need a reserve, which then keep room for it. None does until a pack is full. */
+  /**
+   * Flags and returns the disks that need a reserve. A flagged disk holds back space for its reserve. No disk needs a
+   * reserve until a pack is full.
+   */
   #planReserves (): readonly Disk[] {
     const stored = this.total('live') + this.total('dead')
     const isDue = ({ failure, needsReserve, appended, packSize }: Disk): boolean =>

@@ -15,7 +15,10 @@ async function keyOf (record: Uint8Array): Promise<string | undefined> {
   return await matchesCid(cid, record.subarray(layout.block)) ? blockKey(cid) : undefined
 }
 
-/** Call it after an audit. It reads only the deleted records that are as long as a record of an erased block. */
+/**
+ * Returns the packs that may hold a copy of an erased block. Call it after an audit. It reads only the deleted records
+ * whose length could match an erased block.
+ */
 export async function packsWithCopies (
   { index, signal }: PackContext,
   erased: readonly ErasedBlock[]
@@ -27,7 +30,7 @@ export async function packsWithCopies (
     return sizes.has(undefined)
   }
   const hasCopy = async (pack: Pack): Promise<boolean> => {
-    // The index does not say what these bytes are.
+    // The pack has bytes that the index does not account for, so they could be a copy.
     if (pack.gap !== 0) return true
     const marks = [...await index.marks(pack)].filter(([, length]) => mayBeCopy(length))
     return marks.length > 0 && await withFile(pack.disk.fs.open(pack.path, 'read'), async (file) => {

@@ -1,7 +1,10 @@
 /** Joins concurrent reads of small neighboring blocks, because a system call costs more than their bytes do. */
 import { type OpenFile, readRange } from '../disks/file-system.ts'
 
-/** A larger block gets its own read, which needs no copy. It is also the largest gap that a joined read spans. */
+/**
+ * The size limit for joined reads. A larger block gets its own read, which needs no copy. This is also the largest gap
+ * that a joined read spans.
+ */
 const smallBlock = 16_384
 
 interface Read extends Pick<PromiseWithResolvers<Uint8Array>, 'resolve'> {

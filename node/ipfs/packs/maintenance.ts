@@ -19,7 +19,7 @@ export const deadBy = (fraction: number): Selection => ({ dead, recordBytes, gap
   (dead > 0 && dead >= fraction * recordBytes) || (!state.isOpen && (recordBytes === 0 || gap !== 0))
   || state.failure !== undefined
 
-/** Returns false for a pack that a compaction for space would keep. */
+/** Returns false if compacting the pack would free no space, because the pack would be kept. */
 export const yieldsSpace = ({ isHeld, disk }: Pack): boolean => !isHeld && disk.writeFailure === undefined
 
 const isDraining = ({ disk }: Pack): boolean => disk.settings.isDraining === true
@@ -86,10 +86,11 @@ export class Maintenance {
     await this.#exclusive(async () => {
       await disks.check()
       await disks.reattach()
-      // A scan does not see uncommitted blocks, and would count an older copy of one as well.
+      // Commit first. A scan does not see uncommitted blocks, so it would also count an older copy of such a block.
       await writer.commit()
       await this.#audit.run()
-      // The open pack cannot be scanned, so it is sealed if the index does not explain it, or if its file is gone.
+      // The open pack cannot be scanned. Seal it if the index does not account for all its bytes, or if its file is
+      // gone.
       const open = writer.openPack
       if (open === undefined || (open.gap === 0 && await this.#isWhole(open))) return
       await writer.seal((pack) => pack === open)
@@ -97,7 +98,7 @@ export class Maintenance {
     })
   }
 
-  /** Scans the packs in doubt again that are due. */
+  /** Rescans each pack that is in doubt (see `Doubt`), if its next scan is due. */
   async rescan (): Promise<void> {
     const { index, now } = this.#context
     const isDue = ({ isPresent, isInDoubt, state: { doubt, failure } }: Pack): boolean =>
@@ -140,7 +141,7 @@ export class Maintenance {
     let failure: Error | undefined
     const packs = await this.#exclusive(async () => {
       await writer.commit()
-      // Otherwise, the open pack would receive blocks and then be copied again.
+      // Seal the open pack if it is selected. Otherwise, it would receive blocks that are then copied again.
       await writer.seal(isSelected)
       disks.requireAll()
       return this.#emptiestFirst(isSelected)
@@ -160,7 +161,7 @@ export class Maintenance {
     if (failure !== undefined) throw failure
   }
 
-  /** Removes the dead bytes of the packs that may hold one of these deleted blocks. By default, of all packs. */
+  /** Removes the dead bytes from the packs that may hold one of the `erased` blocks, or by default from all packs. */
   async purge (erased?: readonly ErasedBlock[]): Promise<void> {
     const { disks } = this.#context
     await this.audit()

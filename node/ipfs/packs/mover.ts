@@ -20,7 +20,7 @@ interface Rest {
   readonly damaged: readonly Keyed[]
   /** The entries that lie beyond the end of the pack. */
   readonly truncated: readonly Keyed[]
-  /** True if it has damaged bytes that no entry and no mark names. */
+  /** True if the pack has damaged bytes that no index entry or deletion mark covers. */
   readonly hasUnnamed: boolean
   readonly readError: unknown
 }
@@ -29,7 +29,7 @@ export class Mover {
   readonly #context: CompactionContext
   readonly #pack: Pack
   readonly #destination: Destination
-  /** For each other pack that this compaction relies on, the last such record. */
+  /** For each other pack that holds copies on which this compaction relies, the location of the last copy. */
   readonly #needed = new Map<string, Location>()
   /** The records whose blocks now have a copy in another place. */
   readonly #moved = new Map<number, Keyed>()
@@ -73,7 +73,9 @@ export class Mover {
     return { damaged, truncated }
   }
 
-  /** Copies damaged blocks as they are. Returns those that are unreadable, or of which two reads differ. */
+  /**
+   * Copies damaged blocks unchanged. Returns the blocks that are unreadable, or whose bytes differ between two reads.
+   */
   async copyUnchanged (records: readonly Keyed[]): Promise<readonly Keyed[]> {
     const { index, damaged } = this.#context
     const left: Keyed[] = []
@@ -99,7 +101,7 @@ export class Mover {
     }
   }
 
-  /** Marks the moved records of a pack that is kept, so that the index explains them. */
+  /** Marks the moved records as deleted if their pack is kept, so that the index accounts for their bytes. */
   async retireMoved (): Promise<void> {
     const moved = [...this.#moved.values()]
     while (moved.length > 0) await this.#context.index.retire(moved.splice(0, commitSize.records))
@@ -124,7 +126,7 @@ export class Mover {
   }
 }
 
-/** Returns true if the ranges leave no byte of a pack's records out. */
+/** Returns true if the ranges cover every byte of a pack after its header. */
 function covers (ranges: ReadonlyArray<readonly [offset: number, length: number]>, size: number): boolean {
   let end = packHeader.length
   for (const [offset, length] of ranges.toSorted(([one], [other]) => one - other)) {

@@ -1,6 +1,6 @@
 /**
- * The packs of a disk that was newer than the pin database, until all of their blocks are recorded as unclaimed.
- * Flagging packs is immediate, whereas finding their blocks can take a scan of hours.
+ * Tracks the packs of a disk that was newer than the pin database, until all of their blocks are recorded as unclaimed.
+ * Flagging the packs is immediate, whereas the scan that finds their blocks can take hours.
  *
  * newer/<pack>   a flag in the pin database
  */
@@ -21,7 +21,7 @@ export class NewerPacks {
     this.#records = records
   }
 
-  /** True while a block may be unclaimed without having a record. */
+  /** True while flagged packs may have indexed blocks that are not yet recorded as unclaimed. */
   get isPending (): boolean {
     return this.#pending.size > 0
   }
@@ -38,13 +38,13 @@ export class NewerPacks {
     this.#add(ids)
   }
 
-  /** Records the blocks that lie in flagged packs. A scan calls it before it gives them entries. */
+  /** Records the blocks that are in flagged packs as unclaimed. A scan calls this before it indexes the blocks. */
   async record (blocks: readonly Keyed[], packs = this.#flagged): Promise<void> {
     const keys = blocks.flatMap(({ key, entry }) => packs.has(entry.pack) ? key : [])
     if (this.#records !== undefined && keys.length > 0) await addUnclaimed(this.#records, keys)
   }
 
-  /** Records the blocks that the index already knows. */
+  /** Records the already indexed blocks of flagged packs as unclaimed. */
   async recordIndexed (index: PackIndex, signal: AbortSignal): Promise<void> {
     if (!this.isPending) return
     const packs = new Set(this.#pending)

@@ -33,7 +33,7 @@ import { PackWriter } from './writer.ts'
 export interface PackComponents {
   /** The database of the index. The caller closes it. */
   readonly index: Store
-  /** The pin database. It shows whether the index and the disks are as old as the pins. @default none */
+  /** The pin database. It is used to detect an index or a disk that is out of sync with the pins. @default none */
   readonly records?: Store | undefined
   readonly disks: readonly DiskSettings[]
   readonly log: Logger
@@ -94,7 +94,7 @@ export class PackBlocks implements BlockStorage {
     const onLoss = async (error: unknown, remove: () => void): Promise<void> =>
       await onDamage(async () => {
         remove()
-        // A running upload may have skipped blocks that were on this disk.
+        // Report a loss, because a running upload may have skipped blocks that were already stored on this disk.
         writer.lastLoss = { error }
       })
     const newer = new NewerPacks(records)
@@ -103,7 +103,7 @@ export class PackBlocks implements BlockStorage {
     const disks = new Disks({ fs, log, clock, records, newId, onLoss, onMismatch, onChange: requestAudit }, reserves)
     const index = new PackIndex(components.index, async () => await disks.releaseReserves())
     const now = (): number => monotonicTime(clock)
-    // A compaction that failed because of damaged blocks need not wait any longer once they are gone.
+    // Once a pack has no damaged blocks left, clear its failure, so that compaction can retry without delay.
     const onCount = (id: string, damaged: number): void =>
       index.packs.get(id)?.update(damaged > 0 ? { damaged } : { damaged, failure: undefined })
     const damaged = new DamagedBlocks({ records, now, onCount })
@@ -117,7 +117,10 @@ export class PackBlocks implements BlockStorage {
     this.#blocks = new StoredBlocks(this.#context, this.#admission)
   }
 
-  /** Opens the store, and indexes what the index lacks. Rejects if all disks are missing, or with IndexDamagedError. */
+  /**
+   * Opens the store, and indexes the records that the index lacks. Rejects if all disks are missing, or with
+   * IndexDamagedError if the index is damaged.
+   */
   static async open (components: PackComponents, options: PackOptions): Promise<PackBlocks> {
     const blocks = new PackBlocks(components, options)
     const [{ index, disks, damaged, newer, onDamage }, { records }] = [blocks.#context, components]
@@ -206,7 +209,7 @@ export class PackBlocks implements BlockStorage {
     return BigInt(this.#admission.size)
   }
 
-  /** Includes dead bytes, and excludes the reserves. Rejects if no disk is writable. */
+  /** Returns the free space, including dead bytes and excluding the reserves. Rejects if no disk is writable. */
   async diskFree (): Promise<bigint | undefined> {
     const { disks } = this.#context
     await this.check()
@@ -263,7 +266,7 @@ export class PackBlocks implements BlockStorage {
       await this.#tasks.singleFlight('poll', async () => {
         await disks.check()
         await disks.reattach()
-        // An open file stays unusable if its disk is mounted again.
+        // Close the open files, because their descriptors stay unusable after a disk is remounted.
         await Promise.all([reader.close(), writer.seal(({ isPresent }) => !isPresent)])
       })
       if (!this.#tasks.isRunning('work')) {

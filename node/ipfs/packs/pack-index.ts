@@ -33,9 +33,9 @@ export interface Appended extends Keyed {
   readonly replaces?: Location | undefined
 }
 
-/** The number of values that a recount reads while changes wait. */
+/** The number of values that a recount reads in one step. Changes to the index wait during each step. */
 const recountChunk = 4000
-/** It sorts after the keys that a recount reads. */
+/** This key sorts after all keys that a recount reads. */
 const tokenKey = 'start/token'
 
 const entryUsage = ({ size, length }: Entry, sign = 1): Usage => ({ live: sign * size, used: sign * length, marked: 0 })
@@ -100,8 +100,9 @@ export class PackIndex {
   }
 
   /**
-   * Removes all marks unless this is the index of the last start, which left the same token here and in `records`.
-   * Another index may have revived a marked record meanwhile, and a pin may rely on it.
+   * Removes all deletion marks unless this index was used at the last start. Each start writes the same random token to
+   * the index and to `records`. If the tokens differ, another index may have restored a marked record in the meantime,
+   * and a pin may rely on that record.
    */
   async dropOutdatedMarks (records: Store): Promise<void> {
     const [own, last] = [await this.#store.get(tokenKey).catch(this.#rethrow), await records.get(tokenKey)]
@@ -146,7 +147,10 @@ export class PackIndex {
     return marks
   }
 
-  /** Writes the key of a new pack. Safety does not need the sync, which limits the scan after a power loss to one pack. */
+  /**
+   * Adds a new pack to the index. The write is synced only to limit the scan after a power loss to one pack; the sync
+   * is not needed for safety.
+   */
   async add (pack: Pack): Promise<void> {
     await this.#change([], (batch) => {
       batch.packs.set(pack, { indexed: 0 })
@@ -176,7 +180,7 @@ export class PackIndex {
     })
   }
 
-  /** Replaces the entry of a block with a mark. Returns false if there is none. */
+  /** Replaces the entry of a block with a deletion mark. Returns false if the block has no entry. */
   async delete (key: string): Promise<boolean> {
     return await this.#change([{ key }], (batch) => {
       const entry = batch.entries.get(key)
@@ -187,7 +191,7 @@ export class PackIndex {
     })
   }
 
-  /** Marks the records that no entry names any longer, because their blocks have other copies. */
+  /** Marks records as deleted if no entry points to them any longer, because their blocks have other copies. */
   async retire (records: readonly Keyed[]): Promise<void> {
     await this.#change(records, async (batch) => {
       const marks = await this.#decodeMany(records.map(({ entry }) => markKey(entry)), decodeMark)
@@ -197,7 +201,9 @@ export class PackIndex {
     })
   }
 
-  /** Removes the entries that still name these records. It writes no marks, so a scan reads the records again. */
+  /**
+   * Removes the entries that still point to these records. Writes no deletion marks, so a scan reads the records again.
+   */
   async drop (records: readonly Keyed[]): Promise<void> {
     await this.#change(records, (batch) => {
       for (const { key, entry } of records) if (isSameLocation(batch.entries.get(key), entry)) batch.set(key, undefined)
@@ -227,7 +233,10 @@ export class PackIndex {
     }
   }
 
-  /** Corrects the sums of all packs while changes continue, and removes corrupt values and those without a record. */
+  /**
+   * Recomputes the usage sums of all packs while changes continue. Also removes corrupt values, and values that point
+   * to a record that does not exist.
+   */
   async recount (signal: AbortSignal): Promise<void> {
     const recount = this.#recount = { cursor: entryPrefix, sums: new Map<string, Usage>() }
     try {
@@ -260,7 +269,7 @@ export class PackIndex {
         else addTo(sums, location.pack, entry === undefined ? markUsage(location) : entryUsage(entry))
       }
     }
-    // A damaged key can be out of order.
+    // Prefer the last valid key, because a damaged key can be out of order.
     return lastValid ?? last
   }
 
@@ -276,7 +285,10 @@ export class PackIndex {
     }
   }
 
-  /** Reads the entries of these blocks, lets `build` decide, and writes the batch, with no other change in between. */
+  /**
+   * Reads the entries of these blocks, calls `build` to fill a batch, and writes the batch. No other change runs in
+   * between.
+   */
   async #change<T> (
     blocks: ReadonlyArray<Pick<Keyed, 'key'>>,
     build: (batch: Batch) => T | Promise<T>,

@@ -1,9 +1,9 @@
-/** What the store knows about one pack. */
+/** The in-memory state of one pack. */
 import { join } from 'node:path'
 import type { Disk } from './disk.ts'
 import { packHeader } from './records.ts'
 
-/** The sums of the entries and marks that name a pack, in bytes. */
+/** The total bytes of a pack's index entries and deletion marks. */
 export interface Usage {
   /** The blocks that have an entry. */
   readonly live: number
@@ -15,18 +15,18 @@ export interface Usage {
 
 export const noUsage: Usage = { live: 0, used: 0, marked: 0 }
 
-/** A scan found bytes that are no intact record. They may be a torn write, or a block that was read wrongly. */
+/** Describes bytes that a scan could not read as an intact record. They may be a torn write, or a misread block. */
 export interface Doubt {
-  /** The checksum of these bytes, and the time of the first scan that read them so. */
+  /** The checksum of these bytes. `since` is the time of the first scan that found this checksum. */
   readonly checksum: number
   readonly since: number
-  /** The time in ms over which scans have read the same bytes. Undefined until a second one has. */
+  /** The period in ms over which scans have read identical bytes. Undefined until a second scan has matched. */
   readonly confirmedFor: number | undefined
   readonly scans: number
   readonly scanAt: number
 }
 
-/** The time in ms over which scans must read the same damaged bytes, before these are discarded unattended. */
+/** The period in ms over which scans must read identical damaged bytes before they are discarded automatically. */
 const doubtTime = 86_400_000
 
 export interface PackState extends Usage {
@@ -86,12 +86,15 @@ export class Pack {
     return Math.max(0, (isOpen ? indexed : size) - packHeader.length)
   }
 
-  /** The bytes that no entry names. */
+  /** The number of bytes that no index entry points to. */
   get dead (): number {
     return Math.max(0, this.recordBytes - this.#state.used)
   }
 
-  /** The bytes that neither an entry nor a mark explains: duplicates, damage, or blocks that the index has lost. */
+  /**
+   * The number of bytes that no index entry or deletion mark covers: duplicates, damage, or blocks that the index has
+   * lost.
+   */
   get gap (): number {
     return this.recordBytes - this.#state.used - this.#state.marked
   }

@@ -21,7 +21,7 @@ export class PackReader {
   readonly #handles = new Map<Pack, Handle>()
   readonly #reads = new Semaphore(maxOpenFiles)
   #closed = Promise.resolve()
-  /** The last time that a pack with live blocks was found missing or too short. A failed `stat` looks the same. */
+  /** The last time that a pack with live blocks was found missing or too short. A failed `stat` counts as missing. */
   shortAt = -Infinity
   /** The length of each file, or Infinity if it has all the bytes that were written to it. */
   readonly #lengths = new WeakMap<Pack, { readonly at: number, readonly length: Promise<number> }>()
@@ -30,7 +30,7 @@ export class PackReader {
     this.#context = context
   }
 
-  /** Returns true if the pack exists and is long enough. `maxAge` is the age in ms of a usable `stat`. */
+  /** Returns true if the pack exists and is long enough. A cached file length is used for up to `maxAge` ms. */
   async isValid ({ pack: id, offset, length }: Location, maxAge = lengthLifetime): Promise<boolean> {
     const pack = this.#context.index.packs.get(id)
     if (pack?.isPresent !== true) return false
@@ -70,7 +70,7 @@ export class PackReader {
         })
     } finally {
       this.#reads.release()
-      // The store does not wait for reads when it closes.
+      // Close the files here if the store has closed, because the store does not wait for reads.
       if (this.#context.signal.aborted) await this.close()
     }
   }

@@ -102,7 +102,7 @@ export interface ScanOptions {
 export class RecordScanner {
   /** True once the scan has met bytes that belong to no intact or skipped record. */
   isDamaged = false
-  /** A checksum of those bytes, which shows whether two scans have read the same. */
+  /** A checksum of the damaged bytes, which shows whether two scans have read identical bytes. */
   checksum = 0
   /** The error of the first range that could not be read. The scan continues after such a range. */
   readError: unknown
@@ -119,8 +119,8 @@ export class RecordScanner {
   /** Yields the records whose blocks match their CIDs. Their bytes share buffers of several megabytes. */
   async *records ({ from = 0, marks, signal }: ScanOptions = {}): AsyncGenerator<PackRecord> {
     /**
-     * After damage, a record may be part of a block that contains a pack, and may overlap the next real record. If no
-     * record follows it, the search therefore continues inside it.
+     * The offset of the last record found after damage. That record may really be part of a block that contains a pack,
+     * and may overlap the next real record. If no record follows it, the search therefore continues inside it.
      */
     let doubtful: number | undefined
     for (let offset = Math.max(from, packHeader.length); offset < this.#size;) {

@@ -41,8 +41,8 @@ export async function scan (context: ScanContext, pack: Pack, from = 0, hooks: S
   if (isTruncated) await index.dropMarks(pack.id)
   if (size > pack.state.size) pack.update({ size })
   return await withFile(fs.open(pack.path, isLonger ? 'update' : 'read'), async (file) => {
-    // Packs that the index does not know are only synced, because a rebuild would otherwise rewrite the whole store.
-    // The key makes the next attempt rewrite this one.
+    // A pack that is not in the index is synced but not rewritten, because an index rebuild would otherwise rewrite the
+    // whole store. Adding the pack to the index here makes the next attempt rewrite it.
     if (isLonger && indexed === undefined) await index.commit(pack, 0)
     const scanner = new RecordScanner(file, size)
     const batch: Found[] = []
@@ -84,8 +84,8 @@ function nextDoubt (last: Doubt | undefined, checksum: number, now: number): Dou
 }
 
 /**
- * Writes records again, because after a failed sync they may exist only in the page cache. It writes only verified
- * ones, or it would make a wrong read permanent.
+ * Writes records again, because after a failed sync they may exist only in the page cache. Only verified records are
+ * written, so that a faulty read cannot become permanent.
  */
 async function rewrite (file: OpenFile, records: readonly Found[]): Promise<void> {
   let first = 0
@@ -119,7 +119,10 @@ const isIntact = async ({ reader }: ScanContext, entry: Entry, { cid }: Block): 
   await reader.isValid(entry)
   && await reader.read(entry).then(async (bytes) => await matchesCid(cid, bytes), () => false)
 
-/** Records that a pack could not be scanned or compacted. Compaction retries after a minute, and at last daily. */
+/**
+ * Records that a pack could not be scanned or compacted. Compaction retries with a backoff that grows from one minute
+ * to one day.
+ */
 export function noteFailure ({ log, now, signal }: PackContext, pack: Pack, error: unknown): void {
   signal.throwIfAborted()
   const attempts = (pack.state.failure?.attempts ?? 0) + 1

@@ -25,7 +25,7 @@ export class StoredBlocks {
     this.#admission = admission
   }
 
-  /** Returns the entry of a block, if it is as damaged or intact as requested. */
+  /** Returns the entry of a block if its damage status equals `isDamaged`, and undefined otherwise. */
   async peek (cid: CID, isDamaged: boolean): Promise<BlockInfo | undefined> {
     const key = blockKey(cid)
     const entry = this.#halfDeleted.has(key) ? undefined : await this.#locate(key)
@@ -61,7 +61,8 @@ export class StoredBlocks {
         if (this.#context.damaged.has(key)) await this.#clearDamage(key)
         return result
       }
-      // One failure proves nothing: compaction may have moved the block, or its disk may have been mounted again.
+      // Report damage only after two failures at the same location. A single failure can mean that compaction has moved
+      // the block, or that its disk was remounted.
       if (isSameLocation(failed, entry)) {
         await this.#reportDamage(cid, entry, result)
         return undefined
@@ -70,7 +71,7 @@ export class StoredBlocks {
     }
   }
 
-  /** Reads the damaged blocks again that are due. */
+  /** Rereads the damaged blocks whose next attempt is due. */
   async reread (): Promise<void> {
     const { damaged, index, writer, signal } = this.#context
     for (const key of damaged.due()) {
@@ -94,7 +95,8 @@ export class StoredBlocks {
   async #reportDamage (cid: CID, entry: Entry, reason: string): Promise<void> {
     const { damaged, reader, log, onDamage } = this.#context
     const key = blockKey(cid)
-    // The reader reports a missing pack, whose blocks are available again as soon as it returns.
+    // Do not list the block as damaged if its pack is missing. The reader reports that case, and the blocks are
+    // available again as soon as the pack returns.
     if (!await reader.isValid(entry, 0)) return
     const add = async (): Promise<void> =>
       await this.#locks.run(key, async () => {
@@ -124,7 +126,10 @@ export class StoredBlocks {
     }
   }
 
-  /** If the block has to wait for space, returns the bytes by which it would grow the store. */
+  /**
+   * Stores a block, and returns undefined. If the block has to wait for space, returns the number of bytes by which it
+   * would grow the store instead.
+   */
   async #store (key: string, { cid, bytes }: Block, failures: { count: number }): Promise<number | undefined> {
     const { damaged, disks, reader, writer } = this.#context
     const entry = await this.#locate(key)

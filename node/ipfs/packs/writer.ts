@@ -25,7 +25,7 @@ export interface Append extends Block {
   readonly source?: Location | undefined
   /** The damaged record that this one replaces. */
   readonly replaces?: Location | undefined
-  /** Set for damaged bytes, from which it cannot be derived. */
+  /** Whether the block is a DAG-PB leaf. Set for a damaged block, because this cannot be derived from its bytes. */
   readonly isLeaf?: boolean | undefined
 }
 

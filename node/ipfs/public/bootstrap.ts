@@ -20,7 +20,7 @@ export interface SavedServers {
 export interface BootstrapComponents {
   /** Returns one address of each connected DHT server. */
   readonly servers: () => Promise<readonly Multiaddr[]>
-  /** Dials one node at any of its addresses. Rejects unless it is a DHT server, but stays connected to it. */
+  /** Dials one node at any of its addresses. Rejects if the node is not a DHT server, but keeps the connection open. */
   readonly probe: (addresses: Multiaddr[], signal: AbortSignal) => Promise<unknown>
   /** Returns addresses of nodes that may be DHT servers: the origins of pins, and the IPFS nodes of members. */
   readonly candidates: () => readonly Multiaddr[]

@@ -11,7 +11,10 @@ export const maxConnections = 300
 /** The tag of the peers from which this node has fetched content. */
 export const providerTag = 'provider'
 
-/** Above these numbers of outbound connections and of all connections, the excess and `batch` more are closed. */
+/**
+ * The limits for outbound connections and for all connections. When a limit is exceeded, the excess connections and
+ * another `batch` connections are closed.
+ */
 const maxOutbound = 120
 const maxTotal = 270
 const batch = 30
@@ -28,7 +31,8 @@ function valueOf ({ streams, direction }: Connection, tags: readonly string[]): 
   const own = streams.filter((stream) => stream.direction === 'outbound' && stream.writeStatus === 'writable')
   if (own.length === 0) return 0
   if (own.some(({ protocol }) => !protocol.includes('/bitswap'))) return Infinity
-  // During a fetch, wants may go to all peers. Blocks mostly come from providers, and go to nodes that dialed this one.
+  // During a fetch, Bitswap wants may go to all peers, so an open stream proves little. Blocks are mostly received from
+  // providers, and sent to nodes that dialed this node.
   if (direction === 'inbound') return Infinity
   return tags.includes(providerTag) ? 2 : 1
 }

@@ -42,7 +42,8 @@ async function isIncomplete (
 ): Promise<boolean> {
   let bytes = 0
   let hasRoot = false
-  // A member with an upload limit may need longer than the search for one block.
+  // Any received bytes count as finding the root, because a member with an upload limit may need longer than
+  // `searchTimeout` to send one block.
   const onBytes = (): void => void (hasRoot = true)
   try {
     return await within(clock, searchTimeout, abort, async ({ signal }) => {

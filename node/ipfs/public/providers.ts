@@ -26,7 +26,10 @@ export interface ProviderComponents {
   readonly log: Logger
 }
 
-/** The protocols over which this peer fetches. `unknown` selects the records that name none, such as those of the DHT. */
+/**
+ * The protocols over which this peer fetches. `unknown` selects the provider records that list no protocol, such as DHT
+ * records.
+ */
 export const usableProtocols = ['unknown', 'transport-bitswap', 'transport-ipfs-gateway-http']
 
 const maxRecords = 100
@@ -62,7 +65,10 @@ const listOf = (value: unknown, max: number): readonly unknown[] => Array.isArra
 const member = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
 
-/** Repeats the filter of the request, which older routers ignore. They may also name a single `Protocol`. */
+/**
+ * Returns true if a record has a usable protocol. This repeats the filter of the request, which older routers ignore.
+ * Older routers may also send a single `Protocol` instead of `Protocols`.
+ */
 function isUsable (record: unknown): boolean {
   const protocols = listOf(member(record, 'Protocols') ?? [member(record, 'Protocol') ?? 'unknown'], Infinity)
   return protocols.length === 0 || usableProtocols.some((name) => protocols.includes(name))

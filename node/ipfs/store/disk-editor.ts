@@ -101,7 +101,10 @@ export class DiskEditor {
     }
   }
 
-  /** Throws if the running peer misses a disk, or if the peer is stopped and another process has the disk. */
+  /**
+   * Throws if the running peer reports the disk as missing, or if the peer is stopped and another process holds the
+   * disk's lock.
+   */
   async #requireUsable (folder: string): Promise<void> {
     const { peer } = this.#folders
     if (await isFolderLocked(peer)) {
@@ -127,8 +130,8 @@ export class DiskEditor {
   }
 
   /**
-   * Adds a disk, or ends its emptying. With `force`, it also takes over the packs of another store. Returns false if
-   * the disk was already active.
+   * Adds a disk, or puts a disk that is being emptied back into use. With `force`, it also adopts the packs of another
+   * store. Returns false if the disk was already active.
    */
   async add (path: string, force: boolean): Promise<boolean> {
     let isChanged = true
@@ -206,7 +209,7 @@ export class DiskEditor {
   }
 
   async #find (disks: readonly ListedDisk[], path: string): Promise<ListedDisk | undefined> {
-    // This finds a disk that hangs without touching it.
+    // Compare the paths first, so that a hung disk is found without accessing it.
     const named = disks.find((disk) => pathOfDisk(this.#store, disk) === resolve(path))
     if (named !== undefined) return named
     for (const disk of disks) if (await isSameFolder(pathOfDisk(this.#store, disk), resolve(path))) return disk

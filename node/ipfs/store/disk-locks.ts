@@ -23,7 +23,10 @@ export class DiskLocks {
     this.#peer = peer
   }
 
-  /** Runs the check of a disk, and locks the disk while it passes. Throws WrongDiskError if another process has it. */
+  /**
+   * Runs `check`, and holds the disk's lock for as long as the checks pass. Throws WrongDiskError if another process
+   * holds the lock.
+   */
   async check (folder: string, check: () => Promise<void>): Promise<void> {
     const lock = this.#locks.get(folder) ?? new DiskLock(folder)
     this.#locks.set(folder, lock)
@@ -36,7 +39,7 @@ export class DiskLocks {
     if (!await lock.hold()) throw lockedDisk(this.#peer, folder)
   }
 
-  /** Releases the locks of all other folders. Never rejects. */
+  /** Releases the locks of all folders except `folders`. Never rejects. */
   async keep (folders: readonly string[]): Promise<void> {
     await Promise.all([...this.#locks].map(async ([folder, lock]) => {
       if (folders.includes(folder)) return

@@ -42,7 +42,7 @@ export async function moveAllPacks (
       const isSeen = report?.version === await fileVersion(diskListFile(store))
       const packs = await editor.packsToMove(path)
       const left = isSeen ? packs : undefined
-      // The second look finds a pack that the store was about to create when it saw the request.
+      // Require two empty polls in a row. The store may have been about to create a pack when it saw the request.
       if (left === 0 && before === 0) return
       onProgress(left)
       idle = left === before ? idle + 1 : 0

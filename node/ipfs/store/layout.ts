@@ -36,7 +36,10 @@ export const statIfExists = async (path: string): Promise<Stats | undefined> =>
     return undefined
   })
 
-/** Returns undefined for a new store. Any remaining part reveals the format, because the others may have been lost. */
+/**
+ * Returns the format of a store, or undefined for a new store. The format is detected from any one file or folder,
+ * because the rest of the store may have been lost.
+ */
 export async function formatOf (store: string): Promise<StoreFormat | undefined> {
   if (await statIfExists(recordsFolder(store, 'packs')) !== undefined) return 'packs'
   const pins = await statIfExists(pinsFolder(store))

@@ -24,10 +24,13 @@ export interface OpenPacks {
   readonly close: () => Promise<void>
 }
 
-/** The keys are hashes, so a larger cache would rarely have the next one. */
+/** The cache is small because the keys are hashes, so a larger cache would rarely contain the next key. */
 const indexOptions = { cacheSize: 2 << 20, writeBufferSize: 4 << 20 } as const
 
-/** Keeps the folder, which may be a link or a mount point. Without `CURRENT`, a half-deleted index counts as damaged. */
+/**
+ * Deletes the files of the index, but keeps its folder, which may be a link or a mount point. `CURRENT` is deleted
+ * first, so that a half-deleted index counts as damaged.
+ */
 export async function deleteIndex (store: string): Promise<void> {
   const folder = indexFolder(store)
   for (const name of ['CURRENT', ...(await namesIn(folder)).filter(isStoreFile)]) {

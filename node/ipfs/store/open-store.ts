@@ -150,8 +150,8 @@ async function saveId (
 }
 
 /**
- * Returns the check of one opened store. Concurrent calls share one read. A failure is final, so that a write that
- * began before the disk was lost is never acknowledged.
+ * Returns a function that checks the store IDs of an open store. Concurrent calls share one read. A failure is
+ * permanent, so that a write that began before the disk was lost is never acknowledged.
  */
 function checker ({ folders, id, lose }: Context, parts: () => readonly string[]): () => Promise<void> {
   let checking: Promise<void> | undefined

@@ -14,7 +14,7 @@ const deviceOf = async (folder: string): Promise<number> => await stat(folder).t
 
 export class Reserves {
   readonly databaseFolders: readonly string[]
-  /** Set while the store is open. It must then delete the reserves itself, or new blocks would take their space. */
+  /** The pack store, while it is open. It must delete the reserves itself, or new blocks would take their space. */
   blocks: Pick<PackBlocks, 'releaseReserves'> | undefined
   readonly #store: string
 

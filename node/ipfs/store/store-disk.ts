@@ -16,7 +16,7 @@ import { WrongDiskError } from './store-id.ts'
 
 /** Interval in ms at which the disk is checked. */
 const pollInterval = 2000
-/** The most bytes of packs for whose scan the start of the peer waits. A crash leaves fewer. */
+/** At startup, the peer waits for a scan of at most this many bytes of packs. A crash leaves fewer bytes to scan. */
 const maxScanAtStart = 64 << 20
 
 export interface StoreDiskOptions {

@@ -25,9 +25,14 @@ import {
 } from './layout.ts'
 
 export const idFileName = 'store-id'
-/** The text of the peer's file while the store gets its first ID. After a crash, that step is repeated. */
+/**
+ * The content of the peer's `store-id` file while the store gets its first ID. After a crash, that step is repeated.
+ */
 const pending = 'pending'
-/** Follows the ID in the peer's file from `store accept` until the peer has scheduled the check of its pins. */
+/**
+ * A marker that `store accept` appends to the ID in the peer's `store-id` file. It stays there until the peer has
+ * scheduled a check of its pins.
+ */
 const accepted = 'accepted'
 /** Number of bytes that are decoded from a file. */
 const maxLength = 100
@@ -129,7 +134,7 @@ export async function assignId (peer: string, parts: readonly string[]): Promise
   return await writeIds(parts)
 }
 
-/** Returns the ID of the pin database or else of the peer's folder, preferring the one that a disk also has. */
+/** Returns the store ID from the pin database, or else from the peer's folder. Prefers an ID that a disk also has. */
 async function idOfDisks (
   { peer, store }: StoreFolders,
   format: StoreFormat,
@@ -142,8 +147,8 @@ async function idOfDisks (
 }
 
 /**
- * Makes the present folders the peer's store, and creates missing ones. Returns false if they already were. `newFormat`
- * applies if nothing is left of the store.
+ * Makes the existing folders the peer's store, and creates missing folders. Returns false if they already were its
+ * store. `newFormat` applies if nothing is left of the store.
  */
 export async function acceptStore (
   folders: StoreFolders,
@@ -160,7 +165,8 @@ export async function acceptStore (
     if (!(error instanceof WrongDiskError)) throw error
   }
   if (format === 'packs' && !isConverting) await stopEarlierReleases(store)
-  // A new ID reveals a former disk if it returns. A store with added disks keeps its ID, because they have it too.
+  // Use a new ID, so that a former disk is detected if it returns. A store with added disks keeps its ID, because those
+  // disks carry it too.
   const kept = hasAddedDisks(disks) ? await idOfDisks(folders, format, disks) : undefined
   // The peer's file changes last, so that the former disk stays valid if the new folders cannot be written.
   await writeId(peer, `${await writeIds(parts, kept)} ${accepted}`)

@@ -51,7 +51,10 @@ export interface StreamComponents {
 const markers = { stay: 0, leave: 1 } as const
 /** How long the reset of a stream may arrive after the end of its data connection, in ms. */
 const resetDelay = 500
-/** A writer ends an idle data connection within two periods of `Rates.return`. After this many, it is broken. */
+/**
+ * The number of silent `Rates.return` periods after which a data connection counts as broken. A writer ends an idle
+ * data connection within two periods.
+ */
 const silentPeriods = 4
 
 export class DivertibleStream implements ByteStream {

@@ -1,4 +1,4 @@
-/** What a conversion uses. Tests replace it with simulated disks and databases. */
+/** The dependencies of a conversion. Tests replace them with simulated disks and databases. */
 import { rmdir } from 'node:fs/promises'
 import type { Store } from '../../../../src/base/store/store.ts'
 import { makeFolder } from '../../../system/chown.ts'

@@ -47,7 +47,7 @@ export async function convertStore (
   const id = await reserves.withRoom(async () => await prepare(folders, target))
   if (id === undefined) return false
   const folder = packsFolder(store)
-  // The copies need the space of the reserves. A peer restores them.
+  // Delete the reserves, because the copied blocks need their space. The peer restores them when it runs.
   for (const holder of [folder, ...reserves.databaseFolders]) await rm(join(holder, reserveName), { force: true })
   const locks = new DiskLocks(peer)
   const check = async (): Promise<void> => {
@@ -114,7 +114,7 @@ async function requireMovable (store: string, database: string): Promise<void> {
   await (await openLevelStore(database)).close()
 }
 
-/** Block files ignore whatever this leaves behind, such as a mount point. */
+/** Removes the folders of the pack format. A store with block files ignores any leftovers, such as a mount point. */
 async function removePackFolders (store: string): Promise<void> {
   await deleteIndex(store)
   await removeLock(packsFolder(store))

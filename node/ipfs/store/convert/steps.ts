@@ -1,6 +1,7 @@
 /**
- * The steps of a conversion. Each step finds out from the disk whether it is needed, so a conversion can continue in
- * either direction after any interruption. It syncs even then, because a killed process may not have done so.
+ * The steps of a conversion. Each step checks the disk to see whether it is needed, so a conversion can continue in
+ * either direction after any interruption. A step syncs even if its work is already done, because a killed process may
+ * not have synced it.
  */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
@@ -42,8 +43,9 @@ async function createFile ({ fs, store }: ConversionContext, path: string, text:
 }
 
 /**
- * The releases up to 0.3.0 ignore the marker, and `pins` cannot change from a folder to a file atomically. They fail to
- * start if they cannot delete the file with the saved size, so a folder takes its place.
+ * Prevents peers from starting during the conversion. Releases up to 0.3.0 ignore the conversion marker, and `pins`
+ * cannot change from a folder to a file atomically. Those releases fail to start if they cannot delete the file with
+ * the saved size, so this function replaces that file with a folder.
  */
 async function keepPeersOut (context: ConversionContext): Promise<void> {
   const { fs, store } = context
@@ -65,10 +67,11 @@ async function letPeersIn ({ fs, store }: ConversionContext): Promise<void> {
 async function moveBlocks (context: ConversionContext, target: StoreFormat): Promise<void> {
   const records = await context.openRecords(recordsFolder(context.store, 'packs'))
   try {
-    // The blocks of a folder that is newer than the database must be recorded before they move. The packs do the same.
+    // If the block folder is newer than the database, its blocks must be recorded as unclaimed before they move. The
+    // pack store makes this comparison for its own disks.
     const folder = { folder: blocksFolder(context.store), fs: context.fs, records, now: () => performance.now() }
     await compareFolder(folder, await predatesCounters(records))
-    // No peer runs before the end, so this check also covers the damage that the conversion finds.
+    // No peer runs until the conversion ends, so this pin check also covers the damage that the conversion finds.
     await schedulePinCheck(records)
     const { blocks: packs, close } = await context.openPacks(records)
     try {

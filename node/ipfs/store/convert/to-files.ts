@@ -9,7 +9,9 @@ import { smallBlock, smallBlockPrefix } from '../../files/small-blocks.ts'
 import { blocksFolder, packsFolder } from '../layout.ts'
 import { fileConcurrency, type MoveContext } from './context.ts'
 
-/** The most bytes that are left free, so that the databases still open for a conversion back to packs. */
+/**
+ * The upper limit of the space that is left free, so that the databases can still open for a conversion back to packs.
+ */
 const maxMargin = 32 << 20
 
 export async function moveToFiles (context: MoveContext): Promise<void> {

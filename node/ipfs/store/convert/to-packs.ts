@@ -91,7 +91,10 @@ async function verified (
   return undefined
 }
 
-/** Keeps the blocks of a pin together, in reading order. Whatever this walk misses is left to `moveOtherFiles`. */
+/**
+ * Moves the block files of each pin in reading order, so that they stay together in the packs. `moveOtherFiles` moves
+ * any files that this walk misses.
+ */
 async function movePinnedFiles (context: MoveContext, batch: Batch): Promise<void> {
   const { store, records } = context
   const seen = new FingerprintSet()
@@ -144,7 +147,7 @@ async function moveOtherFiles (context: MoveContext, folders: readonly string[],
     }
   }
   await batch.finish()
-  // An original that reappeared after a power loss would outlive the erasure of its pin.
+  // Make the deletions durable. An original that reappeared after a power loss would survive the erasure of its pin.
   for (const folder of folders) {
     await ((await fs.list(folder)).length === 0 ? fs.removeFolder(folder) : fs.syncFolder(folder))
   }
