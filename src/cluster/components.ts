@@ -278,7 +278,7 @@ export interface PeerContext {
   readonly log: Logger
   /** Returns the identity that this peer announces in its pings. */
   readonly identity: () => PingValue
-  /** Returns how this peer lacks changes that another server has applied, if it does and can tell. */
+  /** Describes the changes that another server has applied and this peer lacks. Undefined if no lag is known. */
   readonly lag?: (() => Lag | undefined) | undefined
   /** Returns true while the pinset is known to have lost changes that no other server has supplied. */
   readonly hasLostChanges?: (() => boolean) | undefined

@@ -83,7 +83,7 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
   get replication (): Replication | undefined {
     return this.#parts.replication
   }
-  /** Set while no trusted peer takes the changes that this peer made when it was offline. */
+  /** The alert message. It is set while no trusted peer accepts the changes that this peer made while offline. */
   get ignoredChanges (): string | undefined {
     return this.#parts.acceptance.problem
   }

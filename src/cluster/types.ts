@@ -49,7 +49,9 @@ export interface SyncState extends LogProgress {
   readonly pinError: number
   /** Unix time in ms at which the oldest queued pin was queued. Undefined if the queue is empty. */
   readonly oldestQueued?: number | undefined
-  /** True if the pinset has lost changes that no other server has supplied. They are not counted. */
+  /**
+   * True if the pinset has lost changes that no other server has supplied. The counters do not include these changes.
+   */
   readonly lostChanges?: boolean | undefined
 }
 

@@ -26,11 +26,14 @@ export interface AllocationRequest {
    */
   readonly chance?: ((peer: PeerId, free: number) => number) | undefined
   /**
-   * Ranks a peer by its space for the pin, from 0 (best) to 3. A peer with 2 or more lacks the free space, and should
-   * be chosen only to reach the minimum. Undefined if the size of the pin is unknown.
+   * Ranks a peer by its free space for the pin, from 0 (best) to 3. A peer of rank 2 or 3 lacks the space, and should
+   * be chosen only to reach the minimum replication factor. Undefined if the size of the pin is unknown.
    */
   readonly fitOf?: FitOf | undefined
-  /** Ranks the peers that failure domains and space leave tied, highest first. It keeps the versions of a name together. */
+  /**
+   * Breaks ties between peers that are equal in failure domains and free space. The highest value wins. This keeps the
+   * versions of a name on the same peers.
+   */
   readonly affinity?: ((peer: PeerId) => number) | undefined
   /** With rewards, returns the payout address of an admitted peer, which is its outermost failure domain. */
   readonly operatorOf?: ((peer: PeerId) => string | undefined) | undefined

@@ -27,7 +27,10 @@ export interface ReplicationComponents extends PeerContext {
 }
 
 export interface ReplicationService extends Startable {
-  /** The peer starts it before it serves requests, and stops it after the consensus has left the cluster. */
+  /**
+   * Keeps the removal of a peer from losing content. The peer starts this component before it serves requests, and
+   * stops it after the consensus has left the cluster.
+   */
   readonly drains: RemovalGuard
   /** Checks this peer's copies for other peers. The peer starts it before it serves requests. */
   readonly copies: Startable

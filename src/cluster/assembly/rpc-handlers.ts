@@ -80,7 +80,7 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
     },
     'Consensus.RmPeer': async (peer, call) => {
       const remove = async (): Promise<void> => await consensus.peerset.remove(peer, call)
-      // A pinswarm peer has checked or forced the removal that it forwards.
+      // Guard only requests from Go peers. A pinswarm peer has already checked or forced the removal that it forwards.
       await (drains !== undefined && profileOf(monitor, call.caller).kind === 'go'
         ? drains.removeForGo(peer, remove)
         : remove())

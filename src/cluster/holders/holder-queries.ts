@@ -43,7 +43,10 @@ export async function retainedBy (
   return cids
 }
 
-/** Serves one request. A peer that fails to respond, or lacks the method, is not asked again during that request. */
+/**
+ * Queries holders on behalf of one request. A peer that fails to respond, or lacks the RPC method, is not queried again
+ * during that request.
+ */
 export class HolderQueries {
   readonly #components: Components
   readonly #question: Question

@@ -17,13 +17,16 @@ import { confirmationLifetime } from './timing.ts'
 
 type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'random' | 'log'>
 
-/** The state `pinned` is a status without evidence. `unknown` is the reason why the peer has not said anything. */
+/**
+ * A peer's response about its copy. The state `pinned` is only a pin status: no blocks were checked. `unknown` gives
+ * the reason why there is no response.
+ */
 type Copy = CopyReply | { readonly unknown: string }
 
 export interface Confirmation {
   /** True if enough holders have confirmed their copies. */
   readonly isEnough: boolean
-  /** True if they will be enough once the running checks have succeeded. */
+  /** True if enough holders will have confirmed their copies once the running checks succeed. */
   readonly isChecking: boolean
   /** The holder that has hashed all blocks. Undefined if only Go peers and earlier releases have confirmed. */
   readonly hashedBy: PeerId | undefined
@@ -49,9 +52,15 @@ const failureBackoff = 60_000
 const maxPeers = 4096
 /** Maximum number of servers that are asked about a pin with replication factor -1. */
 const maxServers = 16
-/** The number of those that stay the same between calls. The others are a random sample, so each gets its turn. */
+/**
+ * The number of queried servers that stay the same between calls. The remaining servers are sampled at random, so that
+ * every server is eventually queried.
+ */
 const steadyServers = 8
-/** Calls for a CID count as consecutive if they are at most this many ms further apart than the wait has lasted. */
+/**
+ * Two `confirm` calls for a CID count as consecutive if the gap between them is at most the time already spent waiting
+ * plus this many ms.
+ */
 const pollSlack = 300_000
 const refuses = 'refuses status requests from this peer'
 
@@ -60,7 +69,7 @@ export class Holders {
   readonly #failures = new LruMap<string, { readonly at: number, readonly unknown: string }>(maxPeers)
   /** Peers that do not support the `PinTracker.Holds` RPC method: Go peers, and pinswarm up to 0.2.0. */
   readonly #legacy = new LruMap<string, true>(maxPeers)
-  /** The first and the last call for each CID whose checks are running. */
+  /** The times of the first and the last `confirm` call for each CID whose checks are running. */
   readonly #waits = new LruMap<string, { readonly first: number, readonly last: number }>(10_000)
   /** The order in which servers are asked. It stays the same, so that repeated calls wait for the same check. */
   readonly #order: { ids: readonly string[] }
@@ -71,7 +80,9 @@ export class Holders {
     this.#components = components
   }
 
-  /** Returns true if the peer checks its blocks on request, and keeps its own copies until others have done so. */
+  /**
+   * Returns true if the peer checks its blocks on request, and keeps its copies until other peers have checked theirs.
+   */
   verifies (peer: PeerId): boolean {
     return profileOf(this.#components.monitor, peer).verifies
   }
@@ -90,8 +101,9 @@ export class Holders {
 
   /**
    * Returns the reason why this peer must keep content that it should not store, or undefined once other peers have
-   * confirmed the pin's minimum. For a copy on which the cluster never relied, it is also enough that a server without
-   * a storage budget refuses to tell, as a Go peer does with its followers.
+   * confirmed the pin's minimum number of replicas. If the cluster never relied on this copy (`isSpare`), the result is
+   * also undefined if a server without a storage budget refuses the status request. Go peers refuse such requests from
+   * their followers.
    */
   async reasonToRetain (pin: Pin, options: AbortOptions, isSpare = false): Promise<string | undefined> {
     const isAll = isEverywhere(pin)
@@ -108,8 +120,9 @@ export class Holders {
   }
 
   /**
-   * Asks the holders in turn until `needed` of them count. Each checks that all blocks exist, and one hashes them. A Go
-   * peer or an earlier release counts with the status `pinned`. A long check continues in the background: call again.
+   * Queries the holders in turn until `needed` of them have confirmed their copies. Each holder checks that all blocks
+   * exist, and one holder also hashes them. For a Go peer or an earlier release, the status `pinned` counts as
+   * confirmation. A long check continues in the background, so call this method again to get its result.
    */
   async confirm (
     cid: CID,
@@ -164,7 +177,7 @@ export class Holders {
     }
     if (isTab(monitor, peer)) return { unknown: 'is a browser tab' }
     if (ping.storageFailed === true) return { unknown: 'has a failed storage' }
-    // One of the changes that it has yet to apply may make it unpin the content.
+    // A peer that lags does not count, because a change that it has yet to apply may make it unpin the content.
     if (ping.lag !== undefined) return { unknown: 'lacks changes of the pinset' }
     const failure = this.#failures.get(key)
     if (failure !== undefined && monotonicTime(clock) - failure.at < failureBackoff) return failure

@@ -20,8 +20,8 @@ type Components = Pick<PeerContext, 'rpc' | 'monitor' | 'consensus' | 'clock' | 
 /** The maximum number of statuses that are read from one response. */
 const maxStatuses = 100_000
 /**
- * Up to this many pins, a holder compares the pinset with the pins of its IPFS node for each listing. With more, that
- * is left to its periodic recovery, which queues the pins that are gone.
+ * The largest pinset that a holder compares with the pins of its IPFS node for each status listing. For a larger
+ * pinset, the comparison is left to the holder's periodic recovery, which queues the missing pins.
  */
 const maxCompared = 20_000
 
@@ -42,7 +42,8 @@ export const requestStatuses = (
 export function statusRequests ({ rpc, monitor, consensus, clock, log }: Components): StatusRequests {
   const statusOf = (info: PinInfo, peer: PeerId): HolderStatus => {
     const { cid, allocations, created, status, timestamp, blocks } = info
-    // Without a count of blocks, the age of the attempt shows progress, because `pin_timeout` ends one that has none.
+    // If the peer reports no block count, the age of the attempt serves as its progress, because `pin_timeout` ends an
+    // attempt that has stalled.
     const progress = profileOf(monitor, peer).verifies ? blocks : clock.now() - timestamp
     return {
       cid: cid.toString(),
@@ -102,7 +103,10 @@ export function statusRequests ({ rpc, monitor, consensus, clock, log }: Compone
         if (matchesFilter(info.status, filter)) yield info
       }
     })
-  /** A holder cannot list the pins that have not reached it, so they are the rest of those that it should hold. */
+  /**
+   * Lists the unfinished pins of a holder that lags. The holder cannot list pins that have not reached it, so every pin
+   * that it should hold and has not listed counts as unfinished.
+   */
   const listLagging = async (id: string, options: AbortOptions, withSkipped: boolean): Promise<StatusResponse> => {
     const isCompared = consensus.log.pinset.count() <= maxCompared
     const response = await list(id, options, withSkipped, isCompared)

@@ -12,7 +12,10 @@ export interface Timing {
   readonly scan: number
   /** How long removals pause when another reconciler may be writing. */
   readonly pause: number
-  /** The limit for a fetch without progress, the interval of routine checks, and how long failures and removals are remembered. */
+  /**
+   * One duration with three uses: the timeout of a fetch that makes no progress, the interval between routine checks,
+   * and the time for which failures and removals are remembered.
+   */
   readonly day: number
   /** The downtime after which a holder is removed even if only the minimum number of replicas remains. */
   readonly week: number

@@ -41,7 +41,10 @@ export async function peerStorage (
   return await statsOf(components, servers, { signal, timeout: storageTimeout })
 }
 
-/** Leaves out the peers that fail. That is not logged as an error, because alerts already report such peers. */
+/**
+ * Returns the storage statistics of the peers, and omits the peers whose request fails. Such a failure is not logged as
+ * an error, because alerts already report these peers.
+ */
 async function statsOf (
   { self, connector, rpc, clock, log }: Components,
   peers: readonly PeerId[],

@@ -206,7 +206,8 @@ class Verification {
     const damage = isRead ? await this.#read(pin) : undefined
     if (isRead && damage === undefined) {
       if (found.status === 'pinned') return
-      // A fetch that has all of its blocks is not damage. It may also have ended while they were read.
+      // A pin that is being fetched and has all of its blocks is not damaged. Read the status again, because the fetch
+      // may have ended while the blocks were being read.
       if (!repair && healthy.has((await tracker.status(pin.cid, { signal: this.#signal })).status)) return
     }
     this.#damaged++
@@ -235,7 +236,7 @@ class Verification {
     const options = { signal: this.#signal }
     const { damageEffect } = connector.properties
     if (await reportDamage(this.#components, pin, block, options)) return damageEffect !== 'none'
-    // kubo would pin a corrupt block that it already has.
+    // Record the corrupt block anyway, because kubo would otherwise pin the corrupt copy that it already has.
     if (damageEffect === 'reject' && corrupt > 0 && await pinset.has(pin.cid, options)) {
       await connector.reportDamage(pin.cid, block)
     }

@@ -21,9 +21,9 @@ type Verdict = 'accepted' | 'refused' | 'unknown'
 /** A CID whose status any peer can report without work. */
 const emptyCid = CID.parse('bafkqaaa')
 const timeout = 5000
-/** How long a verdict is reused, in ms. A refusal is not, so that a peer can write as soon as it is trusted. */
+/** How long a verdict is cached, in ms. A refusal is not cached, so that a peer can write as soon as it is trusted. */
 const lifetime = 60_000
-/** Exists while this peer has made changes without knowing whether they are accepted. */
+/** The store key that exists while this peer has made changes without knowing whether they are accepted. */
 const key = '/unconfirmed-changes'
 const remedy = (self: string): string => `Add ${self} to consensus.crdt.trusted_peers on the servers`
 
@@ -33,7 +33,7 @@ export class Acceptance {
   #hasUnconfirmed: boolean | undefined
   /** The verdict of the last check to which a trusted peer responded. */
   known: Verdict = 'unknown'
-  /** Set while no trusted peer takes the changes that this peer made when it was offline. */
+  /** The alert message. It is set while no trusted peer accepts the changes that this peer made while offline. */
   problem: string | undefined
 
   constructor (components: Components) {
@@ -41,8 +41,9 @@ export class Acceptance {
   }
 
   /**
-   * A peer that its own list omits may still be trusted, because `init --peers` and `join` list only other peers. It is
-   * refused only if every listed peer that responds refuses its requests.
+   * Checks whether the cluster accepts this peer's changes. A peer that is missing from its own list of trusted peers
+   * may still be trusted, because `init --peers` and `join` list only other peers. Such a peer counts as refused only
+   * if every listed peer that responds refuses its requests.
    */
   async check (): Promise<Verdict> {
     const { self, transport, monitor, consensus: { trust }, rpc, clock } = this.#components
@@ -92,7 +93,8 @@ export class Acceptance {
   /** Raises an alert if the changes that this peer made offline turn out to be ignored. Must be called periodically. */
   async review (): Promise<void> {
     const { self, store, monitor, consensus, log } = this.#components
-    // `trusted_peers` is no remedy for a reader of the member list, which has the alert `diverged` instead.
+    // A peer that the member list allows only to read gets the alert `diverged` instead, because adding it to
+    // `trusted_peers` would not help.
     if (consensus.trust.policy?.isMember(self) === false) return void (this.problem = undefined)
     const isStored = this.#hasUnconfirmed === undefined && await store?.has(key) === true
     if (!(this.#hasUnconfirmed ??= isStored)) return

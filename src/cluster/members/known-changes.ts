@@ -1,4 +1,6 @@
-/** Makes sure that this peer knows every pin that another peer knows, before it decides what depends on that peer. */
+/**
+ * Makes sure that this peer knows every pin that another peer knows, before it decides which pins depend on that peer.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
@@ -22,14 +24,14 @@ export async function currentHeads ({ consensus }: Pick<PeerContext, 'consensus'
 }
 
 /**
- * Returns false if a running peer has changes that do not arrive here within seconds. Go peers and earlier releases
- * cannot tell, and the changes of an untrusted peer never arrive.
+ * Returns false if a running peer has changes that do not arrive here within seconds. Returns true for Go peers and
+ * earlier releases, which cannot report their heads, and for untrusted peers, whose changes never arrive.
  */
 export async function hasChangesOf (components: PeerContext, peer: PeerId, options: AbortOptions): Promise<boolean> {
   const { consensus, monitor } = components
   const { kind, verifies } = profileOf(monitor, peer)
   if (!isCrdt(consensus) || !consensus.trust.isTrusted(peer)) return true
-  // A peer whose ping has not arrived is the most likely to have unknown pins.
+  // Also query a peer whose ping has not arrived, because it is the most likely to have pins that this peer lacks.
   if (kind !== 'unknown' && !verifies) return true
   let heads: readonly CID[]
   try {

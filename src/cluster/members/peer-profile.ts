@@ -1,4 +1,4 @@
-/** Tells from the pings what other peers are, what they can do, and which of them are online. */
+/** Derives the kind, the capabilities and the online state of other peers from their pings. */
 import type { PeerId } from '@libp2p/interface'
 import type { PingValue } from '../../network/monitor/metric.ts'
 import type { Monitor } from '../../network/monitor/monitor.ts'

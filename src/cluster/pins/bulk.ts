@@ -29,7 +29,7 @@ export async function requireSynced (
   { consensus, lag, clock }: PinEditorComponents,
   abort: AbortOptions
 ): Promise<void> {
-  // A peer that lags does not know how many changes it lacks.
+  // A peer that lags does not know how many changes it lacks, so treat that number as infinite.
   const read = async (): Promise<LogProgress> => ({ ...consensus.progress(), ...lag?.() && { known: Infinity } })
   if (await catchesUp(read, clock, abort)) return
   throw new PinRefusedError('this peer is still receiving the pinset. Follow it with "health sync"', {

@@ -213,7 +213,8 @@ export class PinPipeline {
       if (options.lightPeer !== undefined) return [self]
       throw new NoDestinationsError(`${this.#nameOf(self)}: not ready, because its IPFS node has not responded`)
     }
-    // A peer would empty its bin for blocks that do not fit. If it is skipped, it decides when it receives the pin.
+    // Skip peers that lack the space, because they would empty their bins for blocks that do not fit. A skipped peer
+    // decides whether to store the content when it receives the pin.
     const fitting = alive.filter((peer) => (fitOf?.(peer) ?? fit.free) < fit.short)
     return fitting.length < 2 ? alive : fitting
   }
@@ -267,7 +268,10 @@ export class PinPipeline {
   }
 }
 
-/** A shard that is already pinned may belong to another root, so an upload never lowers its factors. */
+/**
+ * Keeps the higher replication factors and the holders of a shard that is already pinned. The shard may belong to
+ * another root, so an upload never lowers its factors.
+ */
 function sharing (pin: Pin, existing: Pin | undefined): Pin {
   if (pin.type !== 'shard-pin' || existing === undefined || !hasHigherFactor(existing, pin)) return pin
   const { replicationFactorMin, replicationFactorMax, allocations: before } = existing

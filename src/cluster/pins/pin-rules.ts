@@ -37,7 +37,7 @@ export function preparePin (
   return pin
 }
 
-/** Creates the error for a rule that Go also has. */
+/** Creates the error for a pin that violates a rule that the Go implementation also enforces. */
 export const invalidPin = (reason: string): Error => new PinRefusedError(reason, { errorCode: 'invalid_pin' })
 
 function checkFactors ({ replicationFactorMin: min, replicationFactorMax: max }: Pin): void {

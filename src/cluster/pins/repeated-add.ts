@@ -37,7 +37,8 @@ export const union = (...lists: ReadonlyArray<readonly PeerId[]>): readonly Peer
 /** Completes the pin of an upload with the options of the existing pin. Sharded content stays sharded. */
 export function mergedPin (requested: Pin, existing: Pin, { keepName, restrict }: KeepOptions): Pin {
   const expireAt = laterExpiry(requested.expireAt, existing.expireAt)
-  // A part may belong to other content. It gets its other options when the root is known.
+  // A shard or cluster DAG may also belong to other content, so it keeps most of its existing options here.
+  // `updateParts` sets its other options once the root is known.
   if (requested.type === 'shard-pin' || requested.type === 'clusterdag-pin') {
     const { type, allocations, userAllocations } = requested
     const raised = keptOptions(requested, existing)
@@ -67,7 +68,7 @@ export class RepeatedAdd {
     return existing?.maxDepth === maxDepth ? await this.#check(existing, abort) : []
   }
 
-  /** Returns the holders of a merged pin. Its own allocations are the peers that were chosen for the upload. */
+  /** Returns the holders of a merged pin. `pin.allocations` contains the peers that were chosen for the upload. */
   allocations (pin: Pin, existing: Pin, intact: readonly PeerId[], delivery: Delivery | undefined): readonly PeerId[] {
     if (pin.type === 'meta-pin' || isEverywhere(pin)) return []
     const { self, options } = this.#components
@@ -81,7 +82,7 @@ export class RepeatedAdd {
       && pin.maxDepth === existing.maxDepth && preferred.every(among(existing.allocations))
     if (isUnchanged && holders.length >= min) return existing.allocations
     const ranked = union(preferred, holders.filter(isEligible), chosen.filter(hasContent), existing.allocations, chosen)
-    // With repair, the reconciler drops the surplus once it has confirmed the other copies.
+    // If repair is enabled, the reconciler removes surplus copies once it has confirmed the other copies.
     return isUnchanged && options.replicationRepair
       ? union(existing.allocations, ranked.slice(0, min))
       : ranked.slice(0, max)

@@ -14,7 +14,10 @@ type Components = Pick<PeerContext, 'connector' | 'consensus' | 'clock' | 'log'>
 /** How long a shard that is newer than all of its roots may belong to a running upload, in ms. */
 const uploadTime = 7 * 86_400_000
 
-/** Returns no parts for a root that has lost its list of shards for good, so that such a root can be removed. */
+/**
+ * Returns the parts of a root. If the list of shards is permanently lost, returns no parts, so that the root can still
+ * be removed.
+ */
 async function knownParts (components: Components, root: Pin, options: AbortOptions): Promise<readonly CID[]> {
   const { connector, consensus: { log: { pinset } } } = components
   const { reference } = root
@@ -37,7 +40,7 @@ export async function rootsByPart (
   return roots
 }
 
-/** Removes a root, and then its parts. If that stops halfway, no root is left that lacks a shard. */
+/** Removes a root, and then its parts. In this order, an interruption never leaves a root that lacks a shard. */
 export async function removeSharded (
   components: Components,
   root: Pin,
@@ -51,7 +54,7 @@ export async function removeSharded (
       `the root was removed, but its shards stay pinned: ${
         errorText(cause)
       }. Later, restore the root and remove it again, or remove the shards with "pin rm"`,
-      // This is a failure, and part of the request took effect.
+      // Set no error code, because this is a failure rather than a refusal: part of the request took effect.
       { cause, errorCode: undefined }
     )
   })
@@ -77,7 +80,8 @@ async function removeParts (components: Components, root: Pin, parts: readonly C
       if (!isPinnedAgain || clock.now() - timestamp > uploadTime) await log.delete(cid, { unlessChanged: part })
       else components.log.info('the shard %s stays pinned, because an unfinished upload has pinned it again', cid)
     } else if (!isPinnedAgain && timestamp > Math.max(...others)) {
-      // The remaining roots take the part over. With its newer time, it would seem to belong to a running upload.
+      // Give the part the timestamp of the newest remaining root. With a timestamp newer than all of its roots, the
+      // part would seem to belong to a running upload.
       await log.put({ ...part, timestamp: Math.max(...others) }, { unlessChanged: part })
     }
   }

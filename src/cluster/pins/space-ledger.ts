@@ -57,7 +57,10 @@ export class SpaceLedger {
     return [...pin.allocations, ...skipped].slice(0, Math.max(pin.replicationFactorMax, pin.allocations.length))
   }
 
-  /** Calls `reserve` if the root block is in the embedded store. With kubo, each pin would cost a request. */
+  /**
+   * Calls `reserve` with the size of the pin, if its root block is in the embedded store. Does nothing with kubo, where
+   * reading the root block would cost one request per pin.
+   */
   async reserveForPin (pin: Pin, choose: ChoosePeers): Promise<readonly PeerId[] | undefined> {
     const { connector, clock } = this.#context
     if (isEverywhere(pin) || pin.maxDepth >= 0 || !connector.properties.hasCheapReads) return undefined
@@ -90,10 +93,11 @@ export class SpaceLedger {
       const left = free.get(id) ?? Infinity
       if (left < size) return (stats.get(id)?.storageMax ?? Infinity) < size ? fit.tooSmall : fit.short
       const { bytes = 0, list = [] } = this.#reserved.get(id) ?? {}
-      // Subtract from the free space before the transfers, so that the bytes that have arrived do not count twice.
+      // Subtract the reservations from the free space that the peer had before the transfers began. Otherwise, the
+      // bytes that have already arrived would count twice.
       return Math.max(left, list[0]?.free ?? 0) - bytes < size ? fit.reserved : fit.free
     })
-    // Without an `await`, no concurrent upload is allocated between this choice and its reservation.
+    // Avoid `await` for a synchronous choice, so that no concurrent upload is allocated before the reservation is made.
     const chosen = choice instanceof Promise ? await choice : choice
     const transfer = {
       endsAt: upload?.aborted === false ? Infinity : now + Math.min(longestTransfer, size / assumedSpeed)
@@ -108,7 +112,9 @@ export class SpaceLedger {
     return chosen
   }
 
-  /** If the metrics show too few peers with enough space, asks the other peers for their current space. */
+  /**
+   * If the metrics show too few peers with enough space, queries the current free space of the peers that seem full.
+   */
   async #statsOfShortPeers (pin: PinOptions, size: number): Promise<ReadonlyMap<string, RepoStat>> {
     const { monitor, rpc, clock, log, random, options } = this.#context
     const stats = new Map<string, RepoStat>()
@@ -118,7 +124,7 @@ export class SpaceLedger {
     const short = metrics.filter(({ weight }) => weight < size)
     const max = pin.replicationFactorMax || options.replicationFactorMax
     if (metrics.length - short.length >= (max < 0 ? 2 : max)) return stats
-    // Only the metric reflects a storage budget.
+    // Skip peers with a storage budget, because only the `freespace` metric reflects the budget.
     const asked = shuffled(short.filter(({ peer }) => monitor.latestPing(peer)?.partial !== true), random)
     await Promise.all(
       asked.slice(0, maxRequests).map(async ({ peer }) => {

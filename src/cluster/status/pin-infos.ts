@@ -43,7 +43,7 @@ export interface Placeholder {
   /** The peer's latest ping; undefined when none was seen. */
   readonly ping: PingValue | undefined
   readonly status: TrackerStatus
-  /** What the request to the peer threw. */
+  /** The error with which the request to the peer failed. */
   readonly error?: unknown
   readonly now: number
 }

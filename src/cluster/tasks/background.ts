@@ -94,7 +94,8 @@ export class Background implements Startable {
     metrics.onIpfsBack(() => {
       this.#onIpfsRestored()
     })
-    // A peer that is out of space publishes no disk metric. An add right after a removal must find it.
+    // Publish the metrics as soon as space is freed. A full peer publishes no disk metric, so an add right after a
+    // removal would otherwise not find this peer.
     this.#components.context.connector.onSpace(() => {
       if (this.#isReady) this.tasks.spawn('metrics', async (abort) => await this.publishInformers(abort))
     })

@@ -115,10 +115,10 @@ export class Maintenance {
         try {
           // Read the pin again, because its expiry may have been extended while earlier pins were being unpinned.
           const pin = await pinset.get(cid, options)
-          // So may a change that this peer lacks, or has lost.
+          // Stop if this peer lacks or has lost changes, because one of them may have extended the expiry.
           if (this.#components.lag?.() !== undefined || this.#components.hasLostChanges?.() === true) return
           if (pin?.expireAt === undefined || pin.expireAt > Math.min(now, clock.now())) continue
-          // Parts leave with their last root.
+          // Shards and cluster DAGs are removed together with the last root that lists them.
           if (pin.type === 'shard-pin' || pin.type === 'clusterdag-pin') continue
           // An edit that lost against a reconciler's write may have extended the expiry. Wait until it is restored.
           if (conflictOf(await reconciliation?.elements(cid.toString(), options) ?? [])?.kind === 'overwritten') {

@@ -100,7 +100,7 @@ export class MetricsPublisher {
     return this.#storageFailure !== '' && await this.#hasStorage(options)
   }
 
-  /** Logs each new failure once. */
+  /** Checks the storage, and returns true if it works. Logs each new failure once. */
   async #hasStorage (options: AbortOptions): Promise<boolean> {
     const { connector, clock, log } = this.#components
     const failure = await within(clock, storageTimeout, options, connector.checkStorage)
@@ -112,7 +112,8 @@ export class MetricsPublisher {
   }
 
   async publishPing (options: AbortOptions = {}): Promise<void> {
-    // The storage was checked when the peer became ready. Until the first ping, it cannot receive an add.
+    // Skip the storage check for the first ping, because this peer cannot receive an add until that ping is sent. The
+    // storage was already checked when the peer became ready.
     const isFirst = !this.#hasPinged
     this.#hasPinged = true
     await this.refreshIdentity(options, !isFirst).catch((error: unknown) => {

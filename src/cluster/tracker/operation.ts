@@ -21,7 +21,7 @@ export interface OperationState {
   /** The error message, or an empty string. */
   readonly error: string
   readonly errorCode?: ErrorCode | undefined
-  /** The number of blocks that the running attempt has found, once there is one. */
+  /** The number of blocks that the running attempt has found. Undefined until the attempt reports progress. */
   readonly blocks?: number | undefined
 }
 

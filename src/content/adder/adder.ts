@@ -22,7 +22,7 @@ export interface KeepOptions {
   readonly restrict?: ((merged: Pin, existing: Pin) => Pin) | undefined
 }
 
-/** The pin that added content already had, as it was before the add. */
+/** Describes the pin that the added content already had before the add operation. */
 export interface ExistingPin {
   readonly cid: string
   readonly name: string
@@ -106,8 +106,8 @@ export interface AddOptions extends AbortOptions, KeepOptions {
    */
   readonly beforePins?: ((cids: readonly CID[]) => void) | undefined
   /**
-   * The expected size of the content in bytes. Peers with that much free space are preferred. A store whose capacity
-   * is smaller frees no space for the upload. The size is not stored in the pin.
+   * The expected size of the content in bytes. Peers with that much free space are preferred. If the size exceeds the
+   * capacity of a store, that store does not free space for the upload. The size is not stored in the pin.
    * @default unknown
    */
   readonly size?: number | undefined

@@ -20,7 +20,7 @@ export interface BaseFolder extends Linked, AbortOptions {
 }
 
 export class FolderEdit {
-  /** Holds the folder under the empty name, so that it is opened like any subfolder. */
+  /** A virtual parent that contains the edited folder under the empty name, so that it opens like any subfolder. */
   readonly #top: Folder
   readonly #base: BaseFolder | undefined
   /** The files that this edit has added. Their blocks may not be readable yet. */
@@ -103,7 +103,7 @@ export class FolderEdit {
     // An edited folder keeps its mode. Its modification time is dropped, because it would be wrong after the edit.
     folder.attributes = encodeAttributes({ kind: 'directory', mode: directory.metadata?.mode }, { preserveMode: true })
     for await (const { name, cid, size } of directoryLinks(directory, blockGet, { signal })) {
-      // This also ends the walk of a sharded directory that repeats its shards.
+      // Rejecting duplicate names also ends the walk of a sharded directory that repeats its shards.
       if (folder.has(name)) throw editRefused(`the folder has two entries named ${quoted([name])}`)
       folder.set(name, { cid, size: Number(size) })
     }

@@ -3,8 +3,8 @@
 export interface StatedProperties {
   readonly kind: 'embedded' | 'kubo' | 'custom'
   /**
-   * A pin that fetches blocks hashes all of its blocks, including those that were already stored. Other peers delete
-   * their copies on this evidence.
+   * True if a pin operation that fetches blocks hashes all blocks of the pin, including those that were already stored.
+   * Other peers rely on this check when they delete their own copies.
    */
   readonly hashesOnFetch: boolean
   /** Other IPFS nodes can fetch content only if the peer allows it. */

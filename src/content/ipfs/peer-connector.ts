@@ -11,7 +11,11 @@ import { cautiousProperties, type StatedProperties, statedProperties } from './c
 import { checkDag, hashingReader } from './dag/check-dag.ts'
 import type { IncompletePinSource } from './embedded/pins/pin-check.ts'
 
-/** The stated properties, and those that `IpfsConnector` documents as the meaning of an optional method. @internal */
+/**
+ * The properties that a connector states, plus the properties that follow from the optional methods it implements, as
+ * documented in `IpfsConnector`.
+ * @internal
+ */
 export interface ConnectorProperties extends StatedProperties {
   /** The store frees space by itself, so the tracker must not collect garbage when it is full. */
   readonly freesSpace: boolean
@@ -31,13 +35,13 @@ export interface ConnectorProperties extends StatedProperties {
  */
 interface BuiltInMethods {
   readonly onIncomplete: IncompletePinSource['onIncomplete']
-  /** Looks for blocks that have returned unnoticed. */
+  /** Searches for blocks that have reappeared in the storage without the store noticing. */
   readonly findBlocks: (options: AbortOptions) => Promise<void>
   readonly unclaimedBytes: () => number
   readonly unclaimed: (options: AbortOptions) => AsyncIterable<UnclaimedRoot>
   /** Turns the unclaimed blocks into garbage. */
   readonly releaseUnclaimed: (options: AbortOptions) => Promise<void>
-  /** Gives up the blocks of a pin that no peer has, and returns their paths. */
+  /** Accepts the loss of those blocks of a pin that no peer has, and returns the affected paths. */
   readonly acceptLoss: (root: CID, options: AbortOptions) => Promise<readonly string[]>
 }
 
@@ -148,7 +152,7 @@ export function peerConnector (ipfs: Candidate): PeerConnector {
     releaseUnclaimed: async (options) => await builtIn.releaseUnclaimed?.(options),
     acceptLoss: async (...args) => await (builtIn.acceptLoss?.(...args) ?? unsupported('keep a part of a pin')),
 
-    // Programs receive this object as an `IpfsConnector`, in `PeerContext`.
+    // Keep these public methods, because programs receive this object as an `IpfsConnector` in `PeerContext`.
     markLost: ipfs.markLost?.bind(ipfs),
     markDamaged: ipfs.markDamaged?.bind(ipfs)
   }

@@ -39,7 +39,10 @@ export class ProgressWatch {
     }, Math.min(this.#timeout, longestTimer))
   }
 
-  /** Records that bytes of a block arrived. Waiting in an advancing queue does not use up the extensions. */
+  /**
+   * Records that bytes of a block arrived. `isQueued` means that the block is waiting in a queue that advances, which
+   * does not count against `maxExtensions`.
+   */
   moved (isQueued?: boolean): void {
     this.#hasMoved = true
     if (isQueued) this.#extensions = maxExtensions

@@ -3,7 +3,7 @@ import { PinRefusedError } from '../../base/errors.ts'
 
 export const headersFile = '_headers'
 
-/** The number of characters that are kept of a line that continues in the next chunk. */
+/** The maximum number of characters to keep from a line that continues in the next chunk. */
 const maxLineStart = 1024
 
 /** Yields the content of the file, and throws if it asks for a password, which the gateway would not check. */

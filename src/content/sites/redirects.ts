@@ -69,7 +69,10 @@ function parseRule (line: string, number: number): RedirectRule {
   return { from, host, to, status, isForced: code.endsWith('!') }
 }
 
-/** Throws DecodeError for an oversized file or the first invalid line. Pass up to `maxRedirectsSize + 1` bytes. */
+/**
+ * Parses a `_redirects` file. Throws DecodeError if the file is too large, or at the first invalid line. Pass up to
+ * `maxRedirectsSize + 1` bytes.
+ */
 export function parseRedirects (bytes: Uint8Array): readonly RedirectRule[] {
   if (bytes.length > maxRedirectsSize) {
     throw unparsable('the redirects file size cannot exceed 64 KiB. Combine rules with placeholders, or remove some')
@@ -92,7 +95,7 @@ function placeholders (from: readonly string[], segments: readonly string[]): Re
   return from.length === segments.length ? values : undefined
 }
 
-/** Returns true if a redirect leads back to the request, as one that only adds a slash or changes the scheme does. */
+/** Returns true if a redirect leads back to the request, for example if it only adds a slash or changes the scheme. */
 function isLoop ({ to, status }: Redirect, { host, segments }: Requested): boolean {
   const target = splitHost(to.replace(/[?#].*/, ''))
   return isRedirect(status) && (target.host ?? host) === host

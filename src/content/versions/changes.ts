@@ -47,7 +47,10 @@ export function storedTree (root: CID, read: BlockGet, options: AbortOptions = {
 /** The content of one tree at a path: the entries of a folder, `file`, or undefined if the path does not exist. */
 type Side = Entries | 'file' | undefined
 
-/** Yields the changes in the order of their paths, each folder before its entries. Without `before`, all is added. */
+/**
+ * Yields the changes in the order of their paths, each folder before its entries. If `before` is undefined, every entry
+ * counts as added.
+ */
 export async function* changesBetween (before: Tree | undefined, after: Tree): AsyncGenerator<Change> {
   const open = async (tree: Tree | undefined, cid: CID | undefined): Promise<Side> =>
     cid && (await tree?.entriesOf(cid) ?? 'file')

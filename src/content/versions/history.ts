@@ -28,7 +28,7 @@ export function stateOf (unordered: readonly NameVersion[]): NameState | undefin
 export const headsOf = (state: NameHeads | undefined): readonly NameVersion[] =>
   state === undefined ? [] : [state.current, ...state.conflicts]
 
-/** Returns the settings in effect. With conflicts, the values that keep the most apply. */
+/** Returns the settings in effect. If there are conflicts, the largest `keep` and `keepFor` of all heads apply. */
 export function settingsOf (state: NameHeads | undefined): NameSettings {
   if (state === undefined) return defaultSettings
   const largest = (key: 'keep' | 'keepFor'): number => Math.max(...headsOf(state).map((head) => head[key]))

@@ -78,13 +78,16 @@ export interface PublishOptions extends AbortOptions {
   readonly hidden?: readonly string[] | undefined
   /** Makes the version public. Sharing is never inherited, so this is required if the name is shared. @default false */
   readonly share?: boolean | undefined
-  /** The CIDs of the expected heads, or an empty list for a new name. Other heads cause a `HeadsChangedError`. */
+  /**
+   * The CIDs of the expected heads, or an empty list for a new name. If the actual heads differ, the publish fails with
+   * `HeadsChangedError`.
+   */
   readonly replaces?: readonly string[] | undefined
   /** A random ID. If a version already has it, that version is returned, so a retry is harmless. @default a new ID */
   readonly request?: string | undefined
   /**
-   * Counts the attempts of one `request`, from 1. Requests with this option take turns. After a `HeadsChangedError`,
-   * the others wait a few seconds for the next attempt.
+   * The number of this attempt of `request`, starting at 1. Requests that set this option take turns. After one of them
+   * fails with `HeadsChangedError`, the other requests wait a few seconds for its next attempt.
    * @default the request does not wait for others
    */
   readonly attempt?: number | undefined

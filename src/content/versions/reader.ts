@@ -36,7 +36,8 @@ export async function readName (
 
 /**
  * Yields the state of each name in alphabetical order, except for the names that a later release wrote. The pinset
- * lists pins by CID, so they are collected first. To bound memory, names with pins beyond `maxHeld` are read again.
+ * lists pins by CID, so all pins are collected first. To bound memory, at most `maxHeld` pins are kept, and the names
+ * of the remaining pins are read again.
  */
 export async function* readNames (
   pinset: Pinset,

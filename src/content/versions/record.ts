@@ -11,7 +11,7 @@ import type { NameVersion, VersionRecord } from './names.ts'
 import { isValidName, recordKey, versionPrefix } from './syntax.ts'
 
 const format = 1
-/** In characters. This is enough for about 900 authors. */
+/** The maximum length of an encoded record, in characters. This is enough for about 900 authors. */
 const maxRecordLength = 65_536
 /** The last time that a `Date` can represent. */
 const maxNumber = 8.64e15
@@ -68,8 +68,8 @@ export function hasUnknownFormat (pin: VersionPin): boolean {
 }
 
 /**
- * Returns the version that a pin stores, or undefined for any other pin. The record counts only if it yields the pin's
- * CID and name, because `pin update` on a Go peer copies the metadata to another CID.
+ * Returns the version that a pin stores, or undefined for any other pin. The record is valid only if the CID and the
+ * pin name derived from it match the pin, because `pin update` on a Go peer copies the metadata to another CID.
  */
 export function versionOf (pin: VersionPin): NameVersion | undefined {
   const fields = fieldsOf(pin)

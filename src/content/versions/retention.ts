@@ -26,7 +26,8 @@ export function expendableVersions (
   const heads = new Set(headsOf(state))
   // If the time of a version differs from its number, some clock was wrong, and neither value tells its age.
   const oldEnough = state.versions.filter(({ number, time }) => time === undefined && number + keepFor <= now)
-  // The server's own observation also counts, so that a number in the future does not stop retention forever.
+  // The time for which this server has seen the version as replaced also counts. Otherwise, a version number in the
+  // future would keep old versions from ever being removed.
   const isDue = (version: NameVersion): boolean =>
     replacedFor(version) >= delay
     && (replacedFor(version) >= keepFor || oldEnough.some((newer) => replaces(newer, version)))

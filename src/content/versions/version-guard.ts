@@ -10,12 +10,13 @@ export const versionRefusal = (): Error =>
   )
 
 /**
- * Returns the pin to write in place of `existing`. A pin that becomes a version, as in an import, is not shared. Throws
- * if the pin changes more of a version than its factors, its holders and the removal of its share mark.
+ * Returns the pin to write in place of `existing`. A pin that becomes a version, as in an import, loses its share mark.
+ * If `existing` is a version, throws unless the pin only changes the replication factors or the holders, or removes the
+ * share mark.
  */
 export function guardVersion (pin: Pin, existing: Pin | undefined): Pin {
   if (existing === undefined || !isVersion(existing)) {
-    // Go's repinning would apply `pinUpdate` again, and overwrite the record.
+    // Clear `pinUpdate`, because a Go peer would apply it again when it repins, and overwrite the record.
     return isVersion(pin) ? { ...pin, metadata: unshared(pin.metadata), pinUpdate: undefined } : pin
   }
   const isSame = pin.name === existing.name && pin.pinUpdate === undefined

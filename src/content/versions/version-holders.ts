@@ -49,7 +49,7 @@ export class VersionHolders {
     return [...this.#names.get(pinName)?.keys() ?? []]
   }
 
-  /** Returns undefined for a pin that belongs to no name. */
+  /** Returns the affinity function for a pin, or undefined if the pin belongs to no name. */
   affinityOf (pin: NamedPin): Affinity | undefined {
     return belongsToName(pin) ? (peer) => this.#names.get(pin.name)?.get(peer.toString())?.size ?? 0 : undefined
   }

@@ -9,7 +9,10 @@ export function versionId ({ cid }: Pick<NameVersion, 'cid'>, others: readonly N
   return others.some((other) => other.cid !== cid && other.cid.endsWith(id)) ? cid : id
 }
 
-/** Returns the ID of the oldest version with the same content, unless that is this one. `versions` are newest first. */
+/**
+ * Returns the ID of the oldest version with the same content, or undefined if the given version is the oldest.
+ * `versions` must be sorted newest first.
+ */
 export function sameContentId ({ cid, content }: NameVersion, versions: readonly NameVersion[]): string | undefined {
   const first = versions.findLast((each) => each.content === content)
   return first === undefined || first.cid === cid ? undefined : versionId(first, versions)

@@ -52,7 +52,10 @@ interface Destination {
   failure: unknown
   isDone: boolean
   allowance: number
-  /** The number of parts sent. Under a bandwidth limit, a large block can take longer than `stallTimeout`. */
+  /**
+   * The number of parts sent to this destination. Each part counts as progress, because under a bandwidth limit a large
+   * block can take longer than `stallTimeout`.
+   */
   parts: number
 }
 

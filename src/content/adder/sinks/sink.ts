@@ -82,7 +82,8 @@ export async function openStream (
 ): Promise<OpenStream> {
   const { self, replicationFactorMin = -1 } = components
   const choose: ChoosePeers = (fitOf) => components.allocate({ ...pin, mode: 'recursive' }, fitOf)
-  // The signal aborts when the whole add operation ends, which may be long after a shard has been sent.
+  // Do not tie a shard's reservation to the signal. The signal aborts when the whole add operation ends, which may be
+  // long after the shard has been sent.
   const reserved = size === undefined
     ? undefined
     : components.reserve?.(pin, size, choose, shard === true ? undefined : signal)

@@ -33,7 +33,8 @@ export function sourceOf (blockGet: BlockGet | BlockSource, options: AbortOption
       latestCid = cid
       latest = entry?.block ?? blockGet(cid, options)
       ahead.delete(cid)
-      // An entry is often in V8's old generation, from which it would keep its block alive until a full collection.
+      // Clear the entry. It is often in V8's old generation, where it would keep its block alive until a full garbage
+      // collection.
       if (entry !== undefined) entry.block = undefined
     }
     return await latest

@@ -11,12 +11,15 @@ import { walkDag, type WalkOptions } from './dag-walk.ts'
 export interface BlockReader {
   /** Returns the verified bytes, undefined for a missing block, or an error for a corrupt or unreadable one. */
   readonly get: (cid: CID, options: AbortOptions, depth: number) => Promise<Uint8Array | Error | undefined>
-  /** If set, a block is read, and thereby hashed, only if its links are needed. The others only have to exist. */
+  /**
+   * Tests whether a block exists. If this function is set, a block is read and hashed only if its links are needed. All
+   * other blocks only have to exist.
+   */
   readonly has?: ((cid: CID) => Promise<boolean>) | undefined
 }
 
 export interface Damage {
-  /** A bad block. One that can have links is preferred, because it hides its descendants. */
+  /** One of the bad blocks. A block that can have links is preferred, because its descendants could not be checked. */
   readonly block: CID
   /** The error of the first bad block. */
   readonly error: Error
@@ -43,7 +46,7 @@ export const hashingReader = (connector: Pick<IpfsConnector, 'blockGetLocal'>): 
     })
 })
 
-/** Returns undefined if all blocks are there. */
+/** Checks the blocks of a DAG, and returns the damage found. Returns undefined if all blocks are present. */
 export async function checkDag (
   { cid: root, maxDepth }: Pick<Pin, 'cid' | 'maxDepth'>,
   reader: BlockReader,

@@ -26,7 +26,8 @@ export async function readContent (path: string, blockGet: BlockGet, options: Ab
       return { kind: 'symlink', cid, name, ...node.metadata, target: node.target }
     case 'directory':
     case 'shard':
-      // If a closure captured `node` here, the closure of a file would also keep its root block alive.
+      // Use `bind` instead of a closure. If a closure captured `node` here, the closure that is created for a file
+      // below would also keep the file's root block alive.
       return {
         kind: 'directory',
         cid,

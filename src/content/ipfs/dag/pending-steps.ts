@@ -13,7 +13,10 @@ function* unpack (bytes: Uint8Array): Generator<CID, undefined> {
   }
 }
 
-/** Yields the same CIDs, but keeps only their bytes until then. As objects, the links of a node can fill a megabyte. */
+/**
+ * Packs CIDs into one byte array, and returns a generator that decodes them on demand. As CID objects, the links of one
+ * node can fill a megabyte.
+ */
 export const packed = (cids: readonly CID[]): Generator<CID, undefined> =>
   unpack(concat(cids.map(({ bytes }) => bytes)))
 

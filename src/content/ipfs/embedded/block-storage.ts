@@ -18,7 +18,10 @@ import type { BlockReader } from '../dag/check-dag.ts'
  */
 export type DamageHandler = (remove: () => Promise<void>) => Promise<void>
 
-/** How long damage that may be temporary stops the collection of content without a pin record, in ms. @internal */
+/**
+ * How long damage that may be temporary blocks the garbage collection of content without a pin record, in ms.
+ * @internal
+ */
 export const damageWait = 600_000
 
 export interface BlockInfo {
@@ -54,25 +57,38 @@ export interface BlockStorage {
    */
   readonly beginWrites?: (() => () => Promise<void>) | undefined
   /**
-   * Includes a stored block in the next `sync`, because a killed process may have written it without one. A storage
-   * whose every `put` is durable can omit this method.
+   * Includes an already stored block in the next `sync`, because a killed process may have written the block without
+   * syncing it. A storage whose every `put` is durable can omit this method.
    */
   readonly reuse?: ((cid: CID) => Promise<void>) | undefined
   /** Rejects if the disk is missing, has been replaced, or cannot be read. This method is optional. */
   readonly check?: (() => Promise<void>) | undefined
-  /** Returns undefined if the block is missing or unreadable. Without this method, whole blocks are read instead. */
+  /**
+   * Returns the size of a block and whether it is a leaf, or undefined if the block is missing or unreadable. Without
+   * this method, whole blocks are read instead.
+   */
   readonly peek?: ((cid: CID) => Promise<BlockInfo | undefined>) | undefined
-  /** Like `peek`, for a block that counts as missing because its last read failed. `all` lists it too. @internal */
+  /**
+   * Like `peek`, but for a block that counts as missing because its last read failed. `all` also lists such blocks.
+   * @internal
+   */
   readonly peekDamaged?: ((cid: CID) => Promise<BlockInfo | undefined>) | undefined
-  /** Returns true while a block may only look missing, because a part of the storage was recently unreadable. @internal */
+  /**
+   * Returns true while a stored block may wrongly appear missing, because a part of the storage was recently
+   * unreadable.
+   * @internal
+   */
   readonly isInDoubt?: (() => boolean) | undefined
-  /** Finds the blocks that the storage has lost track of. Rejects if nothing may be deleted. This method is optional. */
+  /**
+   * Finds the blocks that the storage has lost track of. Rejects if it is not safe to delete any block. This method is
+   * optional.
+   */
   readonly audit?: ((options: AbortOptions) => Promise<void>) | undefined
   /** Returns most of the space of deleted blocks to the disk. It is not needed if `delete` does that. */
   readonly compact?: ((options: AbortOptions) => Promise<void>) | undefined
   /** Removes the bytes of deleted blocks from the storage's files. It is not needed if `delete` does that. */
   readonly purge?: (() => Promise<void>) | undefined
-  /** Like `purge`, but may leave the bytes of other deleted blocks. @internal */
+  /** Like `purge`, but only for the given blocks. The bytes of other deleted blocks may remain. @internal */
   readonly purgeOnly?: ((blocks: readonly ErasedBlock[]) => Promise<void>) | undefined
   /** Deletes a block. Returns true if it existed. */
   delete: (cid: CID) => Promise<boolean>

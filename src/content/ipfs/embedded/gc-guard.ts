@@ -68,7 +68,7 @@ export class GcGuard {
       },
       remove: async (key, remove) => {
         while (this.#removing.has(key)) await this.deleted(key)
-        // A sweep that has ended no longer learns of new uses.
+        // A sweep that has ended must not delete blocks, because it is no longer told which blocks are in use.
         if (kept.has(key) || !this.#sweeps.has(kept)) return false
         const removing = remove()
         this.#removing.set(key, removing)

@@ -276,7 +276,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
   }
 
   async markLost (root: CID, block: CID): Promise<void> {
-    // Other pins may share the block, or have lost theirs in the same way.
+    // Check all pins, because other pins may share the block, or may have lost blocks in the same way.
     if (await this.#markIncomplete(root, new BlockNotFoundError(block).message)) await this.#check.request()
   }
 
@@ -422,13 +422,17 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     return await this.#read(cid, root)
   }
 
-  /** Reads a block of the DAG of `root`. If the block is missing although a pin of `root` needs it, marks that pin. */
+  /**
+   * Reads a block of the DAG of `root`. If the block is missing although a pin of `root` needs it, marks that pin as
+   * incomplete.
+   */
   async #read (cid: CID, root: CID): Promise<Uint8Array | undefined> {
     const bytes = await localBlock(this.#storage, cid)
     if (bytes !== undefined || !this.#pins.mayHave(root)) return bytes
     const { maxDepth } = await this.#pins.get(root)
     const isNeeded = maxDepth !== undefined && (maxDepth < 0 || cid.equals(root))
-    // The pin may have completed since the read. A full disk must not keep the block from being fetched.
+    // Test for the block again, because the pin may have completed since the read. Ignore errors of `markLost`, because
+    // a full disk must not keep the block from being fetched.
     if (isNeeded && !await this.#storage.has(cid)) await this.markLost(root, cid).catch(() => {})
     return undefined
   }

@@ -66,7 +66,7 @@ class Feeder {
   readonly #log: Logger
   readonly #readErrors: Logger
   readonly #options: WithMembersOptions
-  /** When a read last missed a block, by the root of the DAG. */
+  /** The time at which a read last found a block missing, keyed by the root of the DAG. */
   readonly #missedAt = new LruMap<string, number>(1024)
 
   constructor (
@@ -98,7 +98,7 @@ class Feeder {
         try {
           return await this.#connector.pin(pin, { ...options, onProgress })
         } catch (error) {
-          // kubo cannot see that its blocks are waiting for a slow link or a bandwidth limit.
+          // Retry after a timeout if blocks are queued behind a slow link or a bandwidth limit, which kubo cannot see.
           if (!(error instanceof PinTimeoutError && isFed)) throw error
         }
       }
@@ -114,7 +114,7 @@ class Feeder {
    */
   async #feed (pin: Pin, progressAt: () => number, onQueued: () => void, signal: AbortSignal): Promise<void> {
     const { initialDelay = 200, retryInterval = 2000 } = this.#options
-    // Requests for a block that no peer had are not progress, or the pin would never time out.
+    // The blocks that no peer had. Requests for them do not count as progress, or the pin would never time out.
     const missing = new Set<string>()
     const get = async (cid: CID): Promise<Uint8Array> => {
       const onBytes = (isQueued?: boolean): void => {
@@ -226,13 +226,16 @@ class Feeder {
     }
   }
 
-  /** Marks the pin of `root` as damaged, if kubo has one. A read of content that it lacks misses every block. */
+  /**
+   * Marks the pin of `root` as damaged, but only if kubo has pinned `root`. For content that kubo does not have, every
+   * block is missing.
+   */
   async noteMissing (root: CID, block: CID, options: AbortOptions): Promise<void> {
     const key = root.toString()
     if (timeSince(this.#clock, this.#missedAt.get(key) ?? -Infinity) < missInterval) return
     this.#missedAt.set(key, this.#clock.now())
     try {
-      // The pin may have completed since the read.
+      // Read the block again, because the pin may have completed since the first read.
       const isLost = await this.#connector.pinStatus(pinWith(root), options) === 'recursive'
         && await this.#read(block, options) === undefined
       if (isLost) this.#connector.markDamaged?.(root, block)

@@ -47,7 +47,10 @@ const putTime = (time: number): StoreOperation => ({
   value: new TextEncoder().encode(timeText(time))
 })
 
-/** Returns undefined for a damaged value. Up to 0.4.0, it had no checksum, and could be older than a removal. */
+/**
+ * Decodes the stored running time, or returns undefined if the value is damaged. Up to 0.4.0, the value had no
+ * checksum, and could be older than a removal.
+ */
 export function decodeBinTime (text: string): { readonly time: number, readonly isChecked: boolean } | undefined {
   const time = Number(/^\d{1,14}/.exec(text)?.[0])
   return Number.isNaN(time) || ![timeText(time), String(time)].includes(text)
@@ -68,7 +71,7 @@ export class Bin {
     this.#offset = -monotonicTime(clock)
   }
 
-  /** The running time. It is later than every removal. */
+  /** The total time for which the store has run, in ms. It is always later than the time of every removal. */
   get now (): number {
     return Math.max(Math.floor(monotonicTime(this.#clock) + this.#offset), this.#lastRemoval + 1)
   }
@@ -80,14 +83,14 @@ export class Bin {
     for await (const entry of this.entries()) {
       this.#lastRemoval = isChecked ? Math.min(entry.time, saved) : entry.time
       if (this.#lastRemoval === entry.time) break
-      // The key is damaged. Its time would make all other removals expire.
+      // A removal later than the saved time has a damaged key. Reset its time, or all other removals would expire.
       repairs.push({ type: 'del', key: entryKey(entry) }, putEntry({ ...entry, time: saved }))
     }
     if (repairs.length > 0) this.#lastRemoval = saved
     this.#savedAt = Math.max(saved, this.#lastRemoval)
     this.#offset = this.#savedAt - monotonicTime(this.#clock)
     if (!isChecked && this.#savedAt > 0) repairs.push(putTime(this.#savedAt))
-    // The store must also open on a full disk.
+    // Ignore a failed repair, because the store must also open on a full disk.
     await this.#store.batch(repairs).catch(() => {})
   }
 
@@ -108,7 +111,7 @@ export class Bin {
     }
   }
 
-  /** Forgets the removals from before the time `end` that match. */
+  /** Forgets the removals that are older than the time `end` and for which `matches` returns true. */
   async forget (end: number, matches: (entry: BinEntry) => boolean = () => true): Promise<void> {
     for await (const keys of this.#store.keys({ gte: prefix, lt: keyAt(end) })) {
       const ended = keys.filter((key) => {

@@ -1,4 +1,4 @@
-/** Measures and deletes what no pin needs: first garbage, then the oldest removals in the bin. */
+/** Measures and deletes the blocks that no pin needs: first garbage, then the oldest removals in the bin. */
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../../base/async/concurrently.ts'
 import { FingerprintSet } from '../../../base/collections/fingerprint-set.ts'
@@ -19,18 +19,22 @@ export interface CollectionComponents extends GcComponents {
   readonly inUse: (options: AbortOptions) => AsyncIterable<Root & { readonly isPin?: boolean }>
 }
 
-/** What a collection must free, in bytes. It always deletes all garbage. */
+/** The number of bytes that a collection must free. A collection always deletes all garbage. */
 export interface Goal {
   readonly bytes: number
-  /** Further removals are deleted while the total stays below this, which saves collections. @default 0 */
+  /**
+   * Once `bytes` is reached, further removals are deleted as long as the freed bytes do not exceed this number. This
+   * makes collections less frequent.
+   * @default 0
+   */
   readonly upTo?: number | undefined
   /** Removals that are younger than this, in ms, are kept. @default 0 */
   readonly minAge?: number | undefined
-  /** Keeps the bin if it cannot supply `bytes`. @default false */
+  /** If true, nothing is deleted from the bin unless that frees enough space to reach `bytes`. @default false */
   readonly isAllOrNothing?: boolean | undefined
 }
 
-/** The bytes that remain after a collection, and what it deleted. */
+/** The reclaimable bytes that remain after a collection, and the amount that the collection deleted. */
 export interface Outcome {
   readonly garbage: number
   readonly bin: number
@@ -69,7 +73,10 @@ async function withSweep<T> (
   }
 }
 
-/** Without a goal, only measures. Throws UnreadablePinError, before it deletes anything, as `collectGarbage` does. */
+/**
+ * Runs a garbage collection, or only measures the reclaimable bytes if `goal` is undefined. Like `collectGarbage`,
+ * throws UnreadablePinError before it deletes anything.
+ */
 export async function collect (
   components: CollectionComponents,
   goal: Goal | undefined,
@@ -79,7 +86,10 @@ export async function collect (
   if (goal !== undefined) await storage.audit?.(options)
   return await withSweep(components, options, async (sweep, keep) => {
     let failure: Error | undefined
-    /** A block that cannot be deleted, such as one in the database of a full disk, must not keep the others. */
+    /**
+     * Records a failed deletion, so that the other blocks are still deleted. For example, a block in the database
+     * cannot be deleted while the disk is full.
+     */
     const skip = (cause: unknown): false => {
       failure ??= new Error(`failed to delete a block: ${errorText(cause)}`, { cause })
       return false
@@ -107,7 +117,7 @@ export async function collect (
       await forEachConcurrently(bin.entries(since), concurrency, keep)
       freed += await sweepAll()
     }
-    // A record that a full disk leaves behind protects nothing.
+    // Ignore a failure on a full disk. The records that are left behind protect no blocks.
     await bin.forget(since).catch(() => {})
     return { garbage: goal === undefined ? garbage : 0, bin: bytesOf(removals.slice(evicted)), freed, evicted, failure }
   })
@@ -139,7 +149,7 @@ async function measureBin (
   return { removals: removals.toReversed(), blocks }
 }
 
-/** Returns how many of the oldest removals a goal needs, after garbage has supplied `freed` bytes. */
+/** Returns how many of the oldest removals must be deleted to meet the goal, given `freed` bytes of deleted garbage. */
 function countEvictions (removals: readonly Removal[], goal: Goal, freed: number, now: number): number {
   const { bytes: needed, upTo = 0, minAge = 0, isAllOrNothing = false } = goal
   if (freed >= needed || (isAllOrNothing && freed + bytesOf(removals) < needed)) return 0
@@ -177,12 +187,12 @@ export async function erase (
       }
       results.push({ deleted, shared, isStored: await storage.has(root.cid) })
     }
-    // The descendants of a lost block cannot be told from other garbage.
+    // Delete all garbage if a block is lost, because its descendants cannot be distinguished from other garbage.
     if (dags.some(({ hidesBlocks }) => hidesBlocks)) { for await (const cid of storage.all()) await remove(cid) }
     await bin.forget(bin.now, isErased)
     const erased = dags.flatMap(({ blocks }) => blocks).filter(({ cid }) => !sweep.has(blockKey(cid)))
     const isKnown = dags.every(({ isWhole }) => isWhole)
-    // A purge can find an older copy of a deleted block, which is then stored again.
+    // Repeat the purge if necessary, because it can find an older copy of a deleted block and store that copy again.
     for (let isPurged = storage.purge === undefined; !isPurged;) {
       await (isKnown && storage.purgeOnly !== undefined ? storage.purgeOnly(erased) : storage.purge?.())
       isPurged = true
@@ -197,7 +207,10 @@ interface Erasable {
   readonly blocks: ErasedBlock[]
   /** False if a block with links is missing or damaged, so that `blocks` lacks its descendants. */
   isWhole: boolean
-  /** True if such descendants may be stored. Without its root, the content has usually never been here. */
+  /**
+   * True if descendants of a missing or damaged block may be stored. A missing root does not count, because the content
+   * has then usually never been on this peer.
+   */
   hidesBlocks: boolean
 }
 

@@ -27,14 +27,17 @@ export interface CollectorComponents extends CollectionComponents {
 const highWaterMark = 0.9
 /** The fraction of the capacity that a waiting write may free, so that a long upload causes few collections. */
 export const writeSlack = 0.05
-/** The most disk space that is kept free of reclaimable blocks, because the databases cannot wait for a collection. */
+/**
+ * The maximum disk space, in bytes, that is kept free by deleting reclaimable blocks in advance. The reserve is needed
+ * because database writes cannot wait for a collection.
+ */
 const maxDiskReserve = 64 * 2 ** 20
 /**
  * The delay before the next pass, as a multiple of the duration of the last one. This limits the share of time that a
  * large store spends on passes.
  */
 const delays = { urgent: 1, soon: 10, later: 600, idle: 36_000 } as const
-/** The following durations are in ms. A faster pass counts as `minDuration`. */
+/** A pass that takes less time counts as taking this long. This duration and the following ones are in ms. */
 const minDuration = 100
 const pollInterval = 10_000
 /** How long a write that does not fit waits for a removal that is still on its way to this peer. */
@@ -87,7 +90,7 @@ export class Collector {
     return this.#last.error
   }
 
-  /** May be called again after the store was reopened. */
+  /** Starts the background passes. May be called again after the store was reopened. */
   start (): void {
     this.#last.endedAt = this.#now
     if (this.#interval > 0) this.#collectAt = this.#now + Math.min(this.#interval, firstCollection)
@@ -178,12 +181,15 @@ export class Collector {
         if (!isStorageFull(error)) throw error
       }
       const hasFreed = await this.#tasks.singleFlight('reclaim', async () => await this.#reclaim(bytes, successes))
-      // The limit may have been raised meanwhile.
+      // Try once more even if nothing was freed, because the storage limit may have been raised meanwhile.
       if (!hasFreed) return await write()
     }
   }
 
-  /** Frees space for a failed write, unless a pass has done so since it began. Returns false if none could. */
+  /**
+   * Frees space for a failed write, unless a pass has freed space since the write began. Returns false if no space
+   * could be freed.
+   */
   async #reclaim (bytes: number, successes: number): Promise<boolean> {
     const failsToFree = async (): Promise<boolean> =>
       await this.#mutex.run(async () => {
@@ -248,7 +254,7 @@ export class Collector {
     if (isScheduled) this.#collectAt = this.#now + Math.max(this.#interval, delays.soon * this.#last.duration)
     if (isScheduled || this.#now >= this.#dueAt) {
       const { signal: paused } = this.#background = new AbortController()
-      // A mistaken removal gets a day, unless the disk itself is nearly full.
+      // Keep removals for at least a day, so that a mistake can be undone, unless the disk itself is nearly full.
       const isDiskFull = (await storage.diskFree?.() ?? Infinity) < maxBlockSize
       const goal = excess > 0 || isScheduled ? { bytes: excess, minAge: isDiskFull ? 0 : day } : undefined
       await withAnySignal([paused, stopped], async (signal) => await this.#pass(goal, { signal }))
@@ -256,7 +262,7 @@ export class Collector {
     await bin.saveTime()
   }
 
-  /** The caller holds the mutex. After a failure, nothing counts as reclaimable. */
+  /** Runs one pass. The caller must hold the mutex. After a failed pass, nothing counts as reclaimable. */
   async #pass (goal: Goal | undefined, options: AbortOptions = { signal: this.#components.stopped }): Promise<void> {
     const { storage, prepare, onStat, log } = this.#components
     options.signal?.throwIfAborted()

@@ -30,11 +30,11 @@ export interface FitCheckComponents {
 }
 
 interface Refusal {
-  /** The free bytes from which the pin may fit. */
+  /** The minimum number of free bytes at which the pin may fit. */
   readonly needed: number
-  /** The number of attempts that failed in a write. */
+  /** The number of attempts that failed because the store was full during a write. */
   readonly overflows: number
-  /** The monotonic time of the refusal, and the least free bytes since then. */
+  /** `at` is the monotonic time of the refusal. `leastFree` is the lowest number of free bytes since then. */
   readonly at: number
   leastFree: number
   /** True while the tracker has been told to try again. */
@@ -43,20 +43,26 @@ interface Refusal {
 
 /** One attempt to pin. Sizes are in bytes. */
 interface Attempt {
-  /** What the attempt expects to fetch, as far as the DAG declares it. */
+  /** The number of bytes that the attempt expects to fetch, based on the sizes that the DAG declares. */
   expected: number
   fetched: number
   lastBlock: number
   readonly ended: PromiseWithResolvers<void>
 }
 
-/** Writes can fail although space seems to be free, for example under a disk quota. Such attempts back off. */
+/**
+ * Returns the backoff in ms before the next attempt. A backoff is needed because writes can fail although space seems
+ * to be free, for example under a disk quota.
+ */
 const backoffOf = ({ overflows }: Refusal): number => overflows < 2 ? 0 : backoffTime(overflows - 1, 60_000, day)
 
 export class FitCheck {
   readonly #components: FitCheckComponents
   readonly #refusals = new Map<string, Refusal>()
-  /** The pins that were larger than they declare, each with `Refusal.needed`. A restart must not fetch them again. */
+  /**
+   * Maps each pin that was larger than its DAG declares to its `Refusal.needed`. The map is persisted, so that these
+   * pins are not fetched again after a restart.
+   */
   readonly #undeclared: RootValues
   readonly #admitted = new Set<Attempt>()
 
@@ -110,7 +116,8 @@ export class FitCheck {
     } catch (error) {
       const overflows = refusal?.overflows ?? 0
       if (error instanceof PinTooLargeError) {
-        // The stored blocks of a refused pin count as free, so it needs more than its missing bytes.
+        // The stored blocks of a refused pin count as free space, so the pin needs more free space than its missing
+        // bytes.
         this.#refuse(pin.cid, error.needed + Math.max(0, freeBefore - error.free), overflows)
         collector.measureSoon()
       } else if (isStorageFull(error)) {
@@ -143,7 +150,8 @@ export class FitCheck {
     refusal.isOffered = false
     const stat = await collector.stat()
     const free = Number(freeSpaceOf(stat))
-    // Other pins may have brought some of its blocks. Measuring again is cheap if the links can be believed.
+    // Other pins may have fetched some of this pin's blocks. Measuring again is cheap if the sizes that its links
+    // declare can be trusted.
     const isOutdated = free > refusal.leastFree && monotonicTime(clock) - refusal.at >= day
       && this.#undeclared.get(pin.cid) === undefined
     if (this.#mayFit(refusal, free) || isOutdated) return free
@@ -151,7 +159,7 @@ export class FitCheck {
     throw new PinTooLargeError(refusal.needed, stat, storage.storageMax)
   }
 
-  /** Reserves the space for the blocks below `root`. Waits for other fetches that have reserved it. */
+  /** Reserves space for the blocks below `root`. If other fetches have reserved that space, waits for them to end. */
   async #admit (
     pin: Pin,
     attempt: Attempt,
@@ -190,7 +198,8 @@ export class FitCheck {
     const missing = await missingBytes(storage, pin, {
       fetch: async (cid, abort) => await fetch(pin, cid, abort),
       trustsLinks,
-      // The space must double before the next measurement, which bounds their total.
+      // With this limit, the free space must double before the pin is measured again. That bounds the total cost of the
+      // measurements.
       limit: 2 * Number(freeSpaceOf(stat)) + (trustsLinks ? 2 ** 30 : 0),
       signal,
       onVisit: (key) => {
@@ -199,7 +208,7 @@ export class FitCheck {
       }
     })
     if (missing === 0) return 0
-    // The stored blocks of this pin may have counted as reclaimable.
+    // Measure the store again, because the stored blocks of this pin may have been counted as reclaimable.
     const needsReclaiming = missing > stat.storageMax - stat.repoSize && missing <= freeSpaceOf(stat)
     await raceSignal(collector.measure(needsReclaiming), signal)
     stat = await collector.stat()

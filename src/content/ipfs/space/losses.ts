@@ -45,8 +45,8 @@ export class Losses {
   }
 
   /**
-   * Gives up the blocks of a pin that are damaged or stop collections, unless a peer supplies them. Returns their paths.
-   * The depth of `pin` applies only if it has no record.
+   * Accepts the loss of those blocks of a pin that are damaged or that block garbage collection, unless a peer supplies
+   * them. Returns the affected paths. `pin.maxDepth` is used only if the pin has no record.
    */
   async accept (
     { storage, records, app, fetch }: GcComponents,
@@ -56,7 +56,7 @@ export class Losses {
     const { cid: root } = pin
     const recorded = (await records.get(root)).maxDepth ?? (await app.pinOf(root))?.maxDepth
     if (recorded === undefined && await storedSize(storage, root) === 0) return []
-    // Nothing is lost yet while a disk is missing.
+    // The audit rejects while a disk is missing, because the blocks on that disk are not lost yet.
     await storage.audit?.(options)
     const isDamaged = async (cid: CID): Promise<boolean> => await storage.peekDamaged?.(cid) !== undefined
     const unavailable = new Set<LostBlock>()

@@ -25,7 +25,7 @@ interface Declared {
   readonly isLeaf: boolean
 }
 
-/** A part of a file has no links if its DAG exceeds its content by less than the size of one link. */
+/** The minimum size of a link. A part of a file has no links if its DAG size exceeds its content size by less. */
 const minLinkSize = 38
 /**
  * A folder does not declare which of its entries are single blocks. After fetching this many bytes of them, the
@@ -48,7 +48,10 @@ function* declaredLinks (cid: CID, bytes: Uint8Array): Generator<readonly [strin
   }
 }
 
-/** Returns the missing bytes. A block that occurs several times counts once. A result above the limit is a minimum. */
+/**
+ * Returns the number of missing bytes. A block that occurs several times counts once. A result above `limit` is only a
+ * lower bound.
+ */
 export async function missingBytes (
   storage: BlockStorage,
   { cid: root, maxDepth }: Root,

@@ -29,7 +29,7 @@ export class RootValues {
     return this.#values.size === 0 ? undefined : this.#values.get(cid.toString())
   }
 
-  /** Skips the keys of damaged records. */
+  /** Returns all entries, except for damaged records whose key is not a valid CID. */
   entries (): ReadonlyArray<readonly [CID, number]> {
     return [...this.#values].flatMap(([key, value]) => {
       try {
@@ -40,7 +40,7 @@ export class RootValues {
     })
   }
 
-  /** On a full disk, a change lasts only until the next start. */
+  /** Sets a value. If the disk is full, the change is not persisted and lasts only until the next start. */
   set (cid: CID, value: number): void {
     this.#values.set(cid.toString(), value)
     const bytes = new TextEncoder().encode(String(value))

@@ -35,7 +35,10 @@ import { RootValues } from './root-values.ts'
 import { UnclaimedBlocks } from './unclaimed.ts'
 
 export interface ServerStoreOptions extends HeliaOptions {
-  /** The time in ms between collections of garbage, and of what has left the bin. @default only when space is needed */
+  /**
+   * The interval in ms at which garbage, and content that has expired from the bin, is collected.
+   * @default only when space is needed
+   */
   readonly gcInterval?: number | undefined
 }
 
@@ -49,7 +52,10 @@ const holdRemedy = 'uploads without a pin take up space for a day, or until `pin
 export class ServerConnector extends HeliaConnector {
   override readonly [statedProperties] = { ...embeddedProperties, ownsPins: true }
   readonly #bin: Bin
-  /** The running time until which each upload without a pin, and each restore, is kept. */
+  /**
+   * The roots of restored content and of uploads without a pin, each with the running time (`Bin.now`) until which it
+   * is kept.
+   */
   readonly #holds: RootValues
   readonly #collection: CollectionComponents
   readonly #collector: Collector
@@ -57,7 +63,7 @@ export class ServerConnector extends HeliaConnector {
   readonly #unclaimed: UnclaimedBlocks
   readonly #losses: Losses
   readonly #spaceListeners: Array<(cids: readonly CID[]) => void> = []
-  /** The bytes of the blocks of uploads that are larger than the whole store. */
+  /** The byte arrays of the blocks that belong to an upload that is larger than the whole store. */
   readonly #oversized = new WeakSet<Uint8Array>()
   #lastFree = Infinity
   /** True if the last pass kept a pin that has no record. */
@@ -119,7 +125,10 @@ export class ServerConnector extends HeliaConnector {
     this.#spaceListeners.push(listener)
   }
 
-  /** Wakes the pins that wait for blocks that have returned, and asks the tracker to retry the incomplete ones. */
+  /**
+   * Resumes the pins that are waiting for blocks that have reappeared in the storage, and asks the tracker to retry the
+   * incomplete pins.
+   */
   protected async retryIncomplete (): Promise<void> {
     this.#collector.measureSoon()
     await this.fetcher.recheckStore()
@@ -128,9 +137,12 @@ export class ServerConnector extends HeliaConnector {
     if (cids.length > 0) { for (const listener of this.#spaceListeners) listener(cids) }
   }
 
-  /** Looks for blocks that have returned unnoticed, such as a pack from a backup. @internal */
+  /**
+   * Searches for blocks that have reappeared without the store noticing, such as a pack restored from a backup.
+   * @internal
+   */
   async findBlocks (options: AbortOptions): Promise<void> {
-    // The disks that are present have been searched even if the audit rejects.
+    // Ignore a rejected audit, because it has still searched the disks that are present.
     await this.#collection.storage.audit?.(options).catch(() => options.signal?.throwIfAborted())
     await this.fetcher.recheckStore()
   }
@@ -158,7 +170,11 @@ export class ServerConnector extends HeliaConnector {
     this.#collector.released()
   }
 
-  /** Gives up the blocks of a pin that are damaged or stop collections, if no peer has them. Returns their paths. @internal */
+  /**
+   * Accepts the loss of those blocks of a pin that are damaged or that block garbage collection, if no peer has them.
+   * Returns the affected paths.
+   * @internal
+   */
   async acceptLoss (cid: CID, options: AbortOptions): Promise<readonly string[]> {
     const depth = (await this.clusterPins?.get(cid, options))?.maxDepth ?? -1
     const paths = await this.#losses.accept(this.#collection, { cid, maxDepth: depth }, options)
@@ -199,7 +215,7 @@ export class ServerConnector extends HeliaConnector {
     // A pin may be removed before this peer has finished it.
     const isStored = recorded !== undefined || await storage.has(cid)
     if (isRemoved && isStored) await this.#bin.add({ cid, maxDepth: recorded ?? -1 })
-    // No pass may have seen this pin since its blocks became unclaimed.
+    // Claim the pin's blocks now, because it is possible that no pass has run since they became unclaimed.
     if (recorded !== undefined && this.#unclaimed.mayExist) {
       await this.#unclaimed.claim({ cid, maxDepth: recorded }, this.tasks)
     }
@@ -219,7 +235,7 @@ export class ServerConnector extends HeliaConnector {
     const { storage, guard } = this.#collection
     if (!await storage.has(root.cid)) return
     this.#hold(root.cid, restoreHold)
-    // A running collection has already read the holds.
+    // Protect the blocks directly, because a running collection has already read `#holds` and would miss this root.
     await visitStored(storage, root, (cid) => guard.visited(blockKey(cid)), options)
   }
 
@@ -253,7 +269,8 @@ export class ServerConnector extends HeliaConnector {
     const { storage, ...components } = super.gcComponents(keepRecent, force)
     return {
       ...components,
-      // A disk that is added during a collection brings unclaimed blocks that the collection has not marked.
+      // Never delete an unclaimed block. A disk that is added during a collection brings unclaimed blocks that the
+      // collection has not marked.
       storage: replacing(storage, {
         delete: async (cid) => !await this.#unclaimed.has(cid) && await storage.delete(cid)
       }),
@@ -277,7 +294,7 @@ export class ServerConnector extends HeliaConnector {
     })
   }
 
-  /** The write has already waited for a collection. */
+  /** Does nothing, because the failed write has already waited for a collection. */
   protected override async freeSpace (): Promise<void> {}
 
   override async *blockPutStream (blocks: AsyncIterable<Block>, options?: BlockPutOptions): AsyncGenerator<CID> {
@@ -289,7 +306,10 @@ export class ServerConnector extends HeliaConnector {
     }
   }
 
-  /** Such an upload fits only if its blocks repeat. It may use the unused space, but must not empty the bin. */
+  /**
+   * Marks the blocks of an upload that is larger than the whole store. Such an upload fits only if its blocks repeat.
+   * It may use the unused space, but must not empty the bin.
+   */
   async *#markOversized (blocks: AsyncIterable<Block>): AsyncGenerator<Block> {
     let isOversized = false
     for await (const block of blocks) {

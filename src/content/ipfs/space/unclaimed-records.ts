@@ -7,7 +7,7 @@ import type { Store } from '../../../base/store/store.ts'
 
 export const unclaimedPrefix = 'unclaimed/'
 
-/** The records survive a power loss when this resolves. */
+/** Records blocks as unclaimed. Once the promise resolves, the records survive a power loss. */
 export async function addUnclaimed (records: Store, blockKeys: readonly string[]): Promise<void> {
   const value = new Uint8Array()
   await records.batch(blockKeys.map((key) => ({ type: 'put', key: unclaimedPrefix + key, value })), { sync: true })

@@ -35,7 +35,7 @@ function orElse<T> (decode: () => T, otherwise: T): T {
 }
 
 export class UnclaimedBlocks {
-  /** Their size, as of the last pass. */
+  /** The total size of the unclaimed blocks, as of the last pass. */
   bytes = 0
   /** The last result of `exist`. */
   mayExist = true
@@ -60,12 +60,15 @@ export class UnclaimedBlocks {
     return this.mayExist = count > 0
   }
 
-  /** Makes the `claimed` blocks ordinary. Keeps the others, and the blocks to which they link. */
+  /**
+   * Removes the `claimed` blocks from the unclaimed set. Protects the remaining unclaimed blocks, and the blocks to
+   * which they link, from the sweep.
+   */
   async keep (sweep: Sweep, claimed: FingerprintSet, options: AbortOptions): Promise<void> {
     let bytes = 0
     for await (const chunk of this.#all(options)) {
       const left = chunk.filter(({ key }) => !claimed.has(key))
-      // A record that a full disk leaves behind only keeps a block.
+      // Ignore a failure on a full disk. A record that is left behind only keeps its block from being deleted.
       await this.#store.batch(chunk.flatMap(({ key }) => claimed.has(key) ? deletion(key) : [])).catch(() => {})
       for (const { key } of left) bytes += await storedSize(this.#storage, cidOfKey(key))
     }
@@ -88,14 +91,14 @@ export class UnclaimedBlocks {
     }
   }
 
-  /** Makes the stored blocks of a DAG ordinary. */
+  /** Removes the stored blocks of a DAG from the unclaimed set. */
   async claim (root: Root, options: AbortOptions): Promise<void> {
     const keys: string[] = []
     await visitStored(linksOnly(this.#storage), root, (cid) => keys.push(blockKey(cid)), options)
     while (keys.length > 0) await this.#store.batch(keys.splice(0, 10_000).map(deletion))
   }
 
-  /** Makes all of them ordinary, so that the next collection deletes those that no pin needs. */
+  /** Empties the unclaimed set, so that the next collection deletes those of its blocks that no pin needs. */
   async release (options: AbortOptions): Promise<void> {
     for await (const keys of this.#store.keys({ ...prefixRange(unclaimedPrefix), signal: options.signal })) {
       await this.#store.batch(keys.map((key) => ({ type: 'del', key })))
@@ -117,7 +120,10 @@ export class UnclaimedBlocks {
     }
   }
 
-  /** The store knows only multihashes. CIDv0 is the default of `add`, and always links to CIDv0. */
+  /**
+   * Infers the CID of a block, because the store knows only multihashes. Prefers CIDv0 for a DAG-PB block whose links
+   * are all CIDv0, because CIDv0 is the default of `add` and always links to CIDv0.
+   */
   async #cidOf ({ key, codec = raw.code }: Unclaimed): Promise<CID | undefined> {
     const [cid, asPb] = [withCodec(key, codec), withCodec(key, dagPb.code)]
     const bytes = await this.#storage.get(cid)
@@ -138,7 +144,7 @@ export class UnclaimedBlocks {
     return root
   }
 
-  /** Reads a block without links only once, and records that result. */
+  /** Returns the links of a block. Records the detected codec, so that a block without links is read only once. */
   async #linksOf ({ key, codec }: Unclaimed, { signal }: AbortOptions): Promise<readonly CID[]> {
     signal?.throwIfAborted()
     if (codec === raw.code) return []
@@ -147,7 +153,7 @@ export class UnclaimedBlocks {
     let found = { codec: raw.code as number, links: [] as readonly CID[] }
     for (const candidate of codec === undefined ? codecsWithLinks : [codec]) {
       const links = orElse(() => linksOf(withCodec(key, candidate), bytes), [])
-      // A file can also be CBOR or JSON that mentions a CID.
+      // Accept CBOR or JSON links only if one of them is stored, because a plain file can also mention a CID.
       if (links.length === 0 || (candidate !== dagPb.code && !await this.#hasAny(links))) continue
       found = { codec: candidate, links }
       break

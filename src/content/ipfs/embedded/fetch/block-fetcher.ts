@@ -88,7 +88,7 @@ export class BlockFetcher {
     }
   }
 
-  /** Like `uploaded`, for all blocks that are in the store by now. */
+  /** Aborts the running fetches of all blocks that are now in the store. */
   async recheckStore (): Promise<void> {
     for (const [fetch, { cid }] of new Map(this.#fetching)) if (await this.isStored(cid)) fetch.abort()
   }

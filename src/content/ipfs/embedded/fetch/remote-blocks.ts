@@ -30,7 +30,8 @@ export async function fetchRemote (
   signal?.throwIfAborted()
   const now = await members?.fetchNow(cid, { signal, from, onBytes })
   if (now !== undefined) return now
-  // Repeated requests queue again and again, so other transfers must not keep a missing block from timing out.
+  // Drop the `isQueued` flag for retries. Each retry is queued again, so waiting behind other transfers would otherwise
+  // keep a missing block from timing out.
   const onRetryBytes = from && ((): void => onBytes?.())
   const either = new AbortController()
   const detach = abortWith(either, signal)

@@ -14,7 +14,8 @@ export class SharedFetches {
   /** Calls `fetch`, which must look in the store first, once no other version is fetching the block. */
   run (pin: Pin, cid: CID, options: RemoteFetchOptions, fetch: Fetch): Promise<Uint8Array> {
     if (!belongsToName(pin)) return fetch(options)
-    // A version with other holders must not wait, because it may have the only source of the block.
+    // The key includes the holders. A version with different holders must not wait, because its holders may be the only
+    // source of the block.
     return this.#inTurn(`${blockKey(cid)} ${pin.allocations.map(String).sort().join()}`, options, fetch)
   }
 

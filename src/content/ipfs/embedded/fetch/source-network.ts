@@ -35,7 +35,10 @@ const maxDials = 50
 const dialTimeout = 10_000
 /** Delay before a peer is dialed again after a failure, in ms. */
 const dialBackoff = 30_000
-/** The same delay while a fetch has no other source. go-libp2p accepts about one connection per address in this time. */
+/**
+ * Replaces `dialBackoff` while a fetch has no other source. go-libp2p accepts about one connection per address in this
+ * time.
+ */
 const lastSourceBackoff = 5_000
 /** Interval between checks for new addresses while a fetch is pending, in ms. */
 const redialInterval = 2_000

@@ -1,4 +1,4 @@
-/** What garbage collection needs from the embedded store. */
+/** The dependencies that the embedded store passes to garbage collection. */
 import type { CID } from 'multiformats/cid'
 import type { FingerprintSet } from '../../../../base/collections/fingerprint-set.ts'
 import type { AbortOptions } from '../../../../base/component.ts'
@@ -26,15 +26,18 @@ export interface GcComponents {
    */
   readonly fetch: (cid: CID, options: AbortOptions) => Promise<Uint8Array>
   readonly markIncomplete: (cid: CID, reason: string) => Promise<unknown>
-  /** Only a server has these. */
+  /** Handles damaged and unclaimed blocks. It is set only on a server. */
   readonly recovery?: GcRecovery | undefined
 }
 
-/** What a collection must know about earlier damage. */
+/** The information about earlier damage that a garbage collection needs. */
 export interface GcRecovery {
   /** Returns true if the owner has accepted the loss of this block of a pin. */
   readonly isAccepted: (root: CID, block: CID) => boolean
-  /** Returns true while a damaged block outside of pins stops collections, because its next read may succeed. */
+  /**
+   * Returns true while a damaged block that belongs to no pin should block garbage collection, because its next read
+   * may succeed.
+   */
   readonly isAwaited: (block: CID) => boolean
   readonly hasUnclaimed: () => Promise<boolean>
   /** Keeps the unclaimed blocks, apart from those that pin records have `claimed`. */

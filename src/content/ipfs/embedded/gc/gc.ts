@@ -88,7 +88,8 @@ export async function mark (components: GcComponents, sweep: Sweep, options: Abo
   const markOne = async (owner: PinOwner, pin: Root): Promise<void> => {
     const error = await markPin(components, owner, pin, { ...options, isRefused: refusal !== undefined })
     refusal ??= error
-    // Otherwise the other pins must still claim their blocks, or these would be reported as unclaimed.
+    // If unclaimed blocks exist, delay the error until the remaining pins have claimed their blocks. Otherwise, those
+    // blocks would be reported as unclaimed.
     if (refusal !== undefined && claimed === undefined) throw refusal
   }
   const has = async (cid: CID): Promise<boolean> => (await records.get(cid)).maxDepth !== undefined
@@ -101,7 +102,8 @@ export async function mark (components: GcComponents, sweep: Sweep, options: Abo
   if (refusal !== undefined) throw refusal
   // As in kubo, MFS may link to content that is not stored.
   for await (const cid of app.roots(options)) await markStored(cid)
-  // A pin record that returned after a power loss, without its blocks, would stop all later collections.
+  // Sync the deletions of pin records first. If a power loss restored a record whose blocks are gone, that record would
+  // block all later collections.
   await records.syncDeletions().catch((error: unknown) => {
     if (errorCodeOf(error) !== 'out_of_space') throw error
   })

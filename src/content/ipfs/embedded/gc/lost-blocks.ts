@@ -14,7 +14,7 @@ export interface LostBlock {
   readonly cid: CID
   /** The file or folder below the root, such as `/docs/a.pdf`, or `/` for the root itself. */
   readonly path: string
-  /** True if the block is known to hide no other blocks. */
+  /** True if the block is known to have no links, so that its loss makes no other block unreachable. */
   readonly isLeaf: boolean
   /** Set if the block is intact, but its links cannot be decoded. */
   readonly decodeError?: unknown
@@ -33,7 +33,7 @@ function leafSize (content: number): number {
   return 1 + varint.encodingLength(unixFs) + unixFs
 }
 
-/** Returns the places of a block's children. Throws if its links cannot be decoded. */
+/** Returns the CID, path and leaf flag of each child of a block. Throws if its links cannot be decoded. */
 function placesIn (cid: CID, bytes: Uint8Array, path: string): ReadonlyArray<readonly [CID, Place]> {
   const links = linksOf(cid, bytes)
   try {

@@ -22,7 +22,7 @@ interface MarkOptions extends AbortOptions {
 
 /**
  * Marks all blocks of a pin to be kept. Reads a block only if its links must be followed. Returns an error if a lost
- * block may hide further ones.
+ * block may have descendants, which then cannot be marked.
  */
 export async function markPin (
   components: GcComponents,
@@ -45,7 +45,7 @@ export async function markPin (
   } catch (error) {
     signal?.throwIfAborted()
     if (!await owner.has(root)) return undefined
-    // A full disk must not stop the collection that frees it.
+    // Ignore a failed write, because a full disk must not stop the collection that frees space on it.
     await owner.markIncomplete?.(root, errorText(error)).catch(() => {})
   }
   const [first, ...others] = await markDamagedPin(components, owner, pin, options)
@@ -55,7 +55,10 @@ export async function markPin (
   return new UnreadablePinError(root, cause, recovery && lossRemedy(root))
 }
 
-/** Marks what can be reached with the help of other peers. Returns the lost blocks that may hide further ones. */
+/**
+ * Marks the reachable blocks of a damaged pin, and fetches lost blocks from other peers to follow their links. Returns
+ * the blocks that remain lost and may have descendants.
+ */
 async function markDamagedPin (
   { storage, fetch, recovery }: GcComponents,
   { keep }: PinOwner,

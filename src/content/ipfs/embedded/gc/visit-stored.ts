@@ -29,8 +29,9 @@ export async function visitStored (
 }
 
 /**
- * Returns a view for a walk below `root` that must not take a failed read for a missing block. Damaged leaves count as
- * stored. Another damaged block rejects, because its descendants would look like garbage.
+ * Returns a view of the storage that does not mistake a failed read for a missing block, for a walk below `root`.
+ * Damaged leaves count as stored. Reading any other damaged block rejects if the block cannot be fetched, because its
+ * descendants would look like garbage.
  */
 function withDamaged (
   { storage, recovery, fetch }: GcComponents,
@@ -55,7 +56,7 @@ function withDamaged (
       throw new UnreadablePinError(root, `block ${cid} is damaged${paths}`, lossRemedy(root))
     })
   }
-  // The first test is repeated, because the block may have been found intact in between.
+  // Call `storage.has` a second time, because another read may have found the block intact between the calls.
   const has = async (cid: CID): Promise<boolean> =>
     await storage.has(cid) || await storage.peekDamaged?.(cid) !== undefined || await storage.has(cid)
   return replacing(storage, { get, has })
@@ -82,8 +83,8 @@ export async function visitKept (
 }
 
 /**
- * Marks a finished upload, which may be the only copy. All of its blocks were stored, so a missing one may be in a part of
- * the storage that was read wrongly.
+ * Marks the blocks of a finished upload, which may be the only copy of its content. All of its blocks were once stored,
+ * so a block that appears missing may be in a part of the storage that was read incorrectly.
  */
 export async function markUpload (
   components: GcComponents,

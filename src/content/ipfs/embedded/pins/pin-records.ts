@@ -47,7 +47,10 @@ export interface PinRecord {
   readonly cid: CID
   readonly maxDepth: number
   readonly isIncomplete: boolean
-  /** The depth is unknown, and the CID may be wrong. The record keeps the stored blocks until it is pinned again. */
+  /**
+   * True if the record is damaged: its depth is unknown, and its CID may be wrong. The record still protects the stored
+   * blocks until the CID is pinned again.
+   */
   readonly isDamaged?: true
 }
 
@@ -79,7 +82,7 @@ export class PinRecords {
     let count = 0
     for await (const chunk of this.#store.entries({ ...prefixRange(prefix), signal: options.signal })) {
       const repairs = chunk.flatMap(([key, value]) => repairOf(key, decodePinValue(key, value)))
-      // The store must also open on a full disk.
+      // Ignore a failed repair, because the store must also open on a full disk.
       if (repairs.length > 0) await this.#store.batch(repairs).catch(() => {})
       for (const [key] of chunk) keys.add(key)
       for (const { key } of repairs) keys.add(key)
@@ -138,7 +141,8 @@ export class PinRecords {
     const { maxDepth, fault } = await this.get(cid)
     if (maxDepth === undefined) return false
     const keys = fault === undefined ? [keyOf(cid)] : [keyOf(cid), incompleteKeyOf(cid)]
-    // The count changes twice, so that a sync during the write does not count as covering it.
+    // Increment the count before and after the write, so that a sync during the write does not mark this deletion as
+    // synced.
     this.#deletions.count++
     await this.#store.batch(keys.map((key) => ({ type: 'del', key }))).finally(() => this.#deletions.count++)
     return true

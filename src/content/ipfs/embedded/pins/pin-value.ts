@@ -13,7 +13,10 @@ export type PinValue =
   | { readonly state: 'intact' | 'unchecked', readonly maxDepth: number }
   /** The key is damaged. The record belongs to `cid`. */
   | { readonly state: 'misplaced', readonly maxDepth: number, readonly cid: CID }
-  /** It counts as recursive, because this peer may hold the only copy of the blocks below the root. */
+  /**
+   * The value is damaged. The pin counts as recursive, because this peer may hold the only copy of the blocks below the
+   * root.
+   */
   | { readonly state: 'damaged', readonly maxDepth: -1 }
 
 const space = 0x20

@@ -12,7 +12,7 @@ import type { ClusterPins } from '../../../../model/blocks/connector.ts'
 
 interface PendingUpload {
   readonly roots: readonly string[]
-  /** Undefined after a restart. */
+  /** The keys of the upload's blocks. Undefined for an upload from before the last restart. */
   readonly keys?: FingerprintSet
   readonly endedAt: number
   /** The monotonic time at which the upload becomes garbage, unless its pin has arrived. */
@@ -22,7 +22,10 @@ interface PendingUpload {
 const prefix = 'upload/'
 const hour = 3_600_000
 const lifetime = 24 * hour
-/** How long an upload outlasts the removal of its root, in ms. The removal may be older than the upload. */
+/**
+ * How long after its end an upload stays protected if its root is unpinned, in ms. The delay is needed because the
+ * unpin may be older than the upload.
+ */
 const removalGrace = 60_000
 
 export class PendingUploads {
@@ -48,7 +51,7 @@ export class PendingUploads {
       for (const [key, value] of entries) {
         const root = key.slice(prefix.length)
         const age = Math.max(0, this.#clock.now() - Number(new TextDecoder().decode(value))) || 0
-        // An hour always remains, because the system clock may be wrong.
+        // Protect the upload for at least another hour, because the system clock may be wrong.
         this.#byRoot.set(root, [{ roots: [root], endedAt: now - age, deadline: now + Math.max(hour, lifetime - age) }])
       }
     }
@@ -89,7 +92,7 @@ export class PendingUploads {
     })
   }
 
-  /** Returns the block keys of the uploads since the start, and the roots of the earlier ones. */
+  /** Returns the block keys of each upload since the store started, and the possible roots of each earlier upload. */
   content (): ReadonlyArray<FingerprintSet | CID> {
     return [...this.#all()].flatMap<FingerprintSet | CID>(({ keys, roots }) => keys ?? cidsOf(roots))
   }
@@ -108,12 +111,12 @@ export class PendingUploads {
       if (others.length > 0) this.#byRoot.set(root, others)
       return others.length === 0 && this.#byRoot.delete(root)
     })
-    // A record that stays only keeps garbage for a while after the next start.
+    // Ignore a failed deletion. A leftover record only protects garbage for a while after the next start.
     this.#store.batch(ended.map((root) => ({ type: 'del', key: prefix + root }))).catch(() => {})
   }
 }
 
-/** Skips the keys of damaged records. */
+/** Parses the CIDs of roots. Skips invalid strings, which come from the keys of damaged records. */
 const cidsOf = (roots: readonly string[]): readonly CID[] =>
   roots.flatMap((root) => {
     try {

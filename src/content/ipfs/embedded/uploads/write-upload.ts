@@ -67,7 +67,7 @@ export async function* writeUpload (
         measures.bytesAdded += size
         yield cid
       }
-      // A caller that sends one block at a time may be waiting for each CID.
+      // Do not pause after a single block, because a caller that sends one block at a time may be waiting for each CID.
       if (batch.length > 1 && storage.sync !== undefined) await pauseFor(clock, syncPause, ended.signal)
     }
     roots = upload.roots()
