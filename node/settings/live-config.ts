@@ -33,8 +33,12 @@ function describe (name: SettingName, values: SettingValues): string {
       return `The storage limit is now ${sizeKind.encode(values.storage_max) as string}`
     case 'replication_factor_min':
     case 'replication_factor_max':
-      return `New pins now get ${
-        min === -1 ? 'a copy on every peer' : max === 1 ? '1 copy' : `${min === max ? '' : `${min} to `}${max} copies`
+      return `New files now get ${
+        min === -1
+          ? 'a copy on every machine'
+          : max === 1
+          ? '1 copy'
+          : `${min === max ? '' : `${min} to `}${max} copies`
       }`
     case 'upload_limit':
     case 'download_limit':

@@ -1,4 +1,5 @@
 /** Lists the problems that need a person, each with the action that fixes it. */
+import { spaceAdvice } from '../../features/alerts/machines.ts'
 import type { ActiveAlert } from '../../features/alerts/types.ts'
 import type { Inventory } from '../../features/repair/inventory/report.ts'
 import type { ReplicationReport } from '../../features/repair/reconciler/report.ts'
@@ -50,12 +51,10 @@ function spaceTask (machine: Machine, problem: string): Task {
     : space.free === 0
     ? 'It has no free space. '
     : `It can store only ${formatBytes(space.free)} more. `
-  const advice = `Raise its storage limit${isSelf ? '' : ' on that machine'}, free disk space, or remove files.`
-  const collect = ' Removed files take up space until you run “pinswarm ipfs gc --local” on it.'
   return {
     tone: 'busy',
     title: `${name} ${problem}`,
-    text: left + advice + (space?.use !== undefined && space.use.bin === undefined ? collect : ''),
+    text: left + spaceAdvice({ isHere: isSelf, hasBin: space?.use === undefined || space.use.bin !== undefined }),
     remedy: isSelf ? { kind: 'raise-limit' } : { kind: 'show-files', machine }
   }
 }
@@ -124,16 +123,12 @@ const coveredAlerts = new Set([
   'unavailable',
   'under_replicated'
 ])
-const alertRemedies: Partial<Record<ActiveAlert['name'], string>> = {
-  clock: 'Turn on time synchronization on that machine.',
-  identity: 'A copied configuration folder causes this. Join the second machine with a new folder.'
-}
 
 /** The first sentence of an alert is the title. The others give the cause and the remedy. */
-function alertTask ({ name, text }: ActiveAlert): Task {
+function alertTask ({ text }: ActiveAlert): Task {
   const [title = '', ...others] = text.split(/\. (?=[A-Z])/)
   const rest = others.length > 0 ? `${others.join('. ')}.` : 'To list all alerts, run “pinswarm health problems”.'
-  return { tone: 'busy', title, text: alertRemedies[name] ?? rest }
+  return { tone: 'busy', title, text: rest }
 }
 
 /** Returns the tasks, the most urgent first. */

@@ -12,3 +12,9 @@ export const isLowOnSpace = (free: number, capacity: number): boolean => free <=
 
 /** Returns true if a warning can end. The margin keeps a store near the threshold from raising it repeatedly. */
 export const hasAmpleSpace = (free: number, capacity: number): boolean => free > capacity * 0.2
+
+/** Returns the remedy for a machine that lacks space. Without a bin, a store frees space only on request. */
+export function spaceAdvice ({ isHere, hasBin }: { readonly isHere: boolean, readonly hasBin: boolean }): string {
+  const advice = `Raise its storage limit${isHere ? '' : ' on that machine'}, free disk space, or remove files.`
+  return hasBin ? advice : `${advice} Removed files take up space until you run “pinswarm ipfs gc --local” on it.`
+}

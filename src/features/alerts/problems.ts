@@ -14,7 +14,7 @@ import { timedCall } from '../../network/rpc/timed-call.ts'
 import { lagAdvice } from '../repair/lag/lag-advice.ts'
 import { isOutdated, type ReplicationReport } from '../repair/reconciler/report.ts'
 import type { Problem, Survey } from './alerts.ts'
-import { hasAmpleSpace, isLowOnSpace, lacksSpace, machineName } from './machines.ts'
+import { hasAmpleSpace, isLowOnSpace, lacksSpace, machineName, spaceAdvice } from './machines.ts'
 import type { ProblemSource } from './problem-sources.ts'
 import { type AnnouncedSpace, StorageReadings } from './storage-readings.ts'
 import type { AlertName } from './types.ts'
@@ -37,11 +37,11 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   storage_failed: (peer) => `The storage of ${peer} works again`,
   storage_full: (peer) => `${peer} has free space again`,
   storage_low: (peer) => `${peer} is no longer running out of space`,
-  unavailable: () => 'Every pin has a reachable copy again',
-  under_replicated: () => 'Every pin has its minimum number of copies again',
+  unavailable: () => 'Every file has a reachable copy again',
+  under_replicated: () => 'Every file has its minimum number of copies again',
   clock: (peer) => `The clock of ${peer} is correct again`,
   identity: (peer) => `Only one machine uses the identity of ${peer} now`,
-  history_gap: () => 'No change of the pinset is missing any longer',
+  history_gap: () => 'No change of the file list is missing any longer',
   behind: (peer) => `${peer} is no longer behind the other online servers`,
   no_reconciler: () => 'Repair is active again, or was turned off',
   untrusted: (peer) => `The changes of ${peer} are accepted now`,
@@ -52,11 +52,12 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   pinset_lost: (peer) => `The lost changes of ${peer} were received again, or given up`
 }
 
-const spaceRemedies = {
-  withBin: 'Raise its limit with "pinswarm settings set storage-limit=SIZE" on it, free disk space or remove pins',
-  // kubo, and the embedded store of older releases.
-  withoutBin: 'Delete unpinned content with "pinswarm ipfs gc --local" on it, '
-    + 'raise its limit (Datastore.StorageMax in kubo) or free disk space'
+/** An alert has no button, so it also says how to raise the limit. Only kubo and older releases have no bin. */
+function spaceRemedy (hasBin: boolean): string {
+  const limit = hasBin
+    ? 'To raise the limit, run "pinswarm settings set storage-limit=SIZE" on it'
+    : 'The limit of kubo is Datastore.StorageMax'
+  return `${spaceAdvice({ isHere: true, hasBin })} ${limit}`
 }
 
 interface ServerState {
@@ -67,7 +68,7 @@ interface ServerState {
   readonly isAmple?: boolean
 }
 
-const have = (count: number): string => plural(count, 'pin has', 'pins have')
+const have = (count: number): string => plural(count, 'file has', 'files have')
 
 export class ProblemFinder {
   readonly #components: ProblemComponents
@@ -154,7 +155,7 @@ export class ProblemFinder {
     const [free, capacity] = [Number(freeSpaceOf(stat)), Number(stat.storageMax)]
     if (!isLowOnSpace(free, capacity)) return { isChecked: true, isAmple: hasAmpleSpace(free, capacity) }
     const isFull = lacksSpace(free, capacity)
-    const remedy = spaceRemedies[stat.binSize === undefined ? 'withoutBin' : 'withBin']
+    const remedy = spaceRemedy(stat.binSize !== undefined)
     const text = `${machineName(id, name)} is ${isFull ? 'full' : 'running out of space'}. ${remedy}`
     return { problem: { name: isFull ? 'storage_full' : 'storage_low', peer: id.toString(), text }, isChecked: true }
   }
@@ -208,10 +209,20 @@ export class ProblemFinder {
     }
     return [
       ...wrongClocks(this.#components).flatMap(({ peer }) =>
-        about('clock', peer, (name) => `The clock of ${name} differs from the others by more than a minute`)
+        about(
+          'clock',
+          peer,
+          (name) =>
+            `The clock of ${name} differs from the others by more than a minute. Turn on time synchronization on that machine`
+        )
       ),
       ...this.#components.monitor.doubled().flatMap((peer) =>
-        about('identity', peer, (name) => `Two machines use the identity of ${name}. Stop one of them`)
+        about(
+          'identity',
+          peer,
+          (name) =>
+            `Two machines use the identity of ${name}. A copied configuration folder causes this. Stop one of them, and join it again with a new folder`
+        )
       )
     ]
   }
@@ -231,7 +242,7 @@ function ofPins (report: ReplicationReport, failures: readonly Problem[]): reado
   const unavailable = Math.max(states?.unavailable ?? 0, waited)
   const names = offline.slice(0, 3).map(({ id, name }) => machineName(id, name))
   const cause = names.length === 0 ? '' : `. Offline: ${names.join(', ')}`
-  const remedy = reconciler === undefined && repair !== 'on' ? '. No peer has automatic repair turned on' : ''
+  const remedy = reconciler === undefined && repair !== 'on' ? '. No machine has automatic repair turned on' : ''
   return [
     ...unavailable === 0
       ? []
@@ -241,12 +252,12 @@ function ofPins (report: ReplicationReport, failures: readonly Problem[]): reado
 }
 
 function ofRepair ({ missingChanges = 0, reconciler, repair, caveats }: ReplicationReport): readonly Problem[] {
-  const gap = 'No peer has supplied a change of the pinset for the grace period, so repair only adds replicas. '
-    + 'Start the peer that made the change, or run "pinswarm health sync --give-up"'
+  const gap = 'No machine has supplied a change of the file list for the grace period, so repair only adds copies. '
+    + 'Start the machine that made the change, or run "pinswarm health sync --give-up"'
   const cause = caveats.includes('syncing')
-    ? 'The pinset is not synchronized: see "pinswarm health sync"'
+    ? 'The file list is not synchronized: see "pinswarm health sync"'
     : 'Check the clocks, and that a server with repair is in trusted_peers'
-  const idle = `Repair is enabled, but no peer is repairing pins. ${cause}`
+  const idle = `Repair is enabled, but no machine is repairing files. ${cause}`
   return [
     ...missingChanges > 0 ? [{ name: 'history_gap', text: gap } as const] : [],
     ...repair === 'on' && reconciler === undefined ? [{ name: 'no_reconciler', text: idle } as const] : []

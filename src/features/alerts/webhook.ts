@@ -89,7 +89,7 @@ export class Webhook {
   async test (options: AbortOptions = {}): Promise<void> {
     const { url, clock } = this.#components
     const time = new Date(clock.now()).toISOString()
-    await this.#send(url(), [{ id: 0, time, status: 'test', text: 'Alerts of this peer arrive here' }], options)
+    await this.#send(url(), [{ id: 0, time, status: 'test', text: 'Alerts of this machine arrive here' }], options)
     this.#failed = undefined
   }
 
@@ -136,7 +136,7 @@ export class Webhook {
     const lines = events.slice(-maxLines).map(({ status, text }) => `${labels[status]}: ${text}`)
     const omitted = events.length > maxLines ? [`${events.length - maxLines} earlier events are in the history`] : []
     const message = {
-      lines: [...omitted, ...lines, `Reported by the pinswarm peer ${source.peername}`].map(printable),
+      lines: [...omitted, ...lines, `Reported by the pinswarm machine ${source.peername}`].map(printable),
       details: { source, events }
     }
     let failure: string

@@ -94,11 +94,11 @@ it('records a repair once its copies are complete, also on a server that is not 
 it('a dead server and its unreachable pin raise alerts, which end when it returns', async () => {
   const { cluster, a, b, receives, active } = await watching()
   cluster.network.partition([b.id])
-  await receives('firing: 1 pin has no reachable copy. Offline: peer-2', 'firing: peer-2 is offline')
+  await receives('firing: 1 file has no reachable copy. Offline: peer-2', 'firing: peer-2 is offline')
   expect(active()).toEqual(['offline', 'unavailable'])
   cluster.network.heal()
   await cluster.network.connectAll()
-  await receives('resolved: Every pin has a reachable copy again', 'resolved: peer-2 is online again')
+  await receives('resolved: Every file has a reachable copy again', 'resolved: peer-2 is online again')
   expect(active()).toEqual([])
   // The alert log that Go peers also have still lists the outage.
   expect(a.peer.alerts().map(({ name }) => name)).toContain('ping')
@@ -133,7 +133,9 @@ it('a server that is behind raises an alert with the cause, which ends when it h
   const { a, b, receives } = await watching({}, repinning(1))
   const batch = vi.spyOn(b.store, 'batch').mockRejectedValue(new Error('EROFS'))
   await a.peer.pin(testCid(2), { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [a.id] })
-  await receives(expect.stringMatching(/^firing: peer-2 is behind: .*It cannot write its pinset\. Fix the disk error/))
+  await receives(
+    expect.stringMatching(/^firing: peer-2 is behind: .*It cannot write its file list\. Fix the disk error/)
+  )
   batch.mockRestore()
   await receives('resolved: peer-2 is no longer behind the other online servers')
 })
@@ -238,7 +240,7 @@ it('the webhook retries with backoff and after a restart, escapes names, and kee
   const [address, headers, body = ''] = post.mock.lastCall ?? []
   expect([address, headers?.['Authorization']]).toEqual(['https://hooks.invalid/secret', `Basic ${btoa('ana:p@ss')}`])
   expect((JSON.parse(body) as Body).text).toBe(
-    'ALERT: &lt;!channel&gt; is offline\nRESOLVED: It is online again\nReported by the pinswarm peer alpha'
+    'ALERT: &lt;!channel&gt; is offline\nRESOLVED: It is online again\nReported by the pinswarm machine alpha'
   )
 })
 
