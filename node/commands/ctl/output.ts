@@ -2,7 +2,6 @@
 import type { Json } from '../../../src/base/encoding/go/json.ts'
 import { encodeJson } from '../../../src/base/encoding/go/json.ts'
 import { printable, printableLines } from '../../../src/base/encoding/printable.ts'
-import { inPlainWords } from '../cli/vocabulary.ts'
 import { wrap } from '../cli/wrap.ts'
 
 export type Encoding = 'text' | 'json'
@@ -27,13 +26,6 @@ export function printableJson<T extends Json> (value: T): T {
   return escape(value) as T
 }
 
-const stringsIn = (value: Json | undefined): readonly string[] =>
-  typeof value === 'string'
-    ? [value]
-    : typeof value === 'object' && value !== null
-    ? Object.values(value).flatMap(stringsIn)
-    : []
-
 /** Formats a value as text. `isPlain` is `Output.isPlain`. */
 type Format<T> = (value: T, isPlain: boolean) => string
 
@@ -45,7 +37,7 @@ export class Output {
   readonly #write: Write
   readonly #encoder = new TextEncoder()
 
-  /** With `columns`, values are printed in plain words, and wrapped to that width. */
+  /** With `columns`, values are formatted for a person, and wrapped to that width. */
   constructor (encoding: Encoding, write: Write, columns?: number) {
     this.isPlain = columns !== undefined
     this.#columns = columns
@@ -56,9 +48,8 @@ export class Output {
   /** Prints a value as JSON, or as text using `format`, which receives the value with its strings escaped. */
   async value<T extends Json> (value: T, format: Format<T>): Promise<void> {
     if (this.encoding === 'json') return await this.text(prettyJson(value))
-    const escaped = printableJson(value)
-    const text = format(escaped, this.isPlain)
-    await this.text(this.#columns === undefined ? text : wrap(inPlainWords(text, stringsIn(escaped)), this.#columns))
+    const text = format(printableJson(value), this.isPlain)
+    await this.text(this.#columns === undefined ? text : wrap(text, this.#columns))
   }
 
   async values<T extends Json> (values: AsyncIterable<T>, format: Format<T>): Promise<void> {

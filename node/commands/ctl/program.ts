@@ -40,7 +40,7 @@ export interface Caller {
   readonly findApi?: ((globals: Invocation<CtlContext>['globals']) => Promise<LocalApi | undefined>) | undefined
 }
 
-/** The commands whose output `pinswarm` rewords and wraps on a terminal. The others print paths, or their own tables. */
+/** The commands whose output `pinswarm` wraps on a terminal. The others print paths, or their own tables. */
 const reports = new Set([
   'id',
   'peers',

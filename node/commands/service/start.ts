@@ -21,7 +21,6 @@ import type { Values } from '../cli/flags.ts'
 import { UsageError, versionFlag } from '../cli/flags.ts'
 import { helpText } from '../cli/help.ts'
 import { runProgram } from '../cli/run.ts'
-import { inPlainWords } from '../cli/vocabulary.ts'
 import { wrapLine } from '../cli/wrap.ts'
 import { clientCommands, clientFlags } from '../client.ts'
 import { humanBytes } from '../ctl/format/humanize.ts'
@@ -183,7 +182,7 @@ async function joinAndStart (
     addresses: config.cluster.peerAddresses,
     cluster: () => peer?.cluster,
     clock: systemClock,
-    err: (text: string) => context.err(context.outIsTerminal === true ? inPlainWords(text) : text)
+    err: context.err
   }
   const report = reportJoin(options, { signal: stopped.signal }).catch((error: unknown) => {
     context.logger.forComponent('service').debug('stopped waiting for peer connections:', errorText(error))

@@ -1,7 +1,6 @@
 /** Tests the layout and the vocabulary of the help of every command. */
 import { expect, test } from 'vitest'
 import { allCommands, loaded } from '../../../node/commands/cli/command.ts'
-import { inPlainWords } from '../../../node/commands/cli/vocabulary.ts'
 import { wrap } from '../../../node/commands/cli/wrap.ts'
 import { ctlProgram } from '../../../node/commands/ctl/commands.ts'
 import { runCtl } from '../../../node/commands/ctl/program.ts'
@@ -49,14 +48,6 @@ test('every command with replication factors has --copies', async () => {
     const { flags = {} } = await loaded(command)
     if ('replicationMin' in flags) expect(flags, words.join(' ')).toHaveProperty('copies')
   }
-})
-
-test('plain words leave verbs, commands, flags, keys and names alone', () => {
-  expect(inPlainWords('Peers keep 2 replicas of each pin. Restart the peer.'))
-    .toBe('Machines keep 2 copies of each file. Restart pinswarm.')
-  const fixed = 'Pins a CID: peers rm <peer ID> --keep-pins trusted_peers pins.json /pins `peers` "a pin"'
-  expect(inPlainWords(fixed)).toBe(fixed)
-  expect(inPlainWords('my peer review | 2 peers', ['my peer review', 'pin'])).toBe('my peer review | 2 machines')
 })
 
 test('wrapping keeps list items, columns, cells, quoted commands and long words', () => {

@@ -175,7 +175,7 @@ test(
     // peer.
     expect(stdout).toContain('#join=')
     const second = launch(['-c', join(home, 'second'), 'join', /pinswarm join (\S+)/.exec(stdout)?.[1] ?? ''], {})
-    await second.waitForLog('Connected to 1 peer.\n')
+    await second.waitForLog('Connected to 1 machine.\n')
     expect((await pinswarm(['-c', join(home, 'second'), 'peers', 'ls'])).stdout.match(/^12D3/gm)).toHaveLength(2)
 
     await Promise.all([end(first.child), end(second.child)])
@@ -258,7 +258,7 @@ describe('the connection status printed by join', () => {
     await clock.advance(60_000)
     expect(messages).toEqual([
       expect.stringMatching(
-        /^Could not reach any peer[^]*\/ip4\/203\.0\.113\.1\/tcp\/9096\n[^]*different cluster secret[^]*firewall[^]*Still trying/
+        /^Could not reach any other machine[^]*\/ip4\/203\.0\.113\.1\/tcp\/9096\n[^]*different cluster secret[^]*firewall[^]*Still trying/
       )
     ])
     expect(messages[0]).not.toContain('announce_multiaddress')
@@ -268,7 +268,7 @@ describe('the connection status printed by join', () => {
     }
     await clock.advance(1000)
     await done
-    expect(messages.slice(1)).toEqual(['Connected to 2 peers.\n'])
+    expect(messages.slice(1)).toEqual(['Connected to 2 machines.\n'])
   })
 
   test('is printed when a joining Raft peer cannot reach any member and gives up', async () => {

@@ -37,8 +37,7 @@ it('only src/base/foreign-errors.ts matches the text of an error', () => {
     'const spaceError = /store is full/i'
   ]
   expect(mistakes.filter(isMatching)).toEqual(mistakes)
-  // The vocabulary only replaces words for display.
-  expect(linesWhere(isMatching, 'src/base/foreign-errors.ts', 'node/commands/cli/vocabulary.ts')).toEqual([])
+  expect(linesWhere(isMatching, 'src/base/foreign-errors.ts')).toEqual([])
 })
 
 it('only errorText converts a thrown value to text', () => {

@@ -34,8 +34,9 @@ function formatCheck (pin: JsonObject): string {
   ].join(' | ') + '\n'
 }
 
-const progressText = (progress: JsonObject): string =>
-  `${count(progress, 'checked')} of ${plural(count(progress, 'pins'), 'pin')} checked, ${
+/** Scripts read the last line, so piped output keeps the terms of IPFS Cluster. */
+const progressText = (progress: JsonObject, isPlain: boolean): string =>
+  `${count(progress, 'checked')} of ${plural(count(progress, 'pins'), isPlain ? 'file' : 'pin')} checked, ${
     count(progress, 'damaged')
   } damaged, ${count(progress, 'mended')} repaired, ${humanBytes(asBigInt(progress['bytes'], 'bytes'))} read`
 
@@ -95,15 +96,18 @@ moves it to the bin, and refuses while the file list is not synchronized. To kee
         continue
       }
       last = asObject(step['progress'], 'progress')
-      if (isLive) err(clearLine + progressText(last))
+      if (isLive) err(clearLine + progressText(last, out.isPlain))
       else if (Date.now() - loggedAt > interval) {
-        err(`${progressText(last)}\n`)
+        err(`${progressText(last, out.isPlain)}\n`)
         loggedAt = Date.now()
       }
     }
     if (isLive) err(clearLine)
     const orphans = await orphansOf({ client, out, signal }, flags.dropOrphans)
-    await out.value(orphans.length === 0 ? last : { ...last, orphans }, (progress) => `${progressText(progress)}\n`)
+    await out.value(
+      orphans.length === 0 ? last : { ...last, orphans },
+      (progress) => `${progressText(progress, out.isPlain)}\n`
+    )
     if (orphans.length > 0 && !flags.dropOrphans) {
       err(
         `This peer stores ${

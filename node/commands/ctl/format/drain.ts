@@ -8,26 +8,31 @@ import { humanBytes } from './humanize.ts'
 const remedies: ReadonlyArray<readonly [BlockedPinCode, string]> = [
   [
     'no_eligible_peer',
-    'Add a peer, fix one that "health problems" lists, free up space, or lower the replication factor of these pins.'
+    'Add a machine, fix one that "health problems" lists, free up space, or lower the number of copies of these files.'
   ],
-  ['no_source', 'No online holder has the content. Bring a holder back, add the content again, or unpin it.'],
-  ['too_many_failures', 'Too many holders failed to store these pins. Check "status CID", and pin them again.'],
-  ['no_other_server', 'Pins with factor -1 need another online server that has the content and is not draining.'],
+  ['no_source', 'No online holder has the content. Bring a holder back, add the content again, or remove the file.'],
+  ['too_many_failures', 'Too many holders failed to store these files. Check "status CID", and pin them again.'],
+  [
+    'no_other_server',
+    'Files that are kept on all machines need another online server that has the content and is not draining.'
+  ],
   ['retained', 'Retained copies wait for their new holders. Check "status CID".'],
   ['awaiting_audit', 'A rewards owner counts once it has passed an audit. Check "rewards status ID".'],
   ['status_refused', 'Add the trusted servers to trusted_peers on the other holders.'],
-  ['history_gap', 'Start the peer whose changes are missing, or run "health sync --give-up".']
+  ['history_gap', 'Start the machine whose changes are missing, or run "health sync --give-up".']
 ]
 
 export const verificationProgress = ({ pins, checked, bytes }: Verification): string =>
-  `checking the other copies${pins === 0 ? '' : `: ${formatCount(checked)} of ${plural(pins, 'pin')}`}${
+  `checking the other copies${pins === 0 ? '' : `: ${formatCount(checked)} of ${plural(pins, 'file')}`}${
     bytes === 0 ? '' : `, ${humanBytes(bytes)} of the next`
   }`
 
 /** Returns an empty string if the blocks of every pin were checked. */
 export const statusOnlyNote = ({ statusOnly = 0 }: DrainStatus): string =>
-  statusOnly === 0 ? '' : `note: the blocks of ${plural(statusOnly, 'pin')} were not checked, because only Go peers or `
-    + 'earlier releases hold the other copies. They report a status, but cannot prove it.\n'
+  statusOnly === 0
+    ? ''
+    : `note: the blocks of ${plural(statusOnly, 'file')} were not checked, because only Go peers or `
+      + 'earlier releases hold the other copies. They report a status, but cannot prove it.\n'
 
 /** Returns one line that says what remains to be done. */
 export function drainProgress (status: DrainStatus): string {
@@ -35,17 +40,17 @@ export function drainProgress (status: DrainStatus): string {
   if (verification !== undefined) return verificationProgress(verification)
   if (allocated === 0) {
     return unconfirmed > 0
-      ? `${plural(unconfirmed, 'pin')} not yet confirmed by another server`
+      ? `${plural(unconfirmed, 'file')} not yet confirmed by another server`
       : hasGap === true
-      ? 'a pinset change is missing. Start its peer, or run "health sync --give-up"'
-      : 'waiting for the pinset to synchronize'
+      ? 'a change of the file list is missing. Start the machine that made it, or run "health sync --give-up"'
+      : 'waiting for the file list to synchronize'
   }
   return [
-    `${plural(allocated, 'pin')} left to move`,
+    `${plural(allocated, 'file')} left to move`,
     ...blocked > 0 ? [`${formatCount(blocked)} blocked`] : [],
     ...reconciler === undefined ? ['waiting for an active reconciler'] : [],
     ...status.removalsPaused === true
-      ? ['the reconciler is new and removes no replicas yet (up to 15 minutes by default)']
+      ? ['the reconciler is new and removes no copies yet (up to 15 minutes by default)']
       : []
   ].join(', ')
 }
@@ -55,7 +60,7 @@ export function formatBlocked ({ blocked, blockedPins }: DrainStatus): string {
   if (blocked === 0) return ''
   const codes = new Set(blockedPins.map(({ code, reason }) => code ?? drainCodeOfText(reason)))
   return [
-    'Blocked pins:',
+    'Blocked files:',
     ...blockedPins.map(({ cid, reason }) => `  ${cid} | ${reason}`),
     ...blocked > blockedPins.length ? [`  and ${formatCount(blocked - blockedPins.length)} more`] : [],
     ...remedies.filter(([code]) => codes.has(code)).map(([, text]) => text),
@@ -76,8 +81,8 @@ export function formatDrain (status: DrainStatus, program: string): string {
 }
 
 export const unprotectedWarning = ({ unprotected }: DrainStatus): string =>
-  `warning: only Go or pinswarm 0.2.0 peers hold ${
-    plural(unprotected, 'pin')
-  } of this peer. Such peers unpin a moved pin `
-  + 'without checking its new holders, so content can be lost if a pin is added again, or the network splits, while it '
-  + 'moves. Do not change these pins, and do not collect garbage on this peer, until the drain is complete.\n'
+  `warning: only machines with Go or pinswarm 0.2.0 hold ${
+    plural(unprotected, 'file')
+  } of this machine. They remove their copy of a moved file `
+  + 'without checking its new holders, so content can be lost if a file is added again, or the network splits, while it '
+  + 'moves. Do not change these files, and do not collect garbage on this machine, until the drain is complete.\n'

@@ -50,17 +50,19 @@ export function formatBandwidth (bandwidth: JsonObject, isPlain = false): string
   }).join('')
 }
 
-export function formatSync (sync: JsonObject): string {
+export function formatSync (sync: JsonObject, isPlain = false): string {
   const count = (name: string): number => asInteger(sync[name], name)
   const [synced, known] = [count('synced'), count('known')]
   // Round down, so that 100 % is only shown when nothing is missing.
   const percent = known === 0 ? 100 : Math.floor(synced / known * 1000) / 10
-  return `synced ${synced} of ${known} (${percent.toFixed(1)} %) | pins: ${count('pins')}\n`
+  return `synced ${synced} of ${known} (${percent.toFixed(1)} %) | ${isPlain ? 'files' : 'pins'}: ${count('pins')}\n`
     + `heads: ${count('heads')} | height: ${count('height')} | queue: ${count('queue')} | wanted: ${
       count('wanted')
     } | dirty: ${asBoolean(sync['dirty'], 'dirty') ? 'yes' : 'no'}\n`
     + `pin_queued: ${count('pin_queued')} | pinning: ${count('pinning')} | pin_error: ${count('pin_error')}\n`
-    + (sync['lost_changes'] === true ? 'The pinset has lost changes. For the remedy, see "health replication".\n' : '')
+    + (sync['lost_changes'] === true
+      ? 'The file list has lost changes. For the remedy, see "health replication".\n'
+      : '')
 }
 
 const gcLine = (key: JsonObject): string => {

@@ -13,27 +13,27 @@ import type {
   ReplicationReport
 } from '../../../../src/features/repair/reconciler/report.ts'
 import { blockedReasons, replicationStates } from '../../../../src/features/repair/reconciler/report.ts'
-import { inPlainWords } from '../../cli/vocabulary.ts'
 import { humanTime } from './humanize.ts'
 
 /** The number of peers in each list of the text. The JSON lists all of them. */
 const maxListed = 20
 
 const caveatTexts: Readonly<Record<ReplicationCaveat, string>> = {
-  starting: 'The reporting peer has just started, and may not have received the pings of all other peers yet.',
+  starting: 'The reporting machine has just started, and may not have received the pings of all other machines yet.',
   isolated:
-    'No other server is online, so the reporting peer may be cut off. Check its network, or run this on another peer.',
-  syncing: 'The pinset of the reporting peer is not fully synchronized, so the report may miss pins.',
+    'No other server is online, so the reporting machine may be cut off. Check its network, or run this on another machine.',
+  syncing: 'The file list of the reporting machine is not fully synchronized, so the report may miss files.',
   catching_up: 'It has not applied all changes yet. Run this command on another server, or wait.',
   behind: 'It is behind the other servers, so these counts prove nothing. Run this command on one of them.',
-  pinset_lost: 'The pinset of this peer or of the reporting peer has lost changes, so the report may miss pins.'
+  pinset_lost:
+    'The file list of this machine or of the reporting machine has lost changes, so the report may miss files.'
 }
 const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
-  'no source': 'A pin without a source needs one of its holders back, or its content added again.',
+  'no source': 'A file without a source needs one of its holders back, or its content added again.',
   'no eligible peer':
-    'A pin without an eligible peer needs another server with free space. With rewards, the payer must admit it.',
+    'A file for which no machine is eligible needs another server with free space. With rewards, the payer must admit it.',
   'too many failed replicas':
-    'For a pin with too many failed replicas, fix the errors that "status CID" shows, or add its content again.'
+    'For a file with too many failed copies, fix the errors that "status CID" shows, or add its content again.'
 }
 const enable = 'run "pinswarm service replication enable" on the trusted servers'
 
@@ -48,7 +48,7 @@ const holderLine = (holder: OfflineHolder, now: number): string =>
       : holder.lastSeen === undefined
       ? 'no ping recorded'
       : `last seen ${humanTime(holder.lastSeen, now)}`,
-    ...holder.pins === 0 ? [] : [`${plural(holder.pins, 'pin')} allocated`]
+    ...holder.pins === 0 ? [] : [`${plural(holder.pins, 'file')} allocated`]
   )
 
 const section = <Peer extends NamedPeer>(
@@ -66,16 +66,14 @@ function countLines (
   { pins, counts, blocked, overdue, gracePeriod, basis, queued, reconciler }: ReplicationReport,
   isPlain: boolean
 ): readonly string[] {
-  // Reword a label before it is padded, so that the counts stay aligned.
   const line = (label: string, count: number, detail = ''): string =>
-    `${`${isPlain ? inPlainWords(label) : label}:`.padEnd(18)}${formatCount(count)}${
-      count > 0 && detail !== '' ? ` (${detail})` : ''
-    }`
+    `${`${label}:`.padEnd(18)}${formatCount(count)}${count > 0 && detail !== '' ? ` (${detail})` : ''}`
   const reasons = blockedReasons.filter((reason) => blocked[reason] > 0)
   return [
-    line('Pins', pins),
+    // Scripts read the counts, so piped output keeps the terms of IPFS Cluster.
+    line(isPlain ? 'Files' : 'Pins', pins),
     line(
-      'Under-replicated',
+      isPlain ? 'Too few copies' : 'Under-replicated',
       counts.under_replicated,
       `${formatCount(overdue)} for longer than the grace period of ${formatDuration(gracePeriod)}`
     ),
@@ -97,17 +95,17 @@ function sourceLines ({ reconciler, basis, repair }: ReplicationReport): readonl
   if (reconciler !== undefined) {
     const line = `Repair is on. Active reconciler: ${peerLine(reconciler)}`
     return basis === 'pings'
-      ? [line, 'It did not provide its report. Run this command on that peer for more detail.', pings]
+      ? [line, 'It did not provide its report. Run this command on that machine for more detail.', pings]
       : [line]
   }
   const why = {
     on:
-      'Repair is enabled on this peer, but it is still starting, its pinset or clock is out of date, or the other peers do not trust it.',
+      'Repair is enabled on this machine, but it is still starting, its file list or clock is out of date, or the other machines do not trust it.',
     off: `To turn repair on, ${enable}.`,
-    follower: 'This peer is a follower, and cannot change the pinset.'
+    follower: 'This machine is a follower, and cannot change the file list.'
   }
   return [
-    'No peer is repairing pins, so lost replicas are not replaced.',
+    'No machine is repairing files, so lost copies are not replaced.',
     why[repair],
     ...basis === 'pings' ? [pings] : []
   ]
@@ -118,14 +116,14 @@ function shortageRemedies (report: ReplicationReport, program: string): readonly
   const steps = [
     ...outOfSpace === 0 ? [] : [
       `Holders have no space for ${
-        plural(outOfSpace, 'pin')
-      }. Remove pins, add a server, or run "${program} settings set storage-limit=SIZE" on them.`
+        plural(outOfSpace, 'file')
+      }. Remove files, add a server, or run "${program} settings set storage-limit=SIZE" on them.`
     ],
     ...offline.some(({ id, storageFailed }) => storageFailed !== true && !draining.some((peer) => peer.id === id))
-      ? ['Bring the offline peers back online.']
+      ? ['Bring the offline machines back online.']
       : [],
     ...offline.some(({ storageFailed }) => storageFailed === true)
-      ? ['Fix the failed storage. The log of its peer gives the cause.']
+      ? ['Fix the failed storage. The log of its machine gives the cause.']
       : []
   ]
   if (offline.length > 0 && offline.every(({ pins }) => pins === 0)) {
@@ -133,8 +131,8 @@ function shortageRemedies (report: ReplicationReport, program: string): readonly
   } else if (reconciler === undefined) {
     steps.push(
       repair === 'on'
-        ? `Find out why no peer repairs pins, with "${program} health problems".`
-        : 'Turn repair on, so that missing replicas are added on other peers.'
+        ? `Find out why no machine repairs files, with "${program} health problems".`
+        : 'Turn repair on, so that missing copies are added on other machines.'
     )
   } else if (transfers.length > 0 || Math.max(counts.blocked, outOfSpace) < counts.under_replicated) {
     steps.push(
@@ -142,7 +140,7 @@ function shortageRemedies (report: ReplicationReport, program: string): readonly
     )
   }
   if (counts.unavailable > outOfSpace && counts.blocked === 0) {
-    steps.push('An unavailable pin needs one of its holders back, or its content added again.')
+    steps.push('An unavailable file needs one of its holders back, or its content added again.')
   }
   return steps
 }
@@ -151,14 +149,16 @@ function remedies (report: ReplicationReport, program: string): readonly string[
   const { counts, blocked, repair } = report
   const state = replicationStates.find((each) => counts[each] > 0)
   if (state === undefined) return []
-  const list = `List the affected pins with "${program} health replication --list ${state}".`
+  const list = `List the affected files with "${program} health replication --list ${state}".`
   if (repair === 'follower') return ['Notify the operator of the cluster.', list]
   return [
     ...counts.under_replicated > 0 ? shortageRemedies(report, program) : [],
     ...blockedReasons.filter((reason) => blocked[reason] > 0).map((reason) => blockedRemedies[reason]),
-    ...counts.unverified > 0 ? ['Add the trusted servers to trusted_peers on the holders of the unverified pins.'] : [],
+    ...counts.unverified > 0
+      ? ['Add the trusted servers to trusted_peers on the holders of the unverified files.']
+      : [],
     ...counts.reappeared > 0
-      ? [`Remove the reappeared pins with "${program} pin rm --reappeared". To keep one, add it again first.`]
+      ? [`Remove the reappeared files with "${program} pin rm --reappeared". To keep one, add it again first.`]
       : [],
     list
   ]
@@ -167,7 +167,7 @@ function remedies (report: ReplicationReport, program: string): readonly string[
 export function formatReplication (report: ReplicationReport, program: string, now: number, isPlain = false): string {
   const { offline, behind = [], transfers, draining, caveats } = report
   const gap = (report.missingChanges ?? 0) === 0 ? [] : [
-    `A change of the pinset is missing, so repair only adds replicas. Start the peer that made it, or run "${program} health sync --give-up".`
+    `A change of the file list is missing, so repair only adds copies. Start the machine that made it, or run "${program} health sync --give-up".`
   ]
   const lags = behind.slice(0, maxListed).map(({ id, name, cause }) =>
     `${name === '' ? id : name} does not apply the changes of other servers. ${lagAdvice(cause)}.`
@@ -176,22 +176,22 @@ export function formatReplication (report: ReplicationReport, program: string, n
   const steps = [...lags, ...gap, ...loss, ...caveats.includes('starting') ? [] : remedies(report, program)]
   const paragraphs = [
     countLines(report, isPlain),
-    section('Offline peers:', offline, (holder) => holderLine(holder, now)),
-    section('Peers that are behind:', behind, peerLine),
-    section('Fetching new replicas:', transfers, (peer) => peerLine(peer, plural(peer.pins, 'pin'))),
-    section('Draining peers:', draining, (peer) => peerLine(peer, `${plural(peer.pins, 'pin')} allocated`)),
+    section('Offline machines:', offline, (holder) => holderLine(holder, now)),
+    section('Machines that are behind:', behind, peerLine),
+    section('Fetching new copies:', transfers, (peer) => peerLine(peer, plural(peer.pins, 'file'))),
+    section('Draining machines:', draining, (peer) => peerLine(peer, `${plural(peer.pins, 'file')} allocated`)),
     [...sourceLines(report), ...caveats.map((caveat) => caveatTexts[caveat])],
     steps.length === 0 ? [] : ['What to do:', ...steps.map((step) => `  - ${step}`)]
   ]
   return `${paragraphs.filter((lines) => lines.length > 0).map((lines) => lines.join('\n')).join('\n\n')}\n`
 }
 
-export function formatPinReplication (json: JsonObject): string {
+export function formatPinReplication (json: JsonObject, isPlain = false): string {
   const { cid, name, healthy, minimum, offline, reason } = pinReplicationJson.decode(json, 'pin')
   const columns = [
     cid,
     ...name === '' ? [] : [name],
-    `${healthy} of ${minimum} replicas healthy`,
+    `${healthy} of ${minimum} ${isPlain ? 'copies' : 'replicas'} healthy`,
     ...offline.length === 0 ? [] : [`offline: ${offline.join(', ')}`],
     ...reason === undefined ? [] : [`blocked: ${reason}`]
   ]

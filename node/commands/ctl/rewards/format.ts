@@ -43,7 +43,7 @@ export function peerText ({ epochs, audits }: PeerRewardsJson, hasAllAudits: boo
   ) => [timeText(audit.at), auditText(audit)])
   const challenges = audits.filter(({ verdict }) => verdict !== 'empty').length
   const count = `Audits: ${audits.length - failed.length} of ${challenges} passed`
-  return (table('Earned', earned) || '\nThis peer has no closed epochs yet.\n')
+  return (table('Earned', earned) || '\nThis machine has no closed epochs yet.\n')
     + (audits.length === 0 ? '' : table(count, shown) || `\n${count}.\n`)
 }
 
@@ -52,7 +52,7 @@ export function peerStatusText (
   peer: string
 ): string {
   const own = owners.find((owner) => owner.peer === peer)
-  const who = peer === self ? 'This peer' : peer
+  const who = peer === self ? 'This machine' : peer
   const unpaid = peer === payer
     ? 'is the payer'
     : 'has no payout address in the rewards ledger. To claim rewards, set rewards.pay_to in service.json'
@@ -61,7 +61,7 @@ export function peerStatusText (
     own === undefined
       ? `${who} ${unpaid}.\n`
       : own.state === 'rejected'
-      ? `${who}: ${own.standing}. To apply again, change rewards.pay_to and restart the peer.\n`
+      ? `${who}: ${own.standing}. To apply again, change rewards.pay_to and restart pinswarm.\n`
       : `${who}: ${own.standing}. Payout address: ${own.state === 'applicant' ? own.claimed : own.operator}\n`,
     own === undefined || own.claimed === ''
       ? ''
@@ -90,6 +90,6 @@ export const epochText = ({ epoch, begin, state, unit, reportSha256, signers, li
     `Epoch ${epoch} from ${
       timeText(begin)
     } is ${state}. Signatures: ${signers.length}\nSHA-256 of its report: ${reportSha256}\n`,
-    table('Peers', lines.map((line) => [line.peer, line.operator, ...cellsOf(line, unit)])),
+    table('Machines', lines.map((line) => [line.peer, line.operator, ...cellsOf(line, unit)])),
     list('Remarks', remarks)
   ].join('')

@@ -33,7 +33,7 @@ async function forEachPeer<T extends Json> (
       refused++
     }
   }
-  if (refused > 0) throw new UsageError(`the command failed for ${refused} of ${peers.size} peers`)
+  if (refused > 0) throw new UsageError(`the command failed for ${refused} of ${peers.size} machines`)
 }
 
 export const admit = command({
@@ -48,7 +48,7 @@ export const admit = command({
   flags: { payTo: text('scheme:address', 'payout address for a machine that has not sent a claim') },
   run: async (context) => {
     const { client, args, flags, signal } = context
-    if (flags.payTo !== '' && args.length > 1) throw new UsageError('--pay-to takes one peer')
+    if (flags.payTo !== '' && args.length > 1) throw new UsageError('--pay-to takes one machine')
     await forEachPeer(
       context,
       args,
@@ -92,10 +92,12 @@ export const remove = command({
       removed,
       ({ peer, fromEpoch, draining }) =>
         `${peer} is removed, and earns nothing from epoch ${fromEpoch}.\n${
-          draining ? `Its pins are moving to other peers. To follow them: ${program} peers drain --wait ${peer}\n` : ''
+          draining
+            ? `Its files are moving to other machines. To follow them: ${program} peers drain --wait ${peer}\n`
+            : ''
         }`
     )
-    if (removed.drainError !== '') throw new UsageError(`its pins are not moving: ${printable(removed.drainError)}`)
+    if (removed.drainError !== '') throw new UsageError(`its files are not moving: ${printable(removed.drainError)}`)
   }
 })
 
@@ -112,17 +114,23 @@ async function waitUntilLeft ({ client, err, signal }: CtlContext, peer: string,
     if (own?.state === 'left') return
     // The request takes a moment to reach the local ledger.
     if (own?.state !== 'leaving' && (wasLeaving || own?.state !== 'admitted')) {
-      throw new UsageError(`the payer has ended the exit. This peer's status: ${printable(own?.standing ?? 'unknown')}`)
+      throw new UsageError(
+        `the payer has ended the exit. This machine's status: ${printable(own?.standing ?? 'unknown')}`
+      )
     }
     wasLeaving = own.state === 'leaving'
     const { allocated } = drainJson.decode(await client.peerDrainStatus(peer, { signal }), 'drain')
     if (allocated !== shown) {
-      err(allocated === 0 ? 'Waiting for the payer to confirm.\n' : `Pins still allocated to this peer: ${allocated}\n`)
+      err(
+        allocated === 0
+          ? 'Waiting for the payer to confirm.\n'
+          : `Files still allocated to this machine: ${allocated}\n`
+      )
     }
     shown = allocated
     const now = performance.now()
     if (now >= deadline) {
-      throw new WaitTimeoutError(`the peer is still leaving after ${timeout / 1000} seconds. Keep it running`)
+      throw new WaitTimeoutError(`the machine is still leaving after ${timeout / 1000} seconds. Keep it running`)
     }
     const pause = Math.max(backoffTime(polls, 250, 5000), restFactor * (now - started))
     await systemClock.sleep(Math.min(pause, deadline - now), { signal })
@@ -145,7 +153,7 @@ The files can move only if enough other machines have free space. With --wait, t
     if (flags.wait && !left) await waitUntilLeft(context, peer, flags.waitTimeout)
     await out.value({ peer, left: left || flags.wait }, (result) =>
       result.left
-        ? 'This peer has left. Other peers hold its pins, so you can turn it off.\n'
-        : `This peer is leaving. Keep it running until its pins have moved. To wait for that: ${program} rewards leave --wait\n`)
+        ? 'This machine has left. Other machines hold its files, so you can turn it off.\n'
+        : `This machine is leaving. Keep it running until its files have moved. To wait for that: ${program} rewards leave --wait\n`)
   }
 })

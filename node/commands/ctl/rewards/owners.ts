@@ -70,6 +70,6 @@ export const audit = command({
     const done = await calls.rewardsAudit({ peer: peerOf(args[0] ?? (await calls.rewards()).self) })
     await out.value(done, () => `${auditText(done)}\n`)
     if (done.verdict === 'empty') throw new UsageError('there is nothing to audit yet')
-    if (done.verdict !== 'pass') throw new UsageError('the peer did not pass the audit')
+    if (done.verdict !== 'pass') throw new UsageError('the machine did not pass the audit')
   }
 })

@@ -10,7 +10,6 @@ import { isLocal as isPrivate } from '../../../../src/network/transport/addresse
 import type { Interfaces } from '../../../apis/invitation.ts'
 import { closedToSecret, invitationOf, invitedAddresses, joinAddresses } from '../../../apis/invitation.ts'
 import { loadMemberList, requireManagersList } from '../../../folder/member-list.ts'
-import { inPlainWords } from '../../cli/vocabulary.ts'
 import { defaultColumns, wrap } from '../../cli/wrap.ts'
 import { invocation, quoted } from '../../invocation.ts'
 import type { ServiceContext } from '../context.ts'
@@ -44,7 +43,7 @@ const file = 'invitation.txt'
 const inviteError = (reason: string): CommandError => new CommandError('creating the invitation', reason)
 const rewardsHint = 'To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'
 const followerHint =
-  'The new peer will be a follower, which stores content but cannot pin. For a peer that\npins or audits, use --role member, and add its ID to consensus.crdt.trusted_peers.'
+  'The new machine will be a follower, which stores files but cannot change them. To let it\nchange files or audit, use --role member, and add its ID to consensus.crdt.trusted_peers.'
 
 const unenforcedHint =
   'In an open cluster, a reader can make itself a member. To prevent that, run `pinswarm peers mode restricted`.'
@@ -267,7 +266,7 @@ function commandSummary (
         ? (config.consensus.crdt.trustedPeers === '*' && issued !== undefined ? unenforcedHint : followerHint)
         : config.consensus.crdt.trustedPeers !== '*'
           && 'To let the new machine add files, add its ID to consensus.crdt.trusted_peers.'
-    ].flatMap((note) => note === false ? [] : ['', wrap(inPlainWords(note), defaultColumns)])
+    ].flatMap((note) => note === false ? [] : ['', wrap(note, defaultColumns)])
   ]
 }
 

@@ -41,16 +41,16 @@ async function responses (cluster: ReturnType<JoinReportOptions['cluster']>, abo
 export const unreachedText = ({ addresses, cluster }: JoinReportOptions, errors: readonly string[] = []): string =>
   [
     cluster() === undefined
-      ? 'This peer is not ready. Unless the log shows another cause, it could not reach any peer. Addresses tried:'
-      : 'Could not reach any peer. Addresses tried:',
+      ? 'This machine is not ready. Unless the log shows another cause, it could not reach any other machine. Addresses tried:'
+      : 'Could not reach any other machine. Addresses tried:',
     ...addresses.map((address) => `  ${withoutPeer(address)}`),
     ...errors.length === 0 ? [] : ['Errors:', ...errors.map((error) => `  ${error}`)],
     'Check that:',
-    '  - the inviting peer is running, and its firewall or router allows these TCP ports',
+    '  - the inviting machine is running, and its firewall or router allows these TCP ports',
     ...addresses.every(isLocal)
       ? [
         '  - both machines are on the same network, because these addresses are private. Otherwise, set',
-        '    cluster.announce_multiaddress of the inviting peer to its public address, and invite again'
+        '    cluster.announce_multiaddress of the inviting machine to its public address, and invite again'
       ]
       : [],
     '  - the cluster secret is correct, and has not changed since the invitation was made',
@@ -66,13 +66,13 @@ export async function reportJoin (options: JoinReportOptions, abort: AbortOption
   for (let previous = 0;;) {
     await clock.sleep(interval, abort)
     const { count, errors } = await responses(cluster(), abort)
-    if (count > 0 && count <= previous) return err(`Connected to ${plural(count, 'peer')}.\n`)
+    if (count > 0 && count <= previous) return err(`Connected to ${plural(count, 'machine')}.\n`)
     previous = count
     if (count === 0 && clock.now() >= warnAt) {
       warnAt = Infinity
       // Print "Still trying" only if the peer is ready. A Raft peer is not ready until the cluster admits it, and it
       // gives up after `wait_for_leader_timeout`.
-      const outlook = cluster() === undefined ? '' : 'Still trying. Press Ctrl-C to stop the peer.\n'
+      const outlook = cluster() === undefined ? '' : 'Still trying. Press Ctrl-C to stop pinswarm.\n'
       err(unreachedText(options, errors) + outlook)
     }
   }

@@ -38,7 +38,7 @@ it('shows on every server that a drain waits for a new reconciler, and later why
   for (const { ctl } of peers) expect((await ctl(...status)).out).toContain('the reconciler is new')
   await cluster.clock.advance(60_000)
   for (const { ctl } of peers) {
-    expect((await ctl(...status)).out).toMatch(/1 blocked\.\n.*Add a peer/s)
+    expect((await ctl(...status)).out).toMatch(/1 blocked\.\n.*Add a machine/s)
     expect((await ctl('--enc', 'json', ...status)).out).toContain('no_eligible_peer')
   }
 })

@@ -33,16 +33,16 @@ it('exits with 0 if all is well, with 1 if it cannot tell yet, and with 4 and th
     Unavailable:      0
     Unverified:       0
 
-    Offline peers:
-      C | peer-3 | last seen … | 1 pin allocated
+    Offline machines:
+      C | peer-3 | last seen … | 1 file allocated
 
-    No peer is repairing pins, so lost replicas are not replaced.
+    No machine is repairing files, so lost copies are not replaced.
     To turn repair on, run "pinswarm service replication enable" on the trusted servers.
 
     What to do:
-      - Bring the offline peers back online.
-      - Turn repair on, so that missing replicas are added on other peers.
-      - List the affected pins with "ipfs-cluster-ctl health replication --list under_replicated".
+      - Bring the offline machines back online.
+      - Turn repair on, so that missing copies are added on other machines.
+      - List the affected files with "ipfs-cluster-ctl health replication --list under_replicated".
     "
   `)
   expect(await ctl('health', 'replication', '--list', 'under_replicated')).toMatchObject({
@@ -74,19 +74,19 @@ it("shows the reconciler's report on another peer, and falls back to pings if it
     Unverified:       0
     Reappeared:       0
 
-    Offline peers:
-      C | peer-3 | last seen … | 2 pins allocated
+    Offline machines:
+      C | peer-3 | last seen … | 2 files allocated
 
-    Fetching new replicas:
+    Fetching new copies:
       B | peer-2 | 1 pin
 
     Repair is on. Active reconciler: A | peer-1
 
     What to do:
-      - Bring the offline peers back online.
+      - Bring the offline machines back online.
       - Wait for running transfers. Offline and failed holders are replaced after 2m0s (20s if only one copy is left).
-      - A pin without a source needs one of its holders back, or its content added again.
-      - List the affected pins with "ipfs-cluster-ctl health replication --list under_replicated".
+      - A file without a source needs one of its holders back, or its content added again.
+      - List the affected files with "ipfs-cluster-ctl health replication --list under_replicated".
     "
   `)
   expect(await report('--list', 'blocked')).toBe(
@@ -140,7 +140,7 @@ it('exits with 1 if the peer that counts cannot write its pinset, even within th
   await cluster.clock.advance(70_000)
   const result = await ctl('health', 'replication')
   expect(result).toMatchObject(refusal)
-  expect(result.out).toMatch(/^Pins: +0\n.*Peers that are behind:.*these counts prove nothing/s)
+  expect(result.out).toMatch(/^Pins: +0\n.*Machines that are behind:.*these counts prove nothing/s)
   expect((await ctl('health', 'replication', '--list', 'unavailable')).code).toBe(2)
   batch.mockRestore()
   await cluster.clock.advance(30_000)

@@ -26,10 +26,10 @@ it('starts, shows and cancels a drain, and exits with 0 after --wait only if it 
   const { code, out } = await ctl('peers', 'drain', '--wait', '--wait-timeout', '1ms', id)
   expect(code).toBe(62)
   expect(out.replace(id, 'ID').replace(testCid(1).toString(), 'CID')).toBe([
-    'ID is draining: 1 pin left to move, 1 blocked.',
-    'Blocked pins:',
+    'ID is draining: 1 file left to move, 1 blocked.',
+    'Blocked files:',
     '  CID | no eligible peer',
-    'Add a peer, fix one that "health problems" lists, free up space, or lower the replication factor of these pins.\n'
+    'Add a machine, fix one that "health problems" lists, free up space, or lower the number of copies of these files.\n'
   ].join('\n'))
 
   await a.peer.unpin(testCid(1))
@@ -74,10 +74,10 @@ it('warns about content that only Go peers hold, shows the progress, and fails i
   const { code, error } = await (await ctlFor(new MemoryCluster(), { routes })).ctl('peers', 'drain', '--wait', peer)
   expect(code).toBe(1)
   expect(error.split('\n')).toEqual([
-    expect.stringContaining('warning: only Go or pinswarm 0.2.0 peers hold 2 pins'),
-    '2 pins left to move, waiting for an active reconciler',
-    '1 pin left to move',
-    'checking the other copies: 999,999 of 1,000,000 pins, 905 MB of the next',
+    expect.stringContaining('warning: only machines with Go or pinswarm 0.2.0 hold 2 files'),
+    '2 files left to move, waiting for an active reconciler',
+    '1 file left to move',
+    'checking the other copies: 999,999 of 1,000,000 files, 905 MB of the next',
     expect.stringContaining('the drain was cancelled'),
     ''
   ])

@@ -150,12 +150,12 @@ it('runs the membership commands, and fails if any part of the job is not done',
   expect(await atPayer(`admit ${bob.id} ${ann.id}`)).toMatch(
     /^exit code 1: .*was rejected.*is admitted with payout address test:ann.*failed for 1 of 2 peers/s
   )
-  expect(await atOwner('leave')).toMatch(/^This peer is leaving/)
+  expect(await atOwner('leave')).toMatch(/^This machine is leaving/)
   community.drains.allocated = 0
   await settle()
-  expect(await atOwner('leave --wait')).toMatch(/^This peer has left/)
+  expect(await atOwner('leave --wait')).toMatch(/^This machine has left/)
   community.drains.refusal = new Error('repair is off')
   expect(await atPayer(`remove ${ann.id}`)).toMatch(/^exit code 1: .* is removed.*are not moving: repair is off/s)
   community.drains.refusal = undefined
-  expect(await atPayer(`remove ${ann.id}`)).toMatch(/^\w+ is removed.*Its pins are moving/s)
+  expect(await atPayer(`remove ${ann.id}`)).toMatch(/^\w+ is removed.*Its files are moving/s)
 })

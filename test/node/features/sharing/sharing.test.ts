@@ -101,7 +101,7 @@ it('says whether other IPFS nodes can find and reach the peer', async () => {
   const reachability = { reachability: 'unreachable', addresses: [], advice: 'Open the port.' } as const
   info = { ...info, announce: { ...reachability, roots: 3, announced: 1, error: 'offline' } }
   expect((await ctl('share', String(one))).error).toMatch(/announces .*\n.*cannot connect.*Open the port\.\n.*offline/)
-  expect((await ctl('share', '--status')).out).toMatch(/1 of 3 public pins.*\nReachability: unreachable\n[^]*Open the/)
+  expect((await ctl('share', '--status')).out).toMatch(/1 of 3 public files.*\nReachability: unreachable\n[^]*Open the/)
   expect(JSON.parse((await ctl('--enc', 'json', 'share', '--status')).out)).toEqual(info)
   expect((await ctl('unshare', String(one))).error).toContain('48 more hours')
 })

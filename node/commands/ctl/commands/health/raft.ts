@@ -6,7 +6,7 @@ import { command } from '../../command.ts'
 function formatRaft (raft: RaftJson): string {
   const width = Math.max(0, ...raft.voters.map(({ peername }) => peername.length))
   return [
-    `Term ${raft.term}. This peer: ${raft.role}, committed ${raft.commit_index}, applied ${raft.applied_index}, snapshot ${raft.snapshot_index}`,
+    `Term ${raft.term}. This machine: ${raft.role}, committed ${raft.commit_index}, applied ${raft.applied_index}, snapshot ${raft.snapshot_index}`,
     ...raft.voters.map(({ id, peername, last_index: last, last_term: term, lag }) => {
       const state = last === null
         ? 'no response'

@@ -34,13 +34,15 @@ The exit code is 4 if any file has too few copies, or 1 if the machine cannot te
     )
     const { counts: { under_replicated: short }, caveats } = replicationJson.decode(json, 'report')
     if (short === 0 && isOutdated({ caveats })) {
-      throw new Error('the reporting peer lacks changes of the pinset. Run the command on another server, or wait')
+      throw new Error(
+        'the reporting machine lacks changes of the file list. Run the command on another server, or wait'
+      )
     }
     if (short === 0 && caveats.includes('pinset_lost')) {
-      throw new Error('the pinset has lost changes, so the report may be incomplete')
+      throw new Error('the file list has lost changes, so the report may be incomplete')
     }
     if (short === 0) return
-    if (caveats.includes('starting')) throw new Error('the peer has just started. Run the command again in a minute')
+    if (caveats.includes('starting')) throw new Error('the machine has just started. Run the command again in a minute')
     throw new DamageError(
       out.isPlain ? `${plural(short, 'file')} with too few copies` : `${plural(short, 'pin')} under-replicated`
     )

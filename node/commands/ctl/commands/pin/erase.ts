@@ -10,7 +10,7 @@ import { cidsToErase } from '../../lookup/removed-pins.ts'
 
 const labels: Readonly<Record<string, string>> = {
   erased: 'erased',
-  absent: 'not found on any peer',
+  absent: 'not found on any machine',
   incomplete: 'not erased everywhere'
 }
 

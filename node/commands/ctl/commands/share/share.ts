@@ -47,7 +47,7 @@ function statusText (info: SharingInfo): string {
     `Gateway:      ${url === '' ? 'none' : url}`,
     `Public IPFS:  ${info.kubo ? 'managed by kubo' : public_network ? 'on' : 'off'}`,
     ...announce === undefined ? [] : [
-      `Announced:    ${announce.announced} of ${plural(announce.roots, 'public pin')} on this peer`,
+      `Announced:    ${announce.announced} of ${plural(announce.roots, 'public file')} on this machine`,
       `Reachability: ${announce.reachability}`,
       `Addresses:    ${announce.addresses.join(', ') || 'none'}`
     ],
@@ -61,7 +61,7 @@ function statusText (info: SharingInfo): string {
 const maxQrText = 400
 
 const announceNote =
-  'This peer announces the shared pins that it holds in the public DHT. `share --status` shows the progress.'
+  'This machine announces the shared files that it holds in the public DHT. `share --status` shows the progress.'
 
 async function listPublic (context: CtlContext, info: SharingInfo): Promise<void> {
   const { client, out, program, signal } = context
