@@ -1,6 +1,7 @@
 /**
  * The file `state-reset` records when `state cleanup` or `state import` last ran. It is outside the store, so that it
- * outlasts the state. Without it, other peers would send the old state back (see src/pinset/crdt-map/relay/head-relay.ts).
+ * outlasts the state. Without it, other peers would send the old state back (see
+ * src/pinset/crdt-map/relay/head-relay.ts).
  */
 import { readIfExists, writeAtomic } from '../system/files.ts'
 import type { Folder } from './folder.ts'

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 
 /**
- * Prefers the kernel's boot ID to `/etc/machine-id`. Containers on one machine share the boot ID, and cloned virtual
- * machines do not. With the machine ID, the opposite is often true.
+ * Returns the kernel's boot ID, or else the host name. Containers on one machine share the boot ID, and cloned virtual
+ * machines do not. `/etc/machine-id` is not used, because for it the opposite is often true.
  */
 function machineName (): string {
   try {

@@ -70,7 +70,7 @@ export interface PinEditorComponents extends PeerContext {
   readonly store: Store
   /** Lists the known peers, including those that are offline. */
   readonly members?: (() => readonly Member[]) | undefined
-  /** Returns true if other servers confirm this peer's clock, or if there are none. */
+  /** Returns true if other servers confirm this peer's clock, if there are none, or after a week without them. */
   readonly isClockReliable?: (() => boolean) | undefined
   /** Returns the number of replicas that a pin with factor -1 needs, if that is known. */
   readonly minimumOfAll?: (() => number | undefined) | undefined

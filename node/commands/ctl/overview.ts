@@ -1,4 +1,6 @@
-/** Loads the state of files and machines, from which `src/api/overview` derives the same answers as in the dashboard. */
+/**
+ * Loads the state of files and machines, from which `src/api/overview` derives the same answers as in the dashboard.
+ */
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { healthApi } from '../../../src/api/definitions/health.ts'
 import { historyApi } from '../../../src/api/definitions/history.ts'

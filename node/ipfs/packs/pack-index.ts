@@ -339,7 +339,7 @@ export class PackIndex {
     keys: readonly string[],
     decode: (key: string, bytes: Uint8Array | undefined) => T
   ): Promise<readonly T[]> {
-    // `get` reads a few values faster than `getMany`, which always uses a worker thread.
+    // `get` reads a single value faster than `getMany`, which always uses a worker thread.
     const reading = keys.length > 1 ? this.#store.getMany(keys) : Promise.all(keys.map((key) => this.#store.get(key)))
     const values = await reading.catch(this.#rethrow)
     return keys.map((key, index) => decode(key, values[index]))

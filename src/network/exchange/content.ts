@@ -1,6 +1,6 @@
 /**
- * Exchanges content between pinswarm peers over the private network (see docs/contributors/design.md). Each peer serves the blocks
- * of its IPFS node and requests missing blocks from the others.
+ * Exchanges content between pinswarm peers over the private network (see docs/contributors/design.md). Each peer serves
+ * the blocks of its IPFS node and requests missing blocks from the others.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'

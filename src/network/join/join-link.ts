@@ -108,7 +108,8 @@ const fragmentOf = (fields: object): string =>
 /**
  * Finds and decodes a join link in `text`. Accepts the whole link, or its fragment with or without `#`, and ignores
  * surrounding text and line breaks that chat and mail programs add. Returns undefined if there is no link, and throws
- * InvalidJoinLinkError if the link is invalid. If `assumeLink` is true, `text` is treated as a link even without `join=`.
+ * InvalidJoinLinkError if the link is invalid. If `assumeLink` is true, `text` is treated as a link even without
+ * `join=`.
  */
 export function decodeJoinLink (text: string, assumeLink = false): JoinLink | undefined {
   // Undo changes that mail and chat programs make to a link: remove percent escapes, HTML entities and all

@@ -1,6 +1,6 @@
 /**
- * Generates requests from the OpenAPI document, as the tests in test/src/api do, and sends them to a real daemon with an
- * embedded store.
+ * Generates requests from the OpenAPI document, as the tests in test/src/api do, and sends them to a real daemon with
+ * an embedded store.
  */
 import fc from 'fast-check'
 import { unescape } from 'node:querystring'

@@ -1,4 +1,7 @@
-/** Tests the gateway with clients that stop reading. test/node/features/sharing/gateway-memory.test.ts measures a real daemon. */
+/**
+ * Tests the gateway with clients that stop reading. test/node/features/sharing/gateway-memory.test.ts measures a real
+ * daemon.
+ */
 import { sha256 } from 'multiformats/hashes/sha2'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { blockBudget } from '../../../../src/api/gateway/block-budget.ts'
