@@ -10,7 +10,10 @@ import { ctlProgram } from './ctl/commands.ts'
 import { globalFlags } from './ctl/globals.ts'
 import type { Caller, ProgramStreams } from './ctl/program.ts'
 
-/** The common options of the client commands. They may also follow the command, where `-l` would be ambiguous. */
+/**
+ * The common options of the client commands. They may also follow the command, so `--host` omits its alias `-l`, which
+ * would be ambiguous there.
+ */
 export const clientFlags = {
   host: { ...globalFlags.host, names: [], help: 'API address of another machine' },
   encoding: globalFlags.encoding

@@ -64,7 +64,9 @@ export interface Program<C = never> extends Command<C> {
   readonly showsGroupHelpOnFlag?: boolean
 }
 
-/** Tells `pinswarm`, which has its own reports and error style, from the programs that imitate those of Go. */
+/**
+ * Returns true for `pinswarm`, which has its own reports and error style. The other programs imitate the Go programs.
+ */
 export const isPinswarm = (program: string): boolean => program === 'pinswarm'
 
 /** Returns a function that defines a command with context `C`, inferring the flag types for `run`. */

@@ -25,7 +25,7 @@ export function usageText (program: string, words: readonly string[], error: Usa
   return `${line}\nSee: ${[program, ...words].join(' ')} --help\n`
 }
 
-/** Formats the error of `pinswarm` for a word that is no command of `group`. `words` name the group. */
+/** Formats the `pinswarm` error for an unknown subcommand of `group`. `words` is the command path of the group. */
 export function unknownCommandText (words: readonly string[], group: Command, unknown: string): string {
   const shown = (name: string): string => `'${[...words, name].join(' ')}'`
   const message = `unknown command ${shown(unknown)}${didYouMean(similarCommands(unknown, group).map(shown))}`

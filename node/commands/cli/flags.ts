@@ -9,7 +9,7 @@ export class UsageError extends Error {
 
 /** An error that names the step that failed, such as `parsing cid`, as in Go. */
 export class StepError extends UsageError {
-  /** Empty where Go names no step. */
+  /** The step that failed, or an empty string if the Go implementation names no step for this error. */
   readonly doing: string
 
   constructor (doing: string, reason: unknown) {
@@ -29,7 +29,10 @@ export interface Flag<T> {
   readonly isRequired?: boolean
   /** Parses one occurrence of the flag. `before` is the flag's value so far. Throws UsageError if `text` is invalid. */
   read(text: string, name: string, before: T): T
-  /** Returns the keys of the flags that cannot be used with this one, each with the value that it gets instead, if any. */
+  /**
+   * Returns the flags that cannot be combined with this flag, by key. If a key has a value, the parser sets that flag
+   * to the value.
+   */
   replaces?(value: T): Readonly<Record<string, number | undefined>>
 }
 

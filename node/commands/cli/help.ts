@@ -24,7 +24,7 @@ function columns (rows: readonly Row[], aligned = rows): string {
   return rows.flatMap(([left, right]) => {
     const fits = left.length <= width
     return [
-      // Only examples are long enough to wrap, and a shell accepts them with the backslash.
+      // Only example commands are long enough to wrap. The trailing backslash keeps a wrapped command valid in a shell.
       ...fits ? [] : [wrapLine(`  ${left}`, defaultColumns - 2, 4).join(' \\\n')],
       ...wrapLine(`  ${(fits ? left : '').padEnd(width)}  ${right}`, defaultColumns, width + 4)
     ]

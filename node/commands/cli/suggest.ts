@@ -25,7 +25,7 @@ export function similarNames (given: string, names: readonly string[]): readonly
   return criteria.map((matches) => names.filter(matches)).find((found) => found.length > 0) ?? []
 }
 
-/** The names that other programs use for these commands. */
+/** Maps command names that are common in other programs to the equivalent command of this program. */
 const synonyms = new Map(
   Object.entries({
     list: 'ls',

@@ -40,5 +40,8 @@ export const command = <const F extends Flags>(parts: Definition<CtlContext, F>)
 export const isForPerson = ({ program, out }: CtlContext): boolean =>
   isPinswarm(program) && out.encoding === 'text' && process.stdout.isTTY
 
-/** Returns the word with which reports count pins. A pin may be a whole folder, but scripts expect the word "file". */
+/**
+ * Returns the noun for pins in reports. A terminal gets "item", because a pin may be a whole folder. Other output gets
+ * "file", which scripts expect.
+ */
 export const nounOf = (context: CtlContext): Noun => isForPerson(context) ? 'item' : 'file'

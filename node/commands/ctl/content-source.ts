@@ -20,7 +20,7 @@ export interface OpenBackup extends ContentSource {
   /** Returns the kind and the size of some content, or nulls if its first block is lost. */
   readonly describe: (cid: string) => Promise<{ readonly kind: 'file' | 'folder' | null, readonly size: number | null }>
   /**
-   * Adds the versions of a name that only earlier snapshots have, which requires reading all file lists. Returns the
+   * Adds the versions of a name that exist only in earlier snapshots. This requires reading all file lists. Returns the
    * state unchanged if the user has selected a snapshot.
    */
   readonly withEarlier: (state: NameState) => Promise<NameState>
@@ -28,7 +28,10 @@ export interface OpenBackup extends ContentSource {
   readonly hint: string
 }
 
-/** Returns the opened backup, or else the cluster. Pass `reader` for a token that cannot read content by CID. */
+/**
+ * Returns the open backup if there is one, and otherwise a source that reads from the cluster. Pass `reader` if the
+ * token cannot read content by CID.
+ */
 export const sourceOf = (
   { client, backup }: { readonly client: JsonClient, readonly backup?: OpenBackup | undefined },
   reader: Pick<JsonClient, 'content'> = client

@@ -16,7 +16,7 @@ export function explainUnsupported (cause: unknown, action: string): never {
   )
 }
 
-/** Yields the results, with `explainUnsupported` for errors. */
+/** Yields the results, and passes any error to `explainUnsupported`. */
 export async function* supported (
   results: AsyncIterable<JsonObject>,
   action = 'edit or restore pins'

@@ -11,7 +11,7 @@ type Chunks = AsyncIterable<Uint8Array>
 
 /** age appends an authentication tag of 16 bytes to each chunk of 64 KiB. */
 const [chunkBytes, tagBytes] = [65_536, 16]
-/** The library buffers the header without a limit. This one allows for about 40,000 recipients. */
+/** The maximum header size, enough for about 40,000 recipients. The age library itself buffers a header of any size. */
 const maxHeaderBytes = 4 * 2 ** 20
 const magic = Buffer.from('age-encryption.org/v1\n')
 
@@ -22,7 +22,10 @@ export interface Encryption {
   readonly sizeOf: (totals: Totals) => number
 }
 
-/** Throws UsageError for an invalid recipient. The message omits the value, which may be a private key. */
+/**
+ * Creates an `Encryption` for the recipients. Throws UsageError if a recipient is invalid. The message omits the value,
+ * which may be a private key.
+ */
 export async function encryptionTo (recipients: readonly string[]): Promise<Encryption> {
   const encrypter = new Encrypter()
   for (const [index, recipient] of recipients.entries()) {

@@ -18,7 +18,7 @@ export function safeFileName (text: string): string {
   return name.slice(0, new TextEncoder().encodeInto(name, new Uint8Array(maxNameBytes - ending.length)).read) + ending
 }
 
-/** Unlike `existsSync`, also finds a symlink without a target. */
+/** Returns true if `path` exists. Unlike `existsSync`, it also returns true for a dangling symlink. */
 const isTaken = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) !== undefined
 
 /**

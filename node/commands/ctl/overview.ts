@@ -35,7 +35,7 @@ export const unlessUnsupported = async <T>(call: Promise<T>): Promise<T | undefi
 export const loadInventory = async ({ client, signal }: Context): Promise<Inventory | undefined> =>
   await unlessUnsupported(clientOf(replicationApi, client, { signal }).inventory())
 
-/** Lists the members, including dead ones, and the contacted peer first. Returns undefined for a Go peer. */
+/** Lists the members, including unresponsive ones, with the contacted peer first. Returns undefined for a Go peer. */
 export async function loadMembers ({ client, signal }: Context): Promise<readonly Member[] | undefined> {
   const members = await unlessUnsupported(clientOf(peersApi, client, { signal }).members())
   return members?.flatMap(({ state, kind, ...rest }) =>
@@ -43,7 +43,7 @@ export async function loadMembers ({ client, signal }: Context): Promise<readonl
   )
 }
 
-/** Returns undefined for a Go peer. */
+/** Loads the machines of the cluster with their storage space. Returns undefined if the contacted peer is a Go peer. */
 export async function loadMachines (
   context: Context,
   inventory: Inventory | undefined
@@ -63,7 +63,7 @@ export async function loadMachines (
   return members && machinesOf({ self: members[0]?.id ?? '', members, inventory, spaces })
 }
 
-/** Returns undefined if the peer cannot count copies. */
+/** Loads the summary of the cluster. Returns undefined if the peer cannot count copies. */
 export async function loadSummary (context: Context, noun: Noun): Promise<Summary | undefined> {
   const inventory = await loadInventory(context)
   if (inventory === undefined) return undefined

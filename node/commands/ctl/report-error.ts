@@ -23,7 +23,7 @@ export const exitCodes = {
   cancelled: 125
 } as const
 
-/** The commands that Go's `ipfs-cluster-ctl` has. It prints their API errors on stdout. */
+/** The commands that also exist in the Go `ipfs-cluster-ctl`, which prints API errors on stdout. */
 const goCommands =
   /^(?:id|add|status|recover|version|peers (?:ls|rm)|pin (?:add|rm|update|ls)|health (?:graph|metrics|alerts|bandwidth)|ipfs gc)$/
 
@@ -71,7 +71,7 @@ async function reportApiError (
   { program, words, encoding }: FailedCommand,
   streams: ErrorStreams
 ): Promise<number> {
-  // Code 0 without a cause stands for an invalid response, not for a failed connection.
+  // Code 0 means a failed connection only if the error has a cause. Without a cause, it means an invalid response.
   const isUnreachable = code === 0 && cause !== undefined
   const text = isPinswarm(program)
     ? `${printable(errorLine(program, message))}\n${formatCandidates('Machines', candidates)}${
@@ -89,7 +89,10 @@ async function reportApiError (
   return code === 0 ? exitCodes.local : exitCodes.api
 }
 
-/** Prints an error on stderr, and returns the exit code. An API error also goes to stdout as JSON, or where Go puts it. */
+/**
+ * Prints an error on stderr, and returns the exit code. An API error also goes to stdout if the encoding is JSON, or if
+ * the Go implementation prints it there for this command.
+ */
 export async function reportError (error: unknown, command: FailedCommand, streams: ErrorStreams): Promise<number> {
   if (named(error, 'ApiError')) return await reportApiError(error as ApiError, command, streams)
   const { program } = command

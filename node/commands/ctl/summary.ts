@@ -12,7 +12,7 @@ import { table, wrapped } from './format/table.ts'
 import { machineSelectors, stateText, withListed } from './lookup/machines.ts'
 import { loadInventory, loadMachines, loadSummary, type Summary, unlessUnsupported } from './overview.ts'
 
-/** The length of each list in the summary. Problems come first. */
+/** The maximum number of entries in each list of the summary. Problems come first. */
 const maxShown = 12
 
 function formatMachines (machines: readonly Machine[], noun: Noun, limit = Infinity, list?: MemberListStatus): string {
@@ -76,7 +76,10 @@ function formatSummary (
 const loadMemberList = async (context: CtlContext): Promise<MemberListStatus | undefined> =>
   await unlessUnsupported(clientOf(memberListApi, context.client, context).memberList())
 
-/** Returns a notice if the others refuse this machine. They then seem to be offline, whatever their real state. */
+/**
+ * Returns a notice if this machine has lost its access to the cluster. The other machines then refuse it, so they
+ * appear offline even if they are running.
+ */
 function lostAccessNotice (machines: readonly Machine[], list: MemberListStatus | undefined): string | undefined {
   const self = machines.find(({ isSelf }) => isSelf)?.id
   const own = list?.peers.find(({ id }) => id === self)

@@ -54,8 +54,8 @@ async function settledStatus (
 }
 
 /**
- * Returns the status with `pinning` for the peers that have not found the content, because they keep trying, and
- * passes their reasons to `report`.
+ * Returns a copy of the status in which the peers that have not found the content are `pinning` instead of `pin_error`,
+ * because they keep trying. Passes their error messages to `report`.
  */
 function stillSearching (status: JsonObject, report: (reason: string) => void): JsonObject {
   const peers = Object.entries(asObject(status['peer_map'] ?? {}, 'peer_map')).map(([peer, value]) => {

@@ -18,7 +18,9 @@ export type AccessChange =
   | { readonly peer: string, readonly name: string, readonly role: 'member' | 'reader' | 'revoked' }
   | { readonly mode: Exclude<Mode, 'open'> }
 
-/** Requests a new role or mode. Both can end open mode, so they take the same decisions. */
+/**
+ * Requests a new role or mode. Either change can end open mode, so both accept the role decisions for unlisted peers.
+ */
 export const requestChange = async (
   calls: ClientOf<typeof memberListApi>,
   change: AccessChange,
@@ -39,7 +41,7 @@ export const adviceWithoutList =
 
 export const nameOf = ({ id, name }: ListedPeer): string => machineName(id, name)
 
-/** Returns the role of a peer, and says so if it does not limit the peer. */
+/** Formats the role of a peer, and adds "(not enforced)" for a reader that can still write. */
 export const roleText = ({ role, access }: ListedPeer): string =>
   role === 'reader' && access === 'write' ? 'reader (not enforced)' : role ?? 'unlisted'
 
@@ -109,7 +111,10 @@ function remainingNotes (remaining: NonNullable<MemberListChange['remaining']>):
   )
 }
 
-/** Returns why a revocation is not in force: a running member without the list would pass on the machine's changes. */
+/**
+ * Returns the reason why a revocation is not yet effective, if any: an online member that lacks the list would relay
+ * the changes of the revoked machine.
+ */
 export function whyNotInForce ({ remaining }: MemberListChange): string | undefined {
   const relays = remaining?.peers.filter(({ online, access }) => online && access === 'write') ?? []
   return relays.length === 0 ? undefined : `the revoked machine can still change files through ${namesOf(relays)}`

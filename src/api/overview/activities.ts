@@ -18,7 +18,10 @@ function startText (wait: number, scan: number): string {
   return from > 0 ? `in ${from} to ${to}` : `within ${to}`
 }
 
-/** Says when the copies of each offline holder are replaced. Files with one copy left wait less than the others. */
+/**
+ * Describes when the repair of each offline holder's copies starts. Files with only one copy left have a shorter grace
+ * period.
+ */
 function repairStarts (inventory: Inventory, report: ReplicationReport): readonly string[] {
   const { peers, states, single_copy: single } = inventory
   const needed = new Set(peers.filter((peer) => peer.at_risk.files > 0).map(({ id }) => id))

@@ -144,7 +144,7 @@ const isStale = (machines: readonly Machine[]): boolean =>
   machines.some(({ state, holdings }) => state === 'offline' && holdings?.problem === null && holdings.files > 0)
 
 export interface HeadlineOptions {
-  /** Words the error of a failed check. @default its message */
+  /** Formats the error of a failed check. @default the message of the error */
   readonly describe?: (error: unknown) => string
   /** @default 'file' */
   readonly noun?: Noun

@@ -2,7 +2,7 @@
 import { formatBytes, plural } from './format.ts'
 import type { Machine } from './machines.ts'
 
-/** The word with which a text counts pins. */
+/** The noun that a message uses for pins, as in "3 files" or "3 items". */
 export type Noun = 'file' | 'item'
 
 /** Returns a phrase such as `1 file has` or `2 files have`. */

@@ -74,7 +74,7 @@ function machineTasks (machine: Machine, alerts: readonly ActiveAlert[], noun: N
     : isLow(machine)
     ? [spaceTask(machine, 'is running out of space')]
     : []
-  // Nor can it help a machine that is behind. The alert has the remedy for that.
+  // A retry does not help a machine that is behind either. The `behind` alert gives the remedy for that case.
   if (failed === full || alerts.some((alert) => alert.name === 'behind' && alert.peer === id)) return tasks
   const title = `${name} failed to store ${plural(failed - full, noun)}`
   return [...tasks, {
@@ -87,7 +87,7 @@ function machineTasks (machine: Machine, alerts: readonly ActiveAlert[], noun: N
 
 function* clusterTasks ({ machines, inventory, report }: TaskSources, noun: Noun): Generator<Task> {
   if (inventory === undefined || inventory.files === 0) return
-  // A tab that has just joined has not heard of all servers yet, but the source of the inventory has.
+  // A tab that has just joined does not know all servers yet, but the peer that supplied the inventory knows them.
   const servers = Math.max(machines.filter(({ isTab }) => !isTab).length, inventory.servers ?? inventory.peers.length)
   if (servers === 1) {
     const text = 'A second machine protects your files against a disk failure.'
@@ -124,7 +124,7 @@ const coveredAlerts = new Set([
   'under_replicated'
 ])
 
-/** The first sentence of an alert is the title. The others give the cause and the remedy. */
+/** Converts an alert to a task. The first sentence becomes the title, and the rest gives the cause and the remedy. */
 function alertTask ({ text }: ActiveAlert): Task {
   const [title = '', ...others] = text.split(/\. (?=[A-Z])/)
   const rest = others.length > 0 ? `${others.join('. ')}.` : 'To list all alerts, run “pinswarm health problems”.'

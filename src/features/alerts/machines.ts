@@ -10,7 +10,10 @@ export const lacksSpace = (free: number, capacity = Infinity): boolean => free <
 /** Returns true if it is time to warn: at most 15% of the capacity is free. */
 export const isLowOnSpace = (free: number, capacity: number): boolean => free <= capacity * 0.15
 
-/** Returns true if a warning can end. The margin keeps a store near the threshold from raising it repeatedly. */
+/**
+ * Returns true if there is enough free space to end a low-space warning. The threshold is higher than in
+ * `isLowOnSpace`, so that a store near the threshold does not raise the warning repeatedly.
+ */
 export const hasAmpleSpace = (free: number, capacity: number): boolean => free > capacity * 0.2
 
 /** Returns the remedy for a machine that lacks space. Without a bin, a store frees space only on request. */

@@ -1,4 +1,4 @@
-/** The checks for the problems of a server that no other peer can see. A feature can add its own. */
+/** Checks for the problems that only the affected server can detect. A feature can add its own checks. */
 import type { AbortOptions } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
 import type { ClusterPeer } from '../../cluster/peer.ts'

@@ -52,7 +52,10 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   pinset_lost: (peer) => `The lost changes of ${peer} were received again, or given up`
 }
 
-/** An alert has no button, so it also says how to raise the limit. Only kubo and older releases have no bin. */
+/**
+ * Returns the remedy for a lack of space. An alert has no button, so the text also explains how to raise the limit.
+ * `hasBin` is false only for kubo and older releases.
+ */
 function spaceRemedy (hasBin: boolean): string {
   const limit = hasBin
     ? 'To raise the limit, run "pinswarm settings set storage-limit=SIZE" on it'
@@ -164,7 +167,10 @@ export class ProblemFinder {
     return await timedCall(this.#components, peer, 'IPFSConnector.RepoStat', {}, options)
   }
 
-  /** Returns the servers whose `freespace` metric shows that they are not full. The others are asked in each survey. */
+  /**
+   * Returns the servers whose `freespace` metric shows that they are not full. Every survey queries the storage of the
+   * remaining servers directly.
+   */
   #announcedSpace (servers: ReadonlyMap<string, Member>): ReadonlyMap<string, AnnouncedSpace> {
     return new Map(
       this.#components.monitor.latestValid('freespace')
@@ -237,7 +243,8 @@ export class ProblemFinder {
 
 function ofPins (report: ReplicationReport, failures: readonly Problem[]): readonly Problem[] {
   const { counts, states, overdue, offline, reconciler, repair } = report
-  // `counts` includes new pins that are still being fetched. Unless a server has failed, they get the grace period.
+  // `counts` includes new pins that are still being fetched. Unless a server has failed, such pins are reported only
+  // after the grace period.
   const waited = failures.length > 0 ? counts.unavailable : Math.min(counts.unavailable, overdue)
   const unavailable = Math.max(states?.unavailable ?? 0, waited)
   const names = offline.slice(0, 3).map(({ id, name }) => machineName(id, name))

@@ -5,7 +5,7 @@ import type { ReplicationReport } from '../repair/reconciler/report.ts'
 import type { History } from './history.ts'
 import type { HistoryEntry } from './types.ts'
 
-/** Repairs share an entry for this many ms. */
+/** Repairs within this period, in ms, are merged into one history entry. */
 const mergeTime = 3_600_000
 
 /** Returns a function that records the repairs since the previous report. */
@@ -16,7 +16,8 @@ export function repairRecorder (
   let last: HistoryEntry | undefined
   return ({ reconciler, repaired }) => {
     if (reconciler === undefined || repaired === undefined) return
-    // The first total of a reconciler may include repairs that were recorded before this peer restarted.
+    // The first total from a reconciler is only a baseline, because it may include repairs that this peer recorded
+    // before it restarted.
     const before = totals.get(reconciler.id) ?? repaired
     totals.set(reconciler.id, repaired)
     // A lower total means that the reconciler has restarted.

@@ -1,6 +1,6 @@
 /**
- * Remembers the storage of the servers that announce free space. The `freespace` metric lacks the capacity, so a server
- * is asked once, and again when its metric has moved.
+ * Caches the storage reports of the servers that announce free space. The `freespace` metric lacks the capacity, so
+ * each server is queried once, and again when its metric has changed.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Clock } from '../../base/component.ts'
@@ -23,11 +23,11 @@ interface Reading {
   readonly at: number
 }
 
-/** The most requests in one update, however large the cluster is. */
+/** The maximum number of requests in one update, regardless of the cluster size. */
 const maxRequests = 8
-/** The share of the capacity by which the metric must move to outdate a reading. */
+/** A reading is outdated once the metric has changed by more than this fraction of the capacity. */
 const tolerance = 0.01
-/** The time in ms after which a request is repeated in any case, by its result. */
+/** The maximum age of a reading in ms, for each kind of result. An older reading is requested again. */
 const maxAge = { stat: 24 * 3_600_000, refused: 6 * 3_600_000, failed: 10 * 60_000 }
 
 type Request = (peer: PeerId, options: AbortOptions) => Promise<RepoStat>
@@ -42,7 +42,7 @@ export class StorageReadings {
     this.#request = request
   }
 
-  /** Returns undefined if the server has not been asked yet. */
+  /** Returns the latest result for a server, or undefined if the server has not been queried yet. */
   get (peer: string): Reading['result'] | undefined {
     return this.#readings.get(peer)?.result
   }
@@ -66,7 +66,8 @@ export class StorageReadings {
   #isOutdated ({ result, free, at }: Reading, announced: number): boolean {
     const age = timeSince(this.#clock, at)
     if (typeof result === 'string') return age >= maxAge[result]
-    // A server that filled up just before the request may since have freed less than the tolerance.
+    // A reading of a full server is always outdated, because the server may have filled up just before the request, and
+    // then freed less space than the tolerance.
     if (lacksSpace(Number(freeSpaceOf(result)), Number(result.storageMax))) return true
     return age >= maxAge.stat || Math.abs(announced - free) > Number(result.storageMax) * tolerance
   }

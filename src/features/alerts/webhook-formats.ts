@@ -2,7 +2,7 @@
 import { escapeMarkup } from '../../base/encoding/html.ts'
 
 export interface WebhookMessage {
-  /** The text for people. Other members choose the names in it, so it must not be able to mention anyone. */
+  /** The human-readable text. It contains names that other members choose, so it must not trigger chat mentions. */
   readonly lines: readonly string[]
   /** The fields for programs, which only the default format includes. */
   readonly details: object
@@ -31,10 +31,13 @@ const forSlack = (line: string): string =>
   escapeMarkup(line).replaceAll(/@(?=(?:channel|here|all|everyone)\b)/gi, '@\u200b')
 /** Escapes the Markdown that could disguise a link or hide text. */
 const forDiscord = (line: string): string => line.replaceAll(/[\\[\]*_~`|<]/g, '\\$&')
-/** Google Chat writes mentions and links in angle brackets. */
+/** Replaces angle brackets, which Google Chat uses for mentions and links. */
 const forGoogleChat = (line: string): string => line.replaceAll('<', '‹').replaceAll('>', '›')
 
-/** Recognizes the services that reject the default format. Others may be self-hosted, and need a URL fragment. */
+/**
+ * Identifies the receiving service. Google Chat and Discord, which reject the default format, are recognized by host
+ * name. Other services may be self-hosted, so the URL fragment must name them.
+ */
 function serviceOf ({ hostname, pathname, hash }: URL): string {
   if (hostname === 'chat.googleapis.com') return 'google-chat'
   // With `/slack` after the token, Discord accepts the default format.
@@ -48,12 +51,12 @@ export function webhookBody (url: URL, { lines, details }: WebhookMessage): Webh
     case 'discord':
       return json({ content: fitted(lines.map(forDiscord), 2000), allowed_mentions: { parse: [] } })
     case 'google-chat':
-      // It rejects unknown fields.
+      // Google Chat rejects unknown fields.
       return json({ text: fitted(lines.map(forGoogleChat), 4000) })
     case 'gotify':
       return json({ message: lines.join('\n') })
     case 'ntfy':
-      // It turns a message of 4,096 bytes into an attachment.
+      // ntfy turns a message of 4,096 bytes into an attachment.
       return { type: 'text/plain; charset=utf-8', body: fitted(lines, 4000) }
     default:
       return json({ text: lines.map(forSlack).join('\n'), ...details })

@@ -1,18 +1,21 @@
 /** Extracts the reason from a webhook's error response. The response may repeat the URL, which is a secret. */
 import { printable } from '../../base/encoding/printable.ts'
 
-/** The number of characters of a response that are read, and that are shown. */
+/** The maximum number of characters to read from a response, and the maximum number to show. */
 export const maxResponseLength = 16_384
 const maxReasonLength = 200
 
 const word = /[\p{L}\p{N}]+/gu
-/** The words that services have in all of their URLs, and need in their explanations. */
+/** URL words that are not treated as secret, because services use them in all of their URLs and in error messages. */
 const publicWord = /^(?:https?|api|auth|key|token|(?:web)?hooks?|messages?|services|spaces)$/
 
 const member = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
 
-/** Returns the message in the JSON of Gotify, Google Chat, Discord or ntfy. Other text is kept, except for HTML. */
+/**
+ * Extracts the message from a JSON response of Gotify, Google Chat, Discord or ntfy. Returns an empty string for HTML,
+ * and keeps any other text.
+ */
 function messageIn (body: string): string {
   try {
     const json: unknown = JSON.parse(body)

@@ -37,7 +37,10 @@ async function* selectedPins ({ client, flags, signal }: Context, cids: readonly
   if (cids.length === 0) yield* client.allocations({ ...filterOf(flags), filter: 'pin,meta-pin', signal })
 }
 
-/** Returns the cause and the remedy if the pinset has lost changes, or does not receive some within a few seconds. */
+/**
+ * Returns the cause and the remedy if the peer's pinset is incomplete: it has lost changes, or it does not catch up
+ * within a few seconds.
+ */
 async function whyIncomplete ({ client, signal, program }: Context): Promise<string | undefined> {
   if (!await hasFileList(client, signal)) return `${stillReceiving}. Follow it with "${program} health sync"`
   return (await clientOf(healthApi, client, { signal }).sync().catch(rethrow)).lostChanges === true
@@ -77,7 +80,8 @@ async function write (context: Context, folder: string, names: readonly string[]
     const lists = await listFolderOf(folder)
     const earlier = await listsIn(lists)
     if (earlier.length === 0) context.err(`Starting a new backup in ${printable(resolve(folder))}\n`)
-    // A list that may lack files must not hide those of the earlier snapshots.
+    // If the pinset may be incomplete, the list is saved as a selection. A list with the scope `all` would hide the
+    // files of earlier snapshots.
     const list = await withStatus(
       context,
       () => `listing ${plural(listed, noun)}`,

@@ -12,7 +12,10 @@ import { labelOf } from './snapshots.ts'
 
 const concurrency = 16
 
-/** Runs `work` while a terminal shows `describe()`. `report` prints a line above it, on stderr. */
+/**
+ * Runs `work`, and shows the result of `describe()` as a status line on a terminal. `work` can call `report` to print a
+ * line on stderr, above the status line.
+ */
 export async function withStatus<T> (
   { err }: Pick<CtlContext, 'err'>,
   describe: () => string,

@@ -20,7 +20,7 @@ import { catchesUp } from '../../../../src/model/log-progress.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
 import { UsageError } from '../command.ts'
 
-/** The failures that every further file would meet too. */
+/** The error codes that end the whole run, because every remaining file would fail in the same way. */
 const fatalCodes = new Set<ErrorCode | undefined>([
   'conflict',
   'follower_mode',
@@ -52,7 +52,7 @@ export const hasFileList = async (client: JsonClient, signal: AbortSignal): Prom
     signal
   })
 
-/** `timeout` is how long the peer searches for each block, in ms. */
+/** Creates the adapter for a peer's REST API. `timeout` is how long the peer searches for each block, in ms. */
 export function remoteCluster (
   client: JsonClient,
   signal: AbortSignal,

@@ -29,7 +29,7 @@ export interface Selection {
   readonly isRequested: (pin: Pin) => boolean
 }
 
-/** Yields each file by itself, and then the versions of each name together. */
+/** Yields a separate group for each ordinary file, and then one group with all versions of each published name. */
 async function* groupsOf (files: AsyncIterable<BackupFile>): AsyncGenerator<FileGroup> {
   const names = new Map<string, BackupFile[]>()
   for await (const file of files) {

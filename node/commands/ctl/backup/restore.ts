@@ -38,7 +38,10 @@ function argumentsOf (pin: Pin): readonly string[] {
   ]
 }
 
-/** Returns the selection of the arguments and the filter. Throws if one of them matches no file. */
+/**
+ * Returns the selection that the arguments and the filter describe. Throws if an argument or the filter matches no
+ * file.
+ */
 async function selectionOf ({ args: [, ...names], flags }: Context, snapshot: readonly FileList[]): Promise<Selection> {
   const filter = filterOf(flags)
   if (names.length === 0 && filter === undefined) return { selects: () => true, isRequested: () => false }

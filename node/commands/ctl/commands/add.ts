@@ -101,7 +101,10 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
   }
 }
 
-/** Adapts the request to a peer that would ignore some of it. `entries` is undefined if they can be read only once. */
+/**
+ * Adapts the request if the peer's release would ignore some of its options. `entries` is undefined if the input can be
+ * read only once.
+ */
 async function forPeer (
   context: CommandContext<typeof flags>,
   request: AddRequest,
@@ -239,7 +242,8 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     // Print the CIDs before waiting for the pin, because the content is added even if the wait times out.
     if (given.wait && !given.noPin) {
       for (const cid of new Set([...roots.values(), asText(last['cid'], 'cid')])) {
-        // Content that is already stored in shards never gets the status `pinned`. The add has checked its holders.
+        // Content that is already stored in shards never gets the status `pinned`. The add request has already checked
+        // the peers that hold it.
         if (existing.get(cid)?.sharded === true) continue
         await waitUntil(context, cid, 'pinned', Math.max(0, given.replicationMin), given.waitTimeout)
       }

@@ -10,7 +10,10 @@ export const identity = repeated('file', 'decrypt with the age keys in this file
 export const decryptionOf = async (flags: { readonly identity: readonly string[] }): Promise<Decrypt | undefined> =>
   flags.identity.length === 0 ? undefined : await (await import('../encryption.ts')).decryptionWith(flags.identity)
 
-/** Writes a file to stdout. `argument` is the user's name for it, and `remedy` ends the error if it is not a file. */
+/**
+ * Writes a file to stdout. `argument` is the target as the user typed it. If the target is not a file, the error
+ * message ends with `remedy`.
+ */
 export async function printFile (
   context: CtlContext,
   { path, pin, reader }: Target,

@@ -22,13 +22,16 @@ function nameOf (target: string): string {
 const isFolder = async (path: string): Promise<boolean> =>
   await lstat(path).then((found) => found.isDirectory(), () => false)
 
-/** Returns the name of a new file: that of the pin, or the last segment of the path. */
+/** Returns the file name for a download: the name of the pin, or else the last segment of the path. */
 const newNameOf = ({ path, pin }: Target, extension = ''): string =>
   safeFileName(
     (pin !== undefined && pin.name !== '' && path === storedPath(pin) ? pin.name : nameOf(path)) + extension
   )
 
-/** Returns a path that does not start at the root of a version, whose block would otherwise be in the CAR file. */
+/**
+ * Returns the path to export as a CAR file. For a version, the path starts at the CID of the content, so that the CAR
+ * file does not include the root block of the version.
+ */
 const carPath = ({ path, pin }: Target): string =>
   pin?.version === undefined ? path : path.replace(storedPath(pin), `/ipfs/${pin.version.content}`)
 

@@ -34,13 +34,16 @@ function formatCheck (pin: JsonObject): string {
   ].join(' | ') + '\n'
 }
 
-/** Scripts read the last line, so piped output keeps the terms of IPFS Cluster. */
+/** Formats the progress line. Piped output keeps the IPFS Cluster term "pin", because scripts parse the last line. */
 const progressText = (progress: JsonObject, isPlain: boolean): string =>
   `${count(progress, 'checked')} of ${plural(count(progress, 'pins'), isPlain ? 'file' : 'pin')} checked, ${
     count(progress, 'damaged')
   } damaged, ${count(progress, 'mended')} repaired, ${humanBytes(asBigInt(progress['bytes'], 'bytes'))} read`
 
-/** Lists or drops the orphans. In JSON they go into the summary, because scripts take other values for damage. */
+/**
+ * Lists or drops the orphaned pins, and returns their CIDs. JSON output includes them only in the summary, because
+ * scripts interpret any other JSON value as a report of damage.
+ */
 async function orphansOf (
   { client, out, signal }: Pick<CtlContext, 'client' | 'out' | 'signal'>,
   drop: boolean

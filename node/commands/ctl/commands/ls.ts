@@ -29,7 +29,7 @@ const flags = {
 } as const
 type Context = CommandContext<typeof flags>
 
-/** A pin, or something inside it. The latter has the copies and the date of its pin. */
+/** A pin, or an entry inside a pin. An entry inherits the copy count and the date of its pin. */
 interface Item {
   /** The argument that selects it in other commands. */
   readonly name: string
@@ -78,7 +78,7 @@ async function noFilesText ({ client, signal, program }: Context): Promise<strin
 async function itemsOf ({ client, signal, backup }: Context, pins: readonly NamedPin[]): Promise<readonly Item[]> {
   const api = clientOf(replicationApi, client, { signal })
   const files = new Map<string, InventoryFile | undefined>(pins.map(({ cid }) => [cid, undefined]))
-  // Only the request for the totals brings the inventory up to date.
+  // `inventory()` must be called first, because `inventoryFiles()` does not refresh the inventory.
   if (pins.length > 0 && backup === undefined && await unlessUnsupported(api.inventory()) !== undefined) {
     for await (const file of api.inventoryFiles()) if (files.has(file.cid)) files.set(file.cid, file)
   }
@@ -116,7 +116,7 @@ class Listing {
     this.#search = folded(context.flags.search)
   }
 
-  /** Lists all pins, or what an argument selects. */
+  /** Lists the items that `argument` selects, or all pins if there is no argument. */
   async *of (argument: string | undefined): AsyncGenerator<Item> {
     const context = this.#context
     if (argument === undefined) {
@@ -151,7 +151,7 @@ class Listing {
       }
     } catch (error) {
       if (isInside || target.pin === undefined) explainMissing(error, target, argument)
-      // The row of the pin itself shows whether it has a reachable copy.
+      // The row of the pin is still printed, because it shows whether the pin has a reachable copy.
       this.#fail(item, error)
     }
     if (file !== undefined && this.#matches(name)) yield file
@@ -183,7 +183,7 @@ class Listing {
     this.failures++
   }
 
-  /** Yields the entries of a folder. For anything else, returns its description. */
+  /** Yields the entries of a folder. If `path` is not a folder, yields nothing and returns the item for `path`. */
   async *#open (item: Item, path: string, isRecursive: boolean): AsyncGenerator<Item, Item | undefined> {
     const { signal } = this.#context
     const node = await sourceOf(this.#context).node(path, { signal, timeout: timeoutOf(this.#context.flags) })

@@ -27,7 +27,7 @@ export const verificationProgress = ({ pins, checked, bytes }: Verification): st
     bytes === 0 ? '' : `, ${humanBytes(bytes)} of the next`
   }`
 
-/** Returns an empty string if the blocks of every pin were checked. */
+/** Returns a note about the pins whose blocks were not checked, or an empty string if there are none. */
 export const statusOnlyNote = ({ statusOnly = 0 }: DrainStatus): string =>
   statusOnly === 0
     ? ''

@@ -5,7 +5,7 @@ import { wrapLine } from '../../cli/wrap.ts'
 const gap = '  '
 const wide = /[\p{sc=Han}\p{sc=Hangul}\p{Emoji_Presentation}\u3000-\u30ff\uff01-\uff60]/gu
 
-/** A pipe has no limit, so that each row stays on one line. */
+/** Returns the width of the terminal. Piped output has no width limit, so that each row stays on one line. */
 const terminalWidth = (): number => process.stdout.isTTY ? process.stdout.columns || 80 : Infinity
 
 /** Escapes each paragraph, and wraps it to the terminal. */

@@ -32,14 +32,17 @@ function siteNotes (host: string, { url, site_hosts: siteHosts = [] }: SharingIn
   ]
 }
 
-/** Returns undefined if the name is not a site. */
+/** Returns the URL of a site and the notes about it, or undefined if the name is not a site. */
 export function siteAddress (name: string | undefined, info: SharingInfo | undefined): Address | undefined {
   if (name?.startsWith(sitePrefix) !== true) return undefined
   const host = name.slice(sitePrefix.length)
   return { url: siteUrl(host, info?.url), notes: info === undefined ? [] : siteNotes(host, info) }
 }
 
-/** `info` describes the contacted peer. It is undefined if the token may not read it. */
+/**
+ * Returns the address of a shared version. `info` holds the sharing settings of the contacted peer, and is undefined if
+ * the token may not read them.
+ */
 export function addressOf ({ name, content }: NameVersion, info: SharingInfo | undefined): Address {
   const site = siteAddress(name, info)
   if (site !== undefined) return site

@@ -22,7 +22,7 @@ function isPeerId (text: string): boolean {
   }
 }
 
-/** Removes the placeholder of a machine without a name, which is hard to type. */
+/** Returns the name of a machine, or an empty string if it has only the placeholder name, which is hard to type. */
 const nameOf = ({ id, name }: Machine): string => name === machineName(id) ? '' : name
 
 /** Returns a function that gives the shortest argument that selects one of these machines. */
@@ -78,7 +78,7 @@ export async function resolveMachine (context: NameContext, text = '', list?: Me
   )
   const [first] = found
   if (first === undefined) {
-    // For a mistyped peer ID, the reason why it is invalid helps more.
+    // If the text looks like a mistyped peer ID, throw the parse error, which is more helpful than the error below.
     if (/^(?:12D3Koo|Qm\w{20})/.test(text)) parsePeer(text, 'parsing peer ID')
     throw new UsageError(`no machine is named ${JSON.stringify(text)}. ${hint}`)
   }

@@ -8,7 +8,7 @@ import { versionPrefix } from '../../../../src/content/versions/syntax.ts'
 import type { CtlContext } from '../command.ts'
 
 export interface PinSource extends Pick<CtlContext, 'client' | 'signal' | 'backup'> {
-  /** Lists the pins among which names are looked up. @default those of the backup, or the pinset */
+  /** Lists the pins in which names are looked up. @default the pins of the backup if one is open, or else the pinset */
   readonly listPins?: (filter: SelectionRequest) => AsyncIterable<JsonObject>
 }
 
@@ -19,7 +19,7 @@ export interface NamedPin {
   readonly time: number
   /** Set if the pin is a version of a published name. */
   readonly version?: NameVersion | undefined
-  /** Set if the pin stands for a published name as a whole. It is then the current version. */
+  /** Set if this entry represents a whole published name. The other fields then describe its current version. */
   readonly published?: NameState | undefined
 }
 
@@ -36,11 +36,17 @@ export const versionPin = (version: NameVersion): NamedPin => ({
   version
 })
 
-/** Returns the path of the content that the user stored. The root of a version also has its record. */
+/**
+ * Returns the path of the content that the user stored. For a version, this is `content` below the root, because the
+ * root also holds the version record.
+ */
 export const storedPath = ({ cid, version }: NamedPin): string =>
   `/ipfs/${cid}${version === undefined ? '' : '/content'}`
 
-/** Combines the versions among pins of one name. The records are read here, so this also works through a Go peer. */
+/**
+ * Merges the versions among the pins of one name into a single entry. The client parses the version records itself, so
+ * this also works through a Go peer.
+ */
 async function combined (listed: readonly JsonObject[]): Promise<readonly NamedPin[]> {
   // These modules are slow to load, and most commands never see a version.
   const [{ hasUnknownFormat, versionOf }, { pinFromJson }] = await Promise.all([

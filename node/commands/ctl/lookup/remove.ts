@@ -30,7 +30,7 @@ async function undoArguments (
   versions: readonly NameVersion[]
 ): Promise<string> {
   const cids = new Set(versions.map(({ cid }) => cid))
-  // If the records cannot be read, the CIDs do the same in a longer command.
+  // If the records of the removed pins cannot be read, the undo command lists each CID instead.
   const records = await toArray(client.removedPins({ name: versionPrefix + name, signal })).catch(() => [])
   const own = records.filter(({ cid }) => cids.has(asText(cid, 'cid')))
   const since = asText(own.at(-1)?.['removed_at'], 'removed_at')

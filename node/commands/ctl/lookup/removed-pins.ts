@@ -1,4 +1,4 @@
-/** Resolves the names of removed files, and says what a restore cannot bring back. */
+/** Resolves the names of removed files, and warns about the private links that a restore cannot bring back. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { linksApi } from '../../../../src/api/definitions/links.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
@@ -14,11 +14,14 @@ import { isName, matchNames, onlyPin, publishedPrefix, withTag } from './resolve
 
 const listCommand = 'pin restore --list'
 
-/** `ipfs-cluster-ctl` takes only `/name/NAME`, which its `name rm` prints. */
+/**
+ * Returns true if an argument is a name to look up among the removed pins. `ipfs-cluster-ctl` accepts only the form
+ * `/name/NAME`, which its `name rm` command prints.
+ */
 export const isRemovedName = ({ program }: CtlContext, text: string): boolean =>
   isPinswarm(program) ? isName(text) : text.startsWith(publishedPrefix)
 
-/** Returns the removed pins that each name among the arguments can mean, and the time of each removal by CID. */
+/** Returns the removed pins that match each name in `args`, and the removal time of each pin by CID. */
 async function findRemoved (context: CtlContext, args: readonly string[], since?: string) {
   const { client, program, signal } = context
   const times = new Map<string, number>()
@@ -38,7 +41,10 @@ async function findRemoved (context: CtlContext, args: readonly string[], since?
   return { matches, times }
 }
 
-/** Resolves arguments to CIDs. A published name stands for its last removal, or for all removals from `since` on. */
+/**
+ * Resolves arguments to the CIDs to restore. A published name selects the versions of its most recent removal. With
+ * `since`, it selects all versions that were removed from that time on.
+ */
 export async function cidsToRestore (
   context: CtlContext,
   args: readonly string[],
@@ -58,7 +64,10 @@ export async function cidsToRestore (
   })
 }
 
-/** Resolves arguments to CIDs. Erasing is final, so a name must mean exactly one removed pin, and no stored one. */
+/**
+ * Resolves arguments to the CIDs to erase. Erasing cannot be undone, so a name must match exactly one removed pin, and
+ * no pin that is still in the pinset.
+ */
 export async function cidsToErase (context: CtlContext, args: readonly string[]): Promise<readonly string[]> {
   const { matches } = await findRemoved(context, args)
   const stored = await matchNames(context, [...matches.keys()])
@@ -76,7 +85,7 @@ export async function cidsToErase (context: CtlContext, args: readonly string[])
   })
 }
 
-/** On a terminal, mentions the private links that end with these pins, which are given as CIDs or as `/ipfs/CID`. */
+/** On a terminal, warns that removing these pins revokes their private links. Each pin is a CID or `/ipfs/CID`. */
 export async function warnOfLinks (context: CtlContext, pins: readonly string[]): Promise<void> {
   if (!isForPerson(context)) return
   const cids = new Set(pins.map((pin) => pin.replace('/ipfs/', '')))

@@ -1,4 +1,7 @@
-/** Calls the routes of names for a command. Explains why a peer lacks them, and repeats a publish that got no response. */
+/**
+ * Sends the API requests for published names. Explains the error of a peer that does not support names, and retries a
+ * publish request that got no response.
+ */
 import { nameCalls, type PublishCallOptions } from '../../../../src/api/client/names.ts'
 import type { UploadEntries } from '../../../../src/api/client/upload.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
@@ -49,7 +52,10 @@ export async function requireName (context: CtlContext, text = ''): Promise<Name
 const isOutcomeUnknown = ({ code, errorCode }: ApiError): boolean =>
   [0, 502, 504].includes(code) || errorCode === 'outcome_unknown'
 
-/** Publishes a version. Each attempt calls `openSource`, and all have one request ID, so at most one creates a version. */
+/**
+ * Publishes a version, and retries if the outcome is unknown. Each attempt calls `openSource` again. All attempts use
+ * the same request ID, so at most one of them creates a version.
+ */
 export async function sendVersion (
   { client, signal, err, program, isQuiet }: PublishContext,
   name: string,

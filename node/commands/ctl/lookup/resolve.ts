@@ -28,7 +28,7 @@ export interface Target {
   readonly path: string
   /** Set if the argument was a name. */
   readonly pin?: NamedPin | undefined
-  /** Set if the token cannot read by CID. It reads `path`, and the paths below it. */
+  /** Reads `path` and the paths below it. Set only if the token cannot read content by CID. */
   readonly reader?: Pick<JsonClient, 'content'> | undefined
 }
 
@@ -40,7 +40,7 @@ export interface Match {
 
 export const namesNote = 'Only pinswarm accepts a NAME. `pinswarm ls` lists the names.'
 
-/** Tells a published name from a file that has the same name. */
+/** The prefix that distinguishes a published name from a file with the same name. */
 export const publishedPrefix = '/name/'
 const tagged = new RegExp(`^(.*)@([a-z\\d]{${tagLength},})$`, 'is')
 /** Each query by name scans the pinset on the peer. For more names than this, one complete listing is cheaper. */
@@ -57,7 +57,10 @@ export function isName (text: string): boolean {
   }
 }
 
-/** Returns true if a name alone could mean a folder, a CID or nothing. The pattern only avoids the slow parsing of most names. */
+/**
+ * Returns true if a name needs a tag, because it is empty, ends with a slash like a folder, or can be parsed as a CID.
+ * The regular expression is only an optimization that skips the slow parsing for most names.
+ */
 const needsTag = (name: string): boolean => name === '' || name.endsWith('/') || (/\w{40}/.test(name) && !isName(name))
 
 export const withTag = ({ name, cid }: Pick<NamedPin, 'name' | 'cid'>, length = tagLength): string =>
@@ -93,7 +96,7 @@ const readingsOf = (text: string) =>
 export const withoutPrefix = (text: string): string =>
   text.startsWith(publishedPrefix) && text !== publishedPrefix ? text.slice(publishedPrefix.length) : text
 
-/** Returns what a tag selects of a file or of a published name. */
+/** Returns the pin, or the versions of a published name, whose CID ends with `tag`. An empty tag selects `pin`. */
 const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
   tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => cid.endsWith(tag))
 
@@ -120,7 +123,7 @@ export async function matchNames (
     }
   }
   for (const { name, tag } of wanted) {
-    // A restore may have stored a version as a file named NAME@TAG. That file is then the only meaning.
+    // A restore may have stored a version as a file named NAME@TAG. Earlier snapshots are then not searched for it.
     if ((byName.get(`${name}@${tag}`) ?? []).length > 0) continue
     const pins = byName.get(name) ?? []
     for (const [at, pin] of pins.entries()) pins[at] = await withEarlierVersions(context, pin, tag)
@@ -131,7 +134,7 @@ export async function matchNames (
       segments
     }))
     const { segments = [] } = matches.find(({ pins }) => pins.length > 0) ?? {}
-    // Several readings have the same path if names differ only in a final slash.
+    // If two names differ only in a final slash, several splits of the argument have the same path segments.
     return [text, {
       segments,
       pins: matches.flatMap((each) => each.segments.length === segments.length ? each.pins : [])
@@ -149,7 +152,7 @@ export function onlyPin (
   const sorted = pins.toSorted((one, other) => other.time - one.time)
   const [newest] = sorted
   if (newest === undefined) {
-    // For a mistyped CID or content path, the reason why it is invalid helps more.
+    // If the text looks like a mistyped CID or path, throw the parse error, which is more helpful than the error below.
     if (/^(?:Qm\w{30}|baf\w{30}|\/ip(?:fs|ns|ld)\/)/i.test(text)) parseTarget(text)
     throw new UsageError(
       `no file is named ${JSON.stringify(text)}. ${backup?.hint ?? `To search, run: ${program} ls --search TEXT`}`
@@ -179,14 +182,17 @@ export function targetOf (context: NameContext, text: string, match: Match): Tar
   return { path: [storedPath(pin), ...match.segments].join('/'), pin }
 }
 
-/** Rethrows an error. A path that a version lacks is shown as the user gave it, not as it is stored. */
+/**
+ * Rethrows an error. If a path was not found in a version, the message shows the user's argument instead of the
+ * internal path.
+ */
 export function explainMissing (cause: unknown, { pin }: Target, argument = ''): never {
   if (pin?.version === undefined || errorCodeOf(cause) !== 'path_not_found') throw cause
   const message = `${argument} was not found`
   throw cause instanceof ApiError ? new ApiError(cause.code, message, { cause }) : new UsageError(message, { cause })
 }
 
-/** `ipfs-cluster-ctl` takes no names, as in the Go implementation. */
+/** Looks up the arguments that are names. `ipfs-cluster-ctl` accepts no names, as in the Go implementation. */
 const matchArguments = async (context: NameContext, args: readonly string[]): Promise<ReadonlyMap<string, Match>> =>
   await matchNames(context, isPinswarm(context.program) ? args.filter(isName) : [])
 
@@ -241,7 +247,10 @@ export async function resolvePins (
   })
 }
 
-/** Resolves arguments as `resolvePins` does. A published name stands for `versionsOf` it, by default all of them. */
+/**
+ * Resolves arguments to CIDs, as `resolvePins` does. A published name resolves to the versions that `versionsOf`
+ * returns, by default all of its versions.
+ */
 export const resolveCids = async (
   context: NameContext,
   args: readonly string[],

@@ -1,4 +1,7 @@
-/** Lets commands work with an upload token, which reads its own names, but neither the pinset nor any CID. */
+/**
+ * Lets commands work with an upload token. Such a token can read its own published names, but cannot read the pinset or
+ * read content by CID.
+ */
 import { escapedPath, type JsonClient } from '../../../../src/api/client/json-client.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
@@ -7,7 +10,7 @@ import { type NamedPin, type PinSource, storedPath, versionPin } from './named-p
 
 export const isForbidden = (error: unknown): boolean => error instanceof ApiError && error.code === 403
 
-/** Lists the published names that the token can read: all of them, or the one of the filter. */
+/** Lists the published names that the token can read. With `filter`, lists only the name that it specifies. */
 export async function* ownNames (
   { client, signal }: PinSource,
   filter?: { readonly name: string }

@@ -13,7 +13,10 @@ import type { LocalContent } from './local-content.ts'
 
 export interface HashedContent {
   readonly root: Linked
-  /** The blocks of all folders, by CID. A large folder has thousands, and shares most with its previous version. */
+  /**
+   * The blocks of all folders, by CID. A large folder has thousands of blocks, and most of them are the same as in its
+   * previous version.
+   */
   readonly folderBlocks: ReadonlyMap<string, Uint8Array>
 }
 

@@ -20,7 +20,7 @@ export const versionFlags = {
 } as const
 export type VersionFlags = Values<typeof versionFlags>
 
-/** Returns the dotfiles that a shared version may have: those that were allowed before, and those of the flag. */
+/** Returns the dotfile names that a shared version may contain: the names allowed earlier, plus `--allow-hidden`. */
 export const allowedHidden = ({ allowHidden }: VersionFlags, state: NameState | undefined): readonly string[] => [
   ...new Set([...settingsOf(state).hidden, ...allowHidden.map((name) => name.replace(/\/$/, ''))])
 ]

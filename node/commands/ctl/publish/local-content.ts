@@ -1,4 +1,4 @@
-/** Reads the file or folder that `publish` was given as the entries of a version. */
+/** Converts the file or folder that is passed to `publish` into the entries of a version. */
 import { realpath } from 'node:fs/promises'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
@@ -11,7 +11,10 @@ export class LocalContent {
   readonly #source: LocalSource
   readonly #hasAttributes: boolean
 
-  /** Follows a symbolic link at `given`, such as `current` in a folder of releases. Links below it are stored as links. */
+  /**
+   * Opens a file or folder. If `given` is a symbolic link, such as `current` in a folder of releases, it is followed.
+   * Links inside the folder are stored as links.
+   */
   static async open (given: string, walk: LocalWalk): Promise<LocalContent> {
     const path = await realpath(given, 'buffer').catch((cause: unknown) => {
       throw fileError('open', given, cause)
@@ -42,7 +45,7 @@ export class LocalContent {
     // The top folder needs an entry only to set its mode and time, or to clear them in an edit.
     const hasRoot = this.kind === 'file' || (options.selection?.has('') ?? this.#hasAttributes)
     for await (const entry of this.#source.entries('', options)) {
-      // Below a root without a name, each path starts with a slash.
+      // The root has an empty name, so each path below it starts with a slash, which is removed here.
       if (entry.path !== '' || hasRoot) yield { ...entry, path: entry.path.slice(1) }
     }
   }

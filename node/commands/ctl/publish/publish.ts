@@ -73,7 +73,7 @@ async function readBefore (context: Context, name: string): Promise<Before> {
   return before
 }
 
-/** Counts the changes of a new version. It has already been published, so an error is reported instead of thrown. */
+/** Counts the changes in a new version. The version is already published, so an error is printed instead of thrown. */
 async function countStored (
   context: Context,
   { state, isReadable }: Before,

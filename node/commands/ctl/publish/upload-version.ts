@@ -28,12 +28,15 @@ export interface UploadResult extends PublishResult {
   readonly changes?: ChangeCounts
 }
 
-/** How often to compare with a name that others keep changing. */
+/** The maximum number of comparisons with the current version, if other clients keep changing the name. */
 const maxComparisons = 3
-/** The codes with which a server fails to read a block. The errors of a block store have none. */
+/** The error codes that mean that the server could not read a block. Block store errors have no code. */
 const readFailures = new Set<ErrorCode | undefined>(['content_unavailable', 'no_provider', 'timeout', undefined])
 
-/** Returns the result, or the reason why everything must be uploaded. */
+/**
+ * Uploads only the differences from the current version. Returns the result, or a string with the reason why all of the
+ * content must be uploaded.
+ */
 async function sendDifferences (
   context: PublishContext,
   { name, content, options }: Upload,
@@ -70,7 +73,7 @@ async function sendDifferences (
   }
 }
 
-/** Returns undefined if everything must be uploaded. */
+/** Hashes the content and publishes only its changes. Returns undefined if all of the content must be uploaded. */
 async function uploadChanges (
   context: PublishContext,
   upload: Upload,

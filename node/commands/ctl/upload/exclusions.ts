@@ -18,7 +18,7 @@ interface IgnoreFile {
   readonly text: string
 }
 
-/** Without `allowRelativePaths`, a file named `...` would be rejected. */
+/** Compiles gitignore patterns. Without `allowRelativePaths`, the library would reject a file named `...`. */
 const rulesOf = (patterns: readonly string[]): Ignore =>
   ignore({ ignoreCase: false, allowRelativePaths: true }).add(patterns)
 
@@ -26,7 +26,7 @@ async function readIgnoreFile (path: string): Promise<IgnoreFile> {
   const bytes = await readFile(path).catch((cause: unknown) => {
     throw fileError('open', path, cause)
   })
-  // Only UTF-16 has NUL bytes. Other bytes that are not UTF-8 are kept, as in file names.
+  // A NUL byte indicates UTF-16. In any other file, bytes that are not valid UTF-8 are preserved, as in file names.
   return { path, text: bytes.includes(0) ? decodeText(bytes, path) : nameOfBytes(bytes).replace(/^\uFEFF/, '') }
 }
 
@@ -57,15 +57,16 @@ function fileOption (file: IgnoreFile, sources: readonly string[]): Option {
 function argumentOption (text: string, source: string): Option {
   const { patterns, coversSource } = patternReadings(text, locationsOf('.'), locationsOf(source))
   const literal = literalReadings(text, source)
-  // `**/drafts` names one entry, as `drafts` does.
+  // A `**/` segment does not count as a wildcard, because `**/drafts` means the same as `drafts`.
   const hasWildcard = /[*?]/.test(text.replaceAll(/(?<=^|\/)\*\*\//g, ''))
-  // Only a plain wildcard may match nothing. `{a,b}` is a likely mistake, because gitignore does not expand braces.
+  // Only an ordinary wildcard pattern may match nothing without a warning. `{a,b}` is probably a mistake, because
+  // gitignore does not expand braces.
   const isDoubtful = !hasWildcard || /\{.*,.*\}/.test(text) || coversSource || !hasFolder(text, source)
   return {
     label: `--exclude ${JSON.stringify(text)}`,
     // A path that exists is not also read as a pattern, or `posts/[id].html` would exclude `posts/i.html` too.
     patterns: literal.length > 0 && text.includes('[') ? literal : [...patterns, ...literal],
-    // A path that exists is never a mistake, although it goes unmatched if another pattern excludes its parent.
+    // An existing path never causes a warning, although it matches nothing if another pattern excludes its parent.
     mustMatch: isDoubtful && literal.length === 0 && !text.startsWith('!')
   }
 }
@@ -73,7 +74,10 @@ function argumentOption (text: string, source: string): Option {
 export class Exclusions {
   readonly #arguments: readonly string[]
   readonly #files: readonly IgnoreFile[]
-  /** The unchanged patterns, relative to the source. A negation relative to another folder cannot override them. */
+  /**
+   * The patterns as the user wrote them, applied relative to the source. A negated pattern that is relative to another
+   * folder cannot override them.
+   */
   readonly #plain: Ignore
   /** Maps the label of each option to false while the option still needs a match in some source. */
   readonly #isSatisfied = new Map<string, boolean>()

@@ -31,7 +31,10 @@ async function rootOf (
   return (await content.finish())[0]
 }
 
-/** Reads the entries to find their pin, and returns a request that spells out that pin's options and holders. */
+/**
+ * Hashes the entries to find their existing pin, and returns a request that explicitly sets the options and the holders
+ * of that pin.
+ */
 export async function withExistingOptions (
   { client, signal }: Pick<CtlContext, 'client' | 'signal'>,
   entries: AsyncIterable<UploadEntry>,

@@ -179,7 +179,7 @@ function contentOf (
   }
 }
 
-/** Returns undefined if the entry no longer exists. */
+/** Returns the mode and the modification time of an entry, or undefined if the entry no longer exists. */
 function attributesOf (path: string): EntryAttributes | undefined {
   try {
     const stats = lstatSync(onDisk(path), { bigint: true, throwIfNoEntry: false })
@@ -189,7 +189,9 @@ function attributesOf (path: string): EntryAttributes | undefined {
   }
 }
 
-/** Returns undefined for a file that was removed after its directory was listed. */
+/**
+ * Creates the upload entry for a path. Returns undefined for a file that was removed after its directory was listed.
+ */
 function entryOf (
   { path, relative, kind }: Found,
   root: string,
@@ -229,7 +231,7 @@ export async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
   yield* content instanceof Uint8Array ? [content] : content instanceof Blob ? content.stream() : content
 }
 
-/** Converts entries for an import in this process. */
+/** Converts upload entries to the form that an importer in this process accepts, with file content as chunks. */
 export async function* streamedEntries (entries: AsyncIterable<UploadEntry>): AsyncGenerator<AddEntry> {
   for await (const entry of entries) {
     yield entry.kind === 'file' ? { ...entry, content: chunksOf(entry.content) } : entry

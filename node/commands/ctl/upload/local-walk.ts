@@ -1,4 +1,6 @@
-/** The walk of `add` and `publish`: decides which entries an upload has, and reports those that it leaves out. */
+/**
+ * Walks local files for `add` and `publish`. Selects the entries to upload, and reports the entries that are left out.
+ */
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { shortList } from '../../../../src/base/format-list.ts'
@@ -29,11 +31,11 @@ export interface WalkPolicy extends Pick<WalkOptions, 'skipUnreadable'> {
 export interface ReadOptions {
   /** The only paths to read, with all of their parents. They are relative to the source. @default all */
   readonly selection?: ReadonlySet<string> | undefined
-  /** Set it to false for a walk that uploads nothing. Files that change during it are not reported. @default true */
+  /** Set this to false for a walk that uploads nothing. Such a walk does not report files that change. @default true */
   readonly isUpload?: boolean
 }
 
-/** A file or folder to upload. Each call walks it again. */
+/** A file or folder to upload. Each method call walks the file system again. */
 export interface LocalSource {
   /** Lists its entries without opening a file. */
   readonly paths: () => AsyncIterable<Found>
@@ -94,7 +96,10 @@ export class LocalWalk {
     }
   }
 
-  /** Describes what the walks so far have left out, other than dotfiles, and the patterns that left out nothing. */
+  /**
+   * Returns warnings about the entries that were skipped so far, except dotfiles, and about the patterns that excluded
+   * nothing.
+   */
   warnings (): string {
     return [
       ...this.#notes,

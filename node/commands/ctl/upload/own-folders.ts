@@ -6,10 +6,10 @@ import { open } from 'node:fs/promises'
 import { withHandle } from '../../../system/files.ts'
 
 export interface OwnFolder {
-  /** Completes "the folder of …". */
+  /** The owner of the folder, worded to follow "the folder of" in a message. */
   readonly owner: string
   readonly hasKey: boolean
-  /** The files that such a folder has. The start of the first must match `pattern`. */
+  /** The files that identify such a folder. The start of the content of the first file must match `pattern`. */
   readonly names: readonly [string, ...string[]]
   readonly pattern: RegExp
 }
@@ -21,7 +21,10 @@ const ownFolders: readonly OwnFolder[] = [
   { owner: 'a pinswarm backup', hasKey: false, names: ['format'], pattern: /^pinswarm backup \d/ }
 ]
 
-/** Returns an empty string for a file that cannot be read. The walk reports that when it reaches the file. */
+/**
+ * Reads the start of a file, or returns an empty string if the file cannot be read. The walk reports the read error
+ * when it reaches the file.
+ */
 const startOf = async (path: string | Buffer): Promise<string> =>
   await withHandle(open(path), async (file) => (await file.read()).buffer.toString()).catch(() => '')
 

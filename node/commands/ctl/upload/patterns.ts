@@ -1,6 +1,6 @@
 /**
- * Rewrites a pattern that may be relative to another folder, or spelled as a shell completes a path, as gitignore
- * patterns that are relative to the source of an upload. The results are in Unicode form NFC.
+ * Converts a user's pattern to gitignore patterns that are relative to the source of an upload. The input may be
+ * relative to another folder, or be a path from shell completion. The results are in Unicode form NFC.
  */
 import ignore from 'ignore'
 import { existsSync, lstatSync, realpathSync } from 'node:fs'
@@ -37,7 +37,10 @@ const matchesName = (segment: string, name: string): boolean =>
   segment === escaped(name)
   || ignore({ ignoreCase: false, allowRelativePaths: true }).add([`/${segment}`]).ignores(name)
 
-/** Matches the start of a pattern against `folder`, and returns the other segments. `**` can give several results. */
+/**
+ * Matches the first segments of a pattern against `folder`, and returns the remaining segments. A pattern with `**` can
+ * have several results.
+ */
 function remainders (pattern: readonly string[], folder: readonly string[]): ReadonlyArray<readonly string[]> {
   const [[first, ...rest], [name, ...below]] = [pattern, folder]
   if (name === undefined) return [pattern]

@@ -2,7 +2,9 @@
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 
-/** `older` is Go, or pinswarm up to 0.3.0. `unknown` means that the credentials do not allow reading. */
+/**
+ * `older` means the Go implementation, or pinswarm up to 0.3.0. `unknown` means that the credentials lack read access.
+ */
 export type Release = 'current' | '0.4.0' | 'older' | 'unknown'
 
 export const olderText = 'this machine runs Go IPFS Cluster or an older pinswarm'

@@ -41,7 +41,10 @@ export async function createInvitation (
   return created
 }
 
-/** On the terminal of a manager, offers to restrict an open cluster. Unlisted machines need `peers mode` instead. */
+/**
+ * Offers to restrict an open cluster, if this peer is a manager and the command runs on a terminal. If the cluster has
+ * unlisted machines, there is no offer, and the user must run `peers mode` instead.
+ */
 export async function offerToRestrict (context: ServiceContext, config: Config): Promise<void> {
   const { stdin, outIsTerminal, err } = context
   if (outIsTerminal !== true || !('isTTY' in stdin && stdin.isTTY === true)) return

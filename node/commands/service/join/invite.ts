@@ -311,7 +311,10 @@ function checkCombination (flags: InviteFlags): void {
   if (flags.phone && flags.url !== undefined) throw inviteError('use either --phone or --url')
 }
 
-/** Scripts may use one invitation many times, so they get a key instead of the secret only if they ask for one. */
+/**
+ * Returns true if the invitation should contain an invitation key instead of the cluster secret. Scripts may use one
+ * invitation many times, so they get a key only if they request one.
+ */
 const wantsKey = ({ program, outIsTerminal }: ServiceContext, { cluster }: Config, flags: InviteFlags): boolean =>
   hasTerms(flags)
   || (program === 'pinswarm' && outIsTerminal === true && cluster.memberListKey !== '' && !flags.noSecret)

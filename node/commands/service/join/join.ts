@@ -175,14 +175,17 @@ async function backUp (
   )
 }
 
-/** Outside open mode, the member list sets `trusted_peers`, so an earlier invitation must not change them back. */
+/**
+ * Returns the current `trusted_peers` if the member list controls them, as it does in every mode except open. An older
+ * invitation must not revert them.
+ */
 async function listedTrust (
   folder: Folder,
   { cluster, consensus }: Config,
   { memberListKey }: Membership
 ): Promise<Partial<Membership>> {
   if (memberListKey !== cluster.memberListKey) return {}
-  // A damaged list is reported or repaired at the start.
+  // A damaged list is ignored here. The peer reports or repairs it when it starts.
   const list = await loadMemberList(folder, memberListKey).catch(() => undefined)
   return list === undefined || list.mode === 'open' ? {} : { trustedPeers: consensus.crdt.trustedPeers }
 }
@@ -311,7 +314,8 @@ export async function join (
   // The options are checked first, so that a mistake in them does not use up the invitation.
   const offer = await doing(joining, () => readOffer(flags, given.payer))
   const { invitation } = given
-  // Using the invitation makes this peer a member. If it then kept its settings, it would be one without the list.
+  // Ask for consent before the invitation is redeemed, because redeeming makes this peer a member. If the user declined
+  // afterwards, the peer would be a member that does not follow the member list.
   const asksFirst = invitation !== undefined && await doing(joining, async () => await isRejoining(context, invitation))
   if (asksFirst) {
     err(

@@ -46,12 +46,12 @@ export async function newMemberList (context: ServiceContext, flags: { readonly 
   err('Start it, and invite each other machine with `pinswarm invite`.\n')
 }
 
-/** Returns undefined if no peer runs in the folder. */
+/** Asks the running peer to create the list, and returns true if it did. Returns undefined if no peer is running. */
 async function createWhileRunning (context: ServiceContext, config: Config): Promise<boolean | undefined> {
   if (await localApi(context.folder, config.api) === undefined) return undefined
   const calls = clientOf(memberListApi, (await runningClient(context, config, 'admin')).json)
   const status = await calls.memberList().catch((error: unknown) => {
-    // A crash leaves the address of the API behind.
+    // A failed connection means that no peer is running: after a crash, the API address remains in the folder.
     if (!(error instanceof ApiError) || error.code !== 0) throw error
   })
   if (status === undefined) return undefined
@@ -59,7 +59,7 @@ async function createWhileRunning (context: ServiceContext, config: Config): Pro
   return status.isNew === true && (await calls.memberKey({ 'if-new': true })).key !== undefined
 }
 
-/** Creates an open list on a server that has never met another. Returns false if it has not created one. */
+/** Creates a member list in open mode if this server has never met another server. Returns true if it created one. */
 export async function createListIfNew (
   context: ServiceContext,
   { config, identity: { peerId } }: Loaded

@@ -55,7 +55,10 @@ async function headsFor (
   return await withStore(context, folder, async (store) => await readHeads(store, crdt.datastoreNamespace))
 }
 
-/** Stores the identity and the member list, and returns the settings. The list takes effect only with them. */
+/**
+ * Redeems an invitation: stores the identity and the member list, and returns the cluster's settings. The list takes
+ * effect only when those settings are saved.
+ */
 export async function redeemInvitation (
   context: ServiceContext,
   invitation: InvitationKey,
@@ -64,7 +67,7 @@ export async function redeemInvitation (
   const { folder, environment } = context
   const config = await currentConfig(context)
   const { identity } = await storeIdentity(folder, environment)
-  // As at a start, the environment overrides the stored identity.
+  // The environment overrides the stored identity, as it does when the peer starts.
   const { privateKey, peerId } = await loadIdentity(folder.identity, environment) ?? identity
   const name = config?.cluster.peername ?? (environment['CLUSTER_PEERNAME'] || defaultPeerName())
   if (addresses.some((address) => address.toString().endsWith(`/p2p/${peerId.toString()}`))) {

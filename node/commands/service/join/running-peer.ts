@@ -13,7 +13,7 @@ import { readLocalToken } from '../../../folder/local-tokens.ts'
 import type { ServiceContext } from '../context.ts'
 import { doing } from '../context.ts'
 
-/** Timeouts in ms. A change writes files, and may generate a certificate. */
+/** Timeouts in ms. A change gets more time than a query, because it writes files and may generate a certificate. */
 const queryTimeout = 2000
 const changeTimeout = 30_000
 

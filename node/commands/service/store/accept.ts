@@ -1,4 +1,4 @@
-/** `store accept`: makes the peer use the folders that are now in the place of its store. */
+/** `store accept`: makes the peer accept the folders that are currently at the location of its store. */
 import { DiskEditor } from '../../../ipfs/store/disk-editor.ts'
 import { hasAddedDisks, readDisks } from '../../../ipfs/store/disk-list.ts'
 import { acceptStore } from '../../../ipfs/store/store-id.ts'

@@ -15,7 +15,9 @@ export interface Located extends StoreFolders {
   readonly format?: StoreFormat
 }
 
-/** `example` shows how to name the store on the command line. */
+/**
+ * Finds the folders of the store. `example` is shown in an error, to explain how to name a store on the command line.
+ */
 export async function locateStore (
   context: ServiceContext,
   { store }: StoreFlags,

@@ -74,7 +74,10 @@ async function askForGroup ({ err, signal }: CtlContext, peer: ListedPeer): Prom
   }
 }
 
-/** Rethrows an error, and names the flag that overrides it. The server does not, because the dashboard has no flags. */
+/**
+ * Rethrows an error, and appends `--force` to the message if that flag overrides the error. The server's message omits
+ * the flag, because the dashboard has no flags.
+ */
 function explainForce (cause: unknown): never {
   if (!(cause instanceof ApiError) || cause.errorCode !== 'needs_force') throw cause
   throw new ApiError(cause.code, `${cause.message} (--force)`, { cause })

@@ -13,8 +13,9 @@ import { isInteractive, statusLine } from '../../progress.ts'
 import { WaitTimeoutError } from '../../wait.ts'
 
 /**
- * The pause after a status request is at least this many times its duration, because it scans the pinset. The shorter
- * of the last two durations counts, because the request that starts a long check also waits for it.
+ * The delay between status requests is at least this multiple of a request's duration, because each request scans the
+ * pinset. The shorter of the last two durations is used, because a request that starts a long check also waits for that
+ * check.
  */
 const restFactor = 4
 

@@ -94,7 +94,7 @@ A removed machine keeps its access, unless you pass --revoke on a manager, with 
       drainJson.decode(await client.peerDrainStatus(peer, { signal: abort }), 'drain')
     await withProgress(context, status, client.peerRemove(peer, { signal, force: flags.force }))
     if (isPinswarm(context.program)) err(`Removed ${printable(args[0] ?? peer)}.\n`)
-    // The status costs a request for each pin, so skip it if there can be no note.
+    // The drain status costs one request for each pin, so it is fetched only if `statusOnlyNote` could return a note.
     if (!flags.force && await hasStatusOnlyServers(context).catch(() => true)) {
       err(await status(signal).then(statusOnlyNote, () => ''))
     }

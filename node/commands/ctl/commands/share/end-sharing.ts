@@ -31,7 +31,10 @@ async function revoke (context: CtlContext, ids: Iterable<string>) {
   return { revoked, unconfirmed: [...servers] }
 }
 
-/** Finds a shared pin for each item that is still public, and the items whose path does not exist. */
+/**
+ * Returns `parents`, which maps each item that is still public to a shared pin that contains it, and `missing`, the
+ * items whose path does not exist.
+ */
 async function sharedParents (context: CtlContext, items: readonly Shareable[]) {
   const parents = new Map<Shareable | undefined, Shareable>()
   const missing = new Set<Shareable | undefined>()
@@ -93,7 +96,8 @@ export async function endSharing (
   }
   const { revoked, unconfirmed } = await revoke(context, ids)
 
-  // This comes last, because a later argument may be the parent of an earlier one. Earlier releases cannot tell.
+  // The check for shared parents runs after all targets are unshared, because a later argument may be the parent of an
+  // earlier one. Earlier releases do not support this check.
   const items = info.private_links === true ? [...targets, ...links.filter(({ id }) => revoked.has(id))] : []
   const { parents, missing } = await sharedParents(context, items)
   const remaining = [...parents].flatMap(([item, parent]) =>

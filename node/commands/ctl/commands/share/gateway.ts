@@ -15,7 +15,10 @@ function gatewayCalls ({ client, signal }: CtlContext, { private_links }: Sharin
   )
 }
 
-/** Says what the gateway exposes, and turns it on. Unless `isConfirmed`, asks first. Returns the new settings. */
+/**
+ * Prints what the gateway will expose, asks for confirmation unless `isConfirmed` is set, and turns the gateway on.
+ * Returns the new settings.
+ */
 export async function enableGateway (
   context: CtlContext,
   info: SharingInfo,

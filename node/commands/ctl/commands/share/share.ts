@@ -73,7 +73,7 @@ async function listPublic (context: CtlContext, info: SharingInfo): Promise<void
   for await (const pin of client.allocations({ filter: 'all', signal })) {
     if (asObject(pin['metadata'] ?? {}, 'metadata')[shareKey] !== pin['cid']) continue
     const [cid, name] = [asText(pin['cid'], 'cid'), asText(pin['name'], 'name')]
-    // A replaced version keeps its mark, but only earlier releases still serve it.
+    // A replaced version is still marked as shared in its metadata, but only earlier releases still serve it.
     if (info.private_links === true && name.startsWith(versionPrefix)) hasNames = true
     else await print(cid, name)
   }
@@ -111,7 +111,7 @@ async function sharePublicly (
   const name = publishedName(pin)
   const cid = await makePublic(client, pin, { signal }).catch((cause: unknown) => {
     if (name === undefined || errorCodeOf(cause) !== 'hidden_file') throw cause
-    // The peer's remedy is an option that this command does not have.
+    // The peer's error suggests an option that `share` lacks, so the message adds a command that accepts the option.
     throw new SharingRefusedError(`${errorText(cause)} with: ${program} name set ${quoted(name)} --share`, { cause })
   })
   const [shared, site] = [{ cid, name: pin.name }, siteAddress(name, info)]
