@@ -8,13 +8,13 @@ export interface PreparedSharing {
   readonly attach: (server: Server) => Promise<Sharing>
 }
 
-/** Until the feature is attached, no block is public, and every version is kept because a link may need it. */
+/** No block is public until the feature is attached. Every version is kept until the private links are loaded. */
 export function prepareSharing (): PreparedSharing {
   let sharing: Sharing | undefined
   return {
     hooks: {
       publicBlocks: { get: async (cid, abort) => await sharing?.publicBlocks?.get(cid, abort) },
-      keepsVersion: (cid) => sharing?.links.isLinked(cid) ?? true
+      keepsVersion: (cid) => sharing?.links.mayBeLinked(cid) ?? true
     },
     attach: async (server) => {
       const { lanes, limits, ipfs: { publicNode } } = server

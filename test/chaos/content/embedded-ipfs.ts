@@ -127,7 +127,7 @@ export class EmbeddedIpfs implements SimIpfs {
         store,
         monitor: membership?.components.monitor,
         services: [...membership?.components.services ?? [], ...components.services ?? [], members],
-        pinEditor: this.unpinsLikeTab ? undefined : pinEditor({ keepsVersion: (cid) => this.links.isLinked(cid) })
+        pinEditor: this.unpinsLikeTab ? undefined : pinEditor({ keepsVersion: (cid) => this.links.mayBeLinked(cid) })
       },
       {
         ...options,

@@ -64,6 +64,7 @@ export class PrivateLinks implements Startable {
   readonly #deliveries = new LruMap<string, { readonly version: number, readonly delivery: Delivery | 'unsupported' }>(
     4096
   )
+  #isLoaded = false
 
   constructor ({ peer, store, openness }: PrivateLinksComponents) {
     this.#peer = peer
@@ -85,6 +86,7 @@ export class PrivateLinks implements Startable {
     this.#peer.addEventListener('pin:removed', onRemoved)
     onAbort(this.#tasks.signal, () => this.#peer.removeEventListener('pin:removed', onRemoved))
     await this.#links.load(async (cid) => await consensus.log.pinset.has(cid))
+    this.#isLoaded = true
     await transport.handle(linksProtocol, (stream) => {
       this.#tasks.spawn(
         'receiving private links',
@@ -112,9 +114,9 @@ export class PrivateLinks implements Startable {
     return expiresAt <= this.#peer.context.clock.now()
   }
 
-  /** Returns true if the pin with this CID has a link that has not expired. */
-  isLinked (pin: string): boolean {
-    return this.#links.to(pin).some((link) => !this.isExpired(link))
+  /** Returns true if the pin with this CID has a link that has not expired, or if the links are not loaded yet. */
+  mayBeLinked (pin: string): boolean {
+    return !this.#isLoaded || this.#links.to(pin).some((link) => !this.isExpired(link))
   }
 
   /** Returns the link of a token with the permission to serve it, or undefined if the token is not valid now. */
