@@ -24,7 +24,10 @@ const portable = {
 const folders = (names: readonly string[], message: string) => ({ regex: `^(\\.\\./)+(${names.join('|')})/`, message })
 
 const above = (layer: string) =>
-  folders(layers.slice(layers.indexOf(layer) + 1), `src/${layer} may import only the layers below it.`)
+  folders(
+    layers.slice(layers.indexOf(layer) + 1),
+    `src/${layer} may import only the layers that precede it in oxlint.config.ts.`
+  )
 
 /** An override replaces the patterns of earlier ones, so each must list all that apply to its files. */
 const restrictImports = (files: string, ...patterns: readonly object[]) => ({

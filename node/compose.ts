@@ -48,15 +48,27 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const hooks = { ...prepared.access.hooks, ...prepared.rewards.hooks, ...prepared.sharing.hooks }
     const server = await startServer(options, storage, hooks, stack, abort)
 
-    // 3. The features. Editing, publishing and backups add only routes, because `pinEditor` does their work.
+    // 3. The features. Each is attached after the features that it uses.
     const sharing = await prepared.sharing.attach(server)
-    const rewards = await prepared.rewards.attach(server, hooks.list)
-    const access = prepared.access.attach(server, sharing.links, rewards.service)
-    const editing = { routes: [...backupRoutes, ...editingRoutes, ...nameRoutes] }
-    const watched: readonly Feature[] = [editing, attachRepair(server), rewards, access, sharing]
-    const alerts = attachAlerts(server, watched)
-    const settings = attachSettings(server, alerts.webhook, [access.joinPage, sharing.gateway])
-    const features = [...watched, alerts, settings]
+    const payouts = await prepared.rewards.attach(server, prepared.access.signer.list)
+    const access = prepared.access.attach(server, sharing.links, payouts.rewards)
+    const repair = attachRepair(server)
+    const alerts = attachAlerts(server, [repair, payouts, access, sharing])
+    const listeners = [access.joinPage, sharing.gateway]
+    const settings = attachSettings(server, { webhook: alerts.webhook, createScrub: repair.createScrub, listeners })
+    // This is the start order. The alerts and the settings come last, because they watch and change the others.
+    const features: readonly Feature[] = [
+      // The peer's `pinEditor` does the work of backups, editing and publishing, so they add only routes.
+      { routes: backupRoutes },
+      { routes: editingRoutes },
+      { routes: nameRoutes },
+      repair,
+      payouts,
+      access,
+      sharing,
+      alerts,
+      settings
+    ]
     for (const service of features.flatMap(({ services = [] }) => services)) await stack.start(service, abort)
 
     // 4. The HTTP APIs.
@@ -64,7 +76,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
       routes: features.flatMap(({ routes = [] }) => routes),
       gateway: sharing.gateway,
       secretInvitation: access.secretInvitation,
-      rewards: rewards.service
+      rewards: payouts.rewards
     }
     const apis = await startApis(server, served, stack, abort)
 

@@ -36,7 +36,7 @@ export interface Network {
   readonly stateBlocks: ServedBlocks
 }
 
-/** Starts only the issuer of invitations. The peer starts and stops the other components. */
+/** Starts only the issuer of invitations. The peer starts and stops the transport, the monitor and the exchanges. */
 export async function openNetwork (
   options: RunOptions,
   config: Config,

@@ -44,13 +44,12 @@ export interface ServerPeer {
 export async function createServerPeer (
   components: ServerComponents,
   connector: IpfsConnector,
-  features: FeatureHooks
+  featureHooks: FeatureHooks
 ): Promise<ServerPeer> {
   const { initialConfig: config, logger, store, raft, ipfs, measures, tracing, knownAddresses } = components
   const { transport, monitor, lanes, exchange, stateBlocks } = components
   const resetAt = await readStateReset(components.folder)
-  // The following callbacks use `peer` before its declaration. All of them except the consensus factories are called
-  // only once the peer is running.
+  // `clusterUsed`, `recorder`, `isWriter` and `isOutside` read `peer`, but only after it has started.
   const clusterUsed = async (abort: AbortOptions): Promise<number> => {
     const { repoSize, reclaimable = 0n } = await peer.repoStat(abort)
     return Number(repoSize - reclaimable)
@@ -80,15 +79,15 @@ export async function createServerPeer (
       transport: components.limitedTransport,
       monitor,
       store,
-      services: [features.enforceList, ...ipfs.services, exchange, ...lanes.services],
+      services: [featureHooks.enforceList, ...ipfs.services, exchange, ...lanes.services],
       connector,
       contentStore: { kind: config.ipfsConnector.kind === 'helia' ? 'helia' : 'kubo' },
       consensus,
       informers: [...configuredInformers(config), ...components.informers ?? []],
       allocator: components.allocator ?? balancedAllocator({ allocateBy: config.allocator.balanced.allocateBy }),
       adder: createAdder,
-      pinEditor: pinEditor({ keepsVersion: features.keepsVersion }),
-      admission: features.admission,
+      pinEditor: pinEditor({ keepsVersion: featureHooks.keepsVersion }),
+      admission: featureHooks.admission,
       isExternal: ipfs.publicNode && isOutside,
       bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),
       addressBook: transport,

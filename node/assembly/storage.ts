@@ -13,7 +13,7 @@ import { readPeerstore } from '../transport/peerstore-file.ts'
 import type { RunOptions } from './run-options.ts'
 
 export interface Storage {
-  /** The configuration at the start. All components are created from it, even if it is reloaded meanwhile. */
+  /** The configuration at the start. `RunOptions.config` returns the current one, which a reload can change. */
   readonly initialConfig: Config
   readonly store: Store
   /** The disk space that is held back for a full disk. Undefined if the peer uses kubo. */

@@ -6,7 +6,7 @@ import type { ProblemSource } from '../../src/features/alerts/problem-sources.ts
 export interface Feature {
   /** Background tasks and listeners. They start in this order, before the HTTP APIs. */
   readonly services?: readonly Startable[]
-  /** The routes that the REST API serves for the feature. Their code is in `src/api/routes`. */
+  /** The feature's routes of the REST API. Their code is in `src/api/routes`, unless it needs Node.js. */
   readonly routes?: readonly RestRoute[]
   /** The checks that raise an alert if their problem lasts. */
   readonly problems?: readonly ProblemSource[]

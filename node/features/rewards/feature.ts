@@ -8,7 +8,7 @@ import type { Feature } from '../feature.ts'
 
 export interface RewardsFeature extends Feature {
   /** Undefined if the cluster pays no rewards. */
-  readonly service: Rewards | undefined
+  readonly rewards: Rewards | undefined
 }
 
 export interface PreparedRewards {
@@ -17,19 +17,19 @@ export interface PreparedRewards {
 }
 
 export function prepareRewards (): PreparedRewards {
-  let service: Rewards | undefined
+  let rewards: Rewards | undefined
   return {
     hooks: {
-      admission: () => service?.standings,
-      isAuditor: (peer) => service?.context.ledger.writers.includes(peer.toString()) === true
+      admission: () => rewards?.standings,
+      isAuditor: (peer) => rewards?.context.ledger.writers.includes(peer.toString()) === true
     },
     attach: async (server, list) => {
       const section = server.initialConfig.rewards
       if (section !== undefined) {
         const { openRewards } = await import('./open-rewards.ts')
-        service = openRewards({ ...server, list, served: server.stateBlocks }, section)
+        rewards = openRewards({ ...server, list, served: server.stateBlocks }, section)
       }
-      return { service, services: service === undefined ? [] : [service], routes: rewardsRoutes(service) }
+      return { rewards, services: rewards === undefined ? [] : [rewards], routes: rewardsRoutes(rewards) }
     }
   }
 }
