@@ -1,6 +1,6 @@
 /**
- * The body of `POST /pinset/import`: a CAR file whose root is a raw block with the pin as JSON. That block comes first,
- * and again last, so that a truncated body is never taken for a complete one.
+ * Encodes and decodes the body of `POST /pinset/import`: a CAR file whose root is a raw block with the pin as JSON. The
+ * root block is written both first and last, so that a truncated body is never taken for a complete one.
  */
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
@@ -20,7 +20,7 @@ export async function* encodeImport ({ pin, size, blocks }: PinImport): AsyncGen
   yield* carStream([cid], [{ cid, bytes }], blocks, [{ cid, bytes }])
 }
 
-/** Invalid input throws DecodeError, either here or while the blocks are iterated. */
+/** Decodes the body of an import. Invalid input throws DecodeError, either here or while the blocks are iterated. */
 export async function decodeImport (body: AsyncIterable<Uint8Array>): Promise<PinImport> {
   const sections = (await readCar(body)).blocks[Symbol.asyncIterator]()
   const next = async (): Promise<Block> => {

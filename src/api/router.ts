@@ -62,8 +62,8 @@ export function createRouter<C> (
   { routes, context, problem, notFound = () => problem(404, 'not found'), extra = [], clock = systemClock }:
     RouterComponents<C>
 ): Router<C> {
-  // Hono's application class is not used, because it cannot send trailers, treats HEAD as GET, and never responds with
-  // 405. PatternRouter is the smallest of its routers.
+  // Use only a router from Hono, and not its application class, which cannot send trailers, treats HEAD as GET, and
+  // never responds with 405. PatternRouter is the smallest of Hono's routers.
   const router = new PatternRouter<Route<C> | undefined>()
   for (const route of routes) router.add(route[0], route[1], route)
   for (const path of new Set(routes.map(([, path]) => path))) router.add('ALL', path, undefined)

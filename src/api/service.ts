@@ -120,7 +120,8 @@ export function createService<C> (
       if (page !== undefined) return page.with(extra)
       const checked = auth === undefined ? {} : await auth.check(request, path)
       if (checked instanceof ApiResponse) {
-        // Go sends no CORS headers with a 401. A page needs them to tell an expired token from a network failure.
+        // Like Go, send no CORS headers with a 401, unless the request has a scoped token. A page with such a token
+        // needs the headers to distinguish an expired token from a network failure.
         const hasToken = isScopedToken(request.headers.get('authorization')?.replace(/^bearer\s+/i, '') ?? '')
         return checked.with([...extra, ...hasToken ? cors.headers(request) : []])
       }

@@ -1,6 +1,9 @@
-/** Codes identify errors across processes, where classes are lost. A message may be reworded, but a code never is. */
+/**
+ * Error codes, which identify an error after it has crossed to another process and lost its class. A message may be
+ * reworded, but a code never changes.
+ */
 
-/** A newer peer may send codes that are not listed here. */
+/** The error codes that this release knows. A newer peer may send others. */
 export type ErrorCode =
   | 'conflict'
   | 'content_shrunk'
@@ -54,7 +57,10 @@ export class CodedError extends Error {
   }
 }
 
-/** Reads a code from another process. A malformed one is dropped, so that the error itself still arrives. */
+/**
+ * Parses an error code that another process has sent. Returns undefined for a malformed code instead of throwing, so
+ * that the error that carries it can still be reported.
+ */
 export const parseErrorCode = (value: unknown): ErrorCode | undefined =>
   typeof value === 'string' && /^\w{1,64}$/.test(value) ? value as ErrorCode : undefined
 
@@ -62,7 +68,10 @@ export const parseErrorCode = (value: unknown): ErrorCode | undefined =>
 export const errorCodeOf = (error: unknown): ErrorCode | undefined =>
   parseErrorCode((error as CodedErrorOptions | null | undefined)?.errorCode)
 
-/** The HTTP status of each refusal. All other codes have status 500, which Go also uses for its own refusals. */
+/**
+ * The HTTP status for each error code that means a request was refused. All other codes map to 500, which the Go
+ * implementation also uses when it refuses a request.
+ */
 const statuses = new Map<ErrorCode | undefined, number>([
   ['invalid_request', 400],
   ['forbidden', 403],

@@ -1,4 +1,7 @@
-/** Errors shared between modules. Check them by `name` or `errorCode`. Messages that Go also has must not change. */
+/**
+ * Errors shared between modules. Identify them by `name` or `errorCode`. A message that the Go implementation also uses
+ * must not change.
+ */
 import { CodedError, type CodedErrorOptions, type ErrorCode } from './error-codes.ts'
 import { listText } from './format-list.ts'
 
@@ -60,7 +63,7 @@ export type Candidates = {
 
 export class InsufficientAllocationsError extends Error {
   override name = 'InsufficientAllocationsError'
-  /** `out_of_space` if peers are ineligible because they are full. */
+  /** The allocation code changes this to `out_of_space` if peers are ineligible because they are full. */
   errorCode?: ErrorCode = 'not_enough_peers'
   readonly needed: number
   readonly wanted: number

@@ -5,7 +5,10 @@
  */
 import type { ErrorCode } from './error-codes.ts'
 
-/** The first match wins, so the pattern of an error that quotes other errors must come before their patterns. */
+/**
+ * Maps patterns of error messages to error codes. The first match wins, so if one message can quote another, the
+ * pattern of the outer message must come first.
+ */
 const texts: ReadonlyArray<readonly [ErrorCode, RegExp]> = [
   // pinswarm up to 0.3.0
   ['outcome_unknown', /the outcome is unknown/],
@@ -45,7 +48,7 @@ export function peerCountsIn (text: string): { readonly needed: number, readonly
   return needed === undefined ? undefined : { needed: Number(needed), available: Number(available) }
 }
 
-/** The reasons for which pinswarm 0.3.0 blocks a drain, by their first words. */
+/** Maps the messages with which pinswarm 0.3.0 explains a blocked drain to codes, as `[code, start of the message]`. */
 const drainTexts = [
   ['no_eligible_peer', 'no eligible peer'],
   ['no_source', 'no source'],
@@ -90,7 +93,7 @@ const levelTexts = {
   unwritable: /Permission denied|Operation not permitted|Read-only file system/
 }
 
-/** Returns true if a message of LevelDB has this meaning. */
+/** Returns true if a LevelDB error message matches the pattern for `meaning`. */
 export const levelSays = (meaning: keyof typeof levelTexts, text: string): boolean => levelTexts[meaning].test(text)
 
 /** Extracts the operating system error from the libp2p message that lists the addresses on which listening failed. */

@@ -7,7 +7,7 @@ export const ownVersion = '0.5.0'
 /** The version that the command-line programs and `/version` report. */
 export const version = `${referenceVersion}+pinswarm.${ownVersion}`
 /**
- * Returns true if a peer's reported version is a pinswarm version. The number does not show what a peer supports:
- * release 0.3.0 reports 0.2.0.
+ * Returns true if a peer's reported version is a pinswarm version. Do not infer a peer's features from the version
+ * number, because release 0.3.0 reports itself as 0.2.0.
  */
 export const isOwnVersion = (reported: string): boolean => reported.includes('+pinswarm.')

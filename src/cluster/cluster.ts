@@ -72,7 +72,10 @@ export interface Cluster {
   /** Returns the removed pin. Rejects with PinNotFoundError if the CID is not pinned. */
   unpin: (cid: CID, options?: AbortOptions) => Promise<Pin>
   unpinPath: (path: string, options?: AbortOptions) => Promise<Pin>
-  /** Changes some options of pins, and keeps the others. Browser tabs lack this optional method and the next four. */
+  /**
+   * Changes the given options of pins, and leaves their other options unchanged. Browser tabs lack this method, as well
+   * as `removedPins`, `pinRestore`, `pinErase` and `orphanedPins`.
+   */
   pinSet?: PinEditing['pinSet'] | undefined
   /** Lists the pins that were removed in the last 30 days, latest first. */
   removedPins?: PinEditing['removedPins'] | undefined
@@ -82,11 +85,11 @@ export interface Cluster {
   pinErase?: PinEditing['pinErase']
   /** Lists or drops the pins of the embedded store that are not in the pinset. */
   orphanedPins?: PinEditing['orphanedPins']
-  /** Handles unclaimed and lost content. @internal */
+  /** Lists and releases blocks that no pin claims, and gives up the lost blocks of a pin. @internal */
   recovery?: PinEditing['recovery']
   /** Reads content for a backup, and restores it from one. */
   backup?: PinEditing['backup']
-  /** Reads and publishes names. A peer without a pin editor lacks it. */
+  /** Reads and publishes names. Undefined if the peer was assembled without a `PinEditor`. */
   names?: Names | undefined
   /** Returns the pin of a CID. Rejects with PinNotFoundError if it is not in the pinset. */
   pinGet: (cid: CID, options?: AbortOptions) => Promise<Pin>

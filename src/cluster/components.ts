@@ -65,12 +65,17 @@ export interface PeerAdderComponents {
 
 /** The dependencies that the peer passes to its pin editor. */
 export interface PinEditorComponents extends PeerContext {
-  /** Rejects if nobody trusts this peer. */
+  /** Rejects if no peer trusts this peer, which means that its changes to the pinset would not be accepted. */
   readonly requireTrust?: ((options: AbortOptions) => Promise<void>) | undefined
   readonly store: Store
   /** Lists the known peers, including those that are offline. */
   readonly members?: (() => readonly Member[]) | undefined
-  /** Returns true if other servers confirm this peer's clock, if there are none, or after a week without them. */
+  /**
+   * Returns true if this peer may rely on its system time, which is the case if any of these holds:
+   * - The clock of another trusted server agrees with it.
+   * - It knows no other trusted server.
+   * - It has run for a week without them.
+   */
   readonly isClockReliable?: (() => boolean) | undefined
   /** Returns the number of replicas that a pin with factor -1 needs, if that is known. */
   readonly minimumOfAll?: (() => number | undefined) | undefined
@@ -174,7 +179,10 @@ export interface PeerComponents {
 /** Options of a peer, named as in the `cluster` section of the configuration. Times are in ms. */
 export interface PeerOptions {
   readonly peername: string
-  /** The hashed ID of this machine. Placement prefers peers with different IDs. @default none is announced */
+  /**
+   * The hashed ID of the computer on which this peer runs. Replicas are preferably placed on peers with different IDs.
+   * @default no ID is announced
+   */
   readonly hostId?: string | undefined
   /** @default -1 */
   readonly replicationFactorMin?: number | undefined
@@ -194,7 +202,10 @@ export interface PeerOptions {
   readonly disableRepinning?: boolean | undefined
   /** Replaces lost replicas on other peers. @default the opposite of `disableRepinning` */
   readonly replicationRepair?: boolean | undefined
-  /** Moves replicas to peers that hold less than their quota. Requires `replicationRepair`. @default false */
+  /**
+   * Moves replicas to peers that hold less than they would in a balanced cluster. Requires `replicationRepair`.
+   * @default false
+   */
   readonly replicationRebalance?: boolean | undefined
   /** How long a pin may stay under-replicated before a Node.js peer raises an alert. @default 3_600_000 */
   readonly replicationGracePeriod?: number | undefined

@@ -1,4 +1,7 @@
-/** Stores the pins of a cluster that this peer has left, and the user's choice for them. See former-pins.ts. */
+/**
+ * Stores the pins of a cluster that this peer has left, and whether the user chose to keep or drop them. See
+ * former-pins.ts.
+ */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../base/component.ts'
 import { prefixRange, type Store, type StoreOperation } from '../base/store/store.ts'

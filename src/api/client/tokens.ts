@@ -7,7 +7,10 @@ import type { JsonClient } from './json-client.ts'
 
 export interface TokenRequest {
   readonly owner: string
-  /** `publish` creates an upload token, which can use only the names under `users/OWNER/`. */
+  /**
+   * The operations that the token allows. With `publish`, it is an upload token: it can use only the names under
+   * `users/OWNER/`.
+   */
   readonly scopes: readonly Scope[]
   /** The quota in bytes. It is required for an upload token, and refused for any other. */
   readonly maxBytes?: number | undefined

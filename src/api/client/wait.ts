@@ -21,13 +21,16 @@ export interface WaitOptions extends AbortOptions {
   readonly clock?: Clock | undefined
 }
 
-/** Returns true if a result of an add has its own pin. The last result always has one, even if this returns false. */
+/**
+ * Returns true if an entry reported by an add operation is pinned itself, and not only as part of a folder. The last
+ * entry is always pinned itself, even if this function returns false for it.
+ */
 export function hasOwnPin (
   name: string,
   cid: CID,
   { shard, format, wrapWithDirectory }: Pick<AddOptions, 'shard' | 'format' | 'wrapWithDirectory'>
 ): boolean {
-  // A shard is DAG-CBOR, unlike a file with the same name.
+  // Check for the DAG-CBOR codec (0x71), to distinguish a shard from a file whose name starts with `shard-`.
   if (shard === true) return cid.code === 0x71 && name.startsWith('shard-')
   return format === 'car' || (wrapWithDirectory !== true && !name.includes('/'))
 }
@@ -78,7 +81,8 @@ function isDurable (
   if (statuses.length > 0 && statuses.every((word) => word === 'pin_error' || word === 'unpin_error')) {
     throw new WaitFailedError(target, status)
   }
-  // A tab that has just joined or left can report a status without being listed, so only known servers count.
+  // Count only the peers that are known to be servers. A peer of unknown kind may be a tab that has just joined or
+  // left.
   const ofServers = statusesOf(status, (peer) => kindOf(peer) === 'server')
   return ofServers.filter((word) => word === target).length >= Math.max(1, limit)
 }

@@ -1,4 +1,4 @@
-/** Lists every route by its operation name. It is not bundled for browser tabs. */
+/** Lists every route by its operation name. This module is left out of the browser bundle. */
 import type { Scope } from '../auth/scopes.ts'
 import { contentOperations } from '../openapi/operations/content.ts'
 import { healthOperations } from '../openapi/operations/health.ts'
@@ -26,7 +26,10 @@ import { sharingApi } from './sharing.ts'
 import { statementsApi } from './statements.ts'
 import { tokensApi } from './tokens.ts'
 
-/** Routes that the Go implementation also has are listed as OpenAPI operations, and all other routes as definitions. */
+/**
+ * All routes, by operation name. A route that the Go implementation also has is given as an OpenAPI operation
+ * (`…Operations`). Every other route is given as a `Definition` (`…Api`).
+ */
 export const allRoutes = {
   ...peerOperations,
   ...pinOperations,
@@ -56,8 +59,8 @@ export const allRoutes = {
 }
 
 /**
- * The only routes that accept an upload token, with the scopes that it needs. Add a route only if its handler limits
- * such a token to the names of its owner.
+ * The routes that accept an upload token, and the scopes that the token needs for each. Add a route only if its handler
+ * limits the token to the names of the token's owner.
  */
 export const uploadScopes: { readonly [Name in keyof typeof allRoutes]?: readonly Scope[] } = {
   names: ['publish'],

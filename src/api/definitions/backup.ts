@@ -1,4 +1,4 @@
-/** The routes that `backup` and `restore` use. Only servers have them. */
+/** Routes for the `backup` and `restore` commands. Only servers have these routes. */
 import { cid, integer, optional, struct } from '../../base/encoding/json-codec.ts'
 import { carType, rawType } from '../http/media-types.ts'
 import { define, whole } from './definition.ts'

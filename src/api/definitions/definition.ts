@@ -1,6 +1,8 @@
 /**
- * The definition of a REST route that the Go implementation lacks. `handle` derives the request validation and the
- * response encoding from it, `clientOf` the client method, and operations.ts the OpenAPI operation.
+ * Defines the REST routes that the Go implementation lacks. Everything else is derived from a route's definition:
+ * - `handle` derives the request validation and the response encoding.
+ * - `clientOf` derives the client method.
+ * - operations.ts derives the OpenAPI operation.
  */
 import { parseBool } from '../../base/encoding/go/bool.ts'
 import { asText } from '../../base/encoding/go/json.ts'
@@ -11,7 +13,10 @@ import type { Right, Scope } from '../auth/scopes.ts'
 import type { Operation } from '../openapi/operation.ts'
 import { goBoolean } from '../openapi/parameters.ts'
 
-/** The documentation of a route. `answers` and `parameters` extend the entries derived from the route's schemas. */
+/**
+ * The OpenAPI documentation of a route. Responses and parameters are generated from the route's schemas, and `answers`
+ * and `parameters` add to the generated ones.
+ */
 export interface RouteDoc extends Partial<Omit<Operation, 'body' | 'scopes'>> {
   readonly summary: string
   /** Describes the successful response. Omit it if `answers` describes that response, such as a binary one. */
@@ -22,7 +27,7 @@ export interface RouteDoc extends Partial<Omit<Operation, 'body' | 'scopes'>> {
 }
 
 interface Options {
-  /** The right that every caller must prove, also on an API without credentials. */
+  /** The right (`admin` or `invite`) that a caller must have. It is checked even if the API requires no credentials. */
   readonly needs?: Right | undefined
   /** The query parameters, each with a codec that decodes a string. Unlisted parameters are ignored. */
   readonly query?: Readonly<Record<string, AnyCodec>>
@@ -39,7 +44,7 @@ interface Options {
 
 export interface Definition extends Options {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'DELETE'
-  /** `:name` is a parameter. `:cid` must be a CID, and `:peer` a peer ID. */
+  /** The path pattern, in which `:name` marks a parameter. `:cid` must be a CID, and `:peer` must be a peer ID. */
   readonly path: string
   /** The scopes that the route requires. A scoped token must have all of them. */
   readonly scopes: readonly Scope[]

@@ -37,7 +37,7 @@ const factor = optional(maybe(
   checked(integer, (value) => value >= -1 && value === (value | 0), 'replication factor out of range')
 )).about("0 = the cluster's default, -1 = everywhere").about({ minimum: -1, maximum: 2 ** 31 - 1 })
 
-/** Go's zero time also means no expiry. */
+/** The codec of a pin's expiry time. Null means no expiry, and Go's zero time is decoded as null. */
 const expiry: Codec<number | null> = { ...nullable(time), decode: (value, at) => timeOf(value, at) ?? null }
 
 const set = struct({

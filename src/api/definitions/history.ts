@@ -1,4 +1,4 @@
-/** Routes for the history of a peer. Browser tabs have no active alerts. */
+/** Routes for a peer's recorded events, daily storage use and active alerts. Browser tabs have no active alerts. */
 import { listOf, optional } from '../../base/encoding/json-codec.ts'
 import { activeAlertJson, historyEntryJson, storageDayJson } from '../../features/alerts/types.ts'
 import { define, route, whole } from './definition.ts'

@@ -1,4 +1,4 @@
-/** Routes for the join page. Only servers have them. */
+/** Routes that query, enable and disable the page through which phones join the cluster. Only servers have them. */
 import { joinPageJson } from '../../network/join/join-page.ts'
 import { define, route } from './definition.ts'
 

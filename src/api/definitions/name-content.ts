@@ -1,4 +1,4 @@
-/** The routes that download the content of a name. Only servers have them. */
+/** Routes that download the content published under a name. Only servers have them. */
 import { cid, optional } from '../../base/encoding/json-codec.ts'
 import { download } from './content.ts'
 import { define, route, type RouteDoc } from './definition.ts'

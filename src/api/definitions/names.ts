@@ -1,4 +1,4 @@
-/** The routes of names. */
+/** Routes that list, publish and remove names, which are stable addresses for content that changes. */
 import { asText } from '../../base/encoding/go/json.ts'
 import { boolean, choice, cid, codec, integer, listOf, optional, struct, text } from '../../base/encoding/json-codec.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
@@ -8,7 +8,10 @@ export { versionJson }
 
 const heads = { name: text, current: versionJson, conflicts: listOf(versionJson) }
 
-/** A list in a query parameter. The empty list is `none`, because empty parameters are omitted. */
+/**
+ * Creates the codec of a query parameter that holds a list. An empty list is encoded as `none`, because a parameter
+ * with an empty value would be omitted from the URL.
+ */
 const listParameter = (separator: string) =>
   optional(
     codec<readonly string[]>(

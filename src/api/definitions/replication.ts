@@ -1,4 +1,4 @@
-/** Routes for the replication report and the inventory. */
+/** Routes for the replication report, and for the inventory, which adds up the sizes and copies of all files. */
 import type { Codec } from '../../base/encoding/json-codec.ts'
 import {
   boolean,

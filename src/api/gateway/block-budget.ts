@@ -1,6 +1,6 @@
 /**
- * Limits the memory that blocks occupy in all gateway requests together. If a request needs memory, the least recently
- * used blocks are dropped. Their requests read them again when their clients continue.
+ * Limits the total memory that all gateway requests use for blocks. When a request needs memory, the least recently
+ * used blocks are dropped. A request whose block was dropped reloads it when its client resumes reading.
  */
 import { onAbort } from '../../base/async/signals.ts'
 import type { Clock } from '../../base/component.ts'
@@ -15,9 +15,11 @@ const overhead = 4096
 /** Read-ahead stops when this many bytes of the budget are in use, so that new requests need not wait. */
 const readAheadLimit = blockBudget * 3 / 4
 /**
- * While requests wait for memory, a timer ticks at this interval, in ms. A block is then dropped if it has not been used
- * for `idleTicks`, or has been in memory for `turnTicks`. Unlike the clock, ticks slow down on an overloaded machine,
- * where requests would otherwise drop each other's blocks before they are sent.
+ * The interval in ms of the timer that ticks while requests wait for memory. A block may then be dropped if it has been
+ * unused for `idleTicks` ticks, or in memory for `turnTicks` ticks.
+ *
+ * These limits count ticks instead of ms because ticks slow down on an overloaded machine. With limits in ms, requests
+ * on such a machine would drop each other's blocks before the blocks are sent.
  */
 const tickInterval = 10
 const idleTicks = 8
@@ -38,7 +40,10 @@ export class BlockBudget {
   readonly #onDrop: () => void
   /** The blocks in memory, starting with the least recently used. */
   readonly #held = new Set<HeldBlock>()
-  /** The two queues take turns, so that a new visitor does not wait behind all running downloads. */
+  /**
+   * The requests that are waiting for memory. New and running requests have separate queues, which take turns, so that
+   * a new visitor does not wait behind all running downloads.
+   */
   readonly #waiting = { new: new Set<() => void>(), running: new Set<() => void>() }
   #isTurnOfNew = true
   #isRetryScheduled = false
@@ -96,8 +101,8 @@ export class BlockBudget {
   }
 
   /**
-   * Drops blocks that are idle, or due at `tick`, until another reservation fits within `limit`. Returns false if that
-   * is not possible.
+   * Drops blocks until another reservation fits within `limit`, and returns false if that is not possible. A block may
+   * be dropped if it has been unused for `idleTime`, or has reached `idleTicks` or `turnTicks` by the given `tick`.
    */
   #free (limit: number, tick = 0): boolean {
     const fits = (): boolean => this.#used + reservation <= limit
@@ -133,7 +138,8 @@ export class BlockBudget {
   #admit (): void {
     for (;;) {
       const queue = this.#nextQueue()
-      // The latest new request goes first, so that it reads all blocks on its path before the first ones are dropped.
+      // Serve new requests newest first, so that one request can read all blocks on its URL path before the earliest of
+      // those blocks are dropped.
       const [grant] = queue === this.#waiting.new ? [...queue].slice(-1) : queue
       if (grant === undefined) return
       if (!this.#free(blockBudget, this.#tick)) return void this.#admitLater()

@@ -23,7 +23,9 @@ const signatures: ReadonlyArray<readonly [RegExp, string]> = [
 ]
 
 const unknownType = 'application/octet-stream'
-/** The number of bytes that are examined for the type, and for the encoding of text. */
+/**
+ * The number of leading bytes that are examined to detect a file's type (`sniffLength`) and encoding (`textLength`).
+ */
 const sniffLength = 512
 const textLength = 65_536
 
@@ -35,15 +37,18 @@ function sniffType (start: Uint8Array): string {
 }
 
 /**
- * Returns the content type for a file name. The REST API's short table of types is checked first, so that the gateway
- * and the REST API agree. Browser tabs load only that table.
+ * Returns the content type for a file name. The REST API's short table of types takes precedence over the `mime`
+ * package, so that the gateway and the REST API agree. Browser tabs load only the short table.
  */
 function typeByName (name: string): string {
   const [common = unknownType] = contentTypeOf(name).split(';')
   return common === unknownType && name.includes('.') ? mime.getType(name) ?? unknownType : common
 }
 
-/** The ways in which a file can declare its own encoding, which a `charset` in the header would override. */
+/**
+ * Patterns that find the encoding that a file declares for itself, by content type. A `charset` in the Content-Type
+ * header would override such a declaration.
+ */
 const declarations: Readonly<Record<string, RegExp>> = {
   'text/html': /<meta\s[^>]{0,200}charset\s*=[\s"']*([\w-]+)/i,
   'text/css': /^@charset "([\w-]+)/
@@ -51,7 +56,7 @@ const declarations: Readonly<Record<string, RegExp>> = {
 
 function isUtf8 (type: string, start: Uint8Array): boolean {
   try {
-    // With `stream`, the last character may be incomplete.
+    // A sample of full length may end in the middle of a character. `stream` keeps that from being an error.
     const text = new TextDecoder('utf-8', { fatal: true }).decode(start, { stream: start.length === textLength })
     return /^utf-?8$/i.test(declarations[type]?.exec(text)?.[1] ?? 'utf-8')
   } catch {

@@ -26,9 +26,9 @@ import { Router } from './router.ts'
 import { serveMount } from './serve-mount.ts'
 
 export interface GatewayComponents extends RouterComponents, ReaderComponents {
-  /** @default no upload limit */
+  /** Limits the bandwidth of responses. @default no limit */
   readonly upload?: Throttle | undefined
-  /** Called when a block has been dropped for lack of memory, so that the platform can free it soon. */
+  /** Called when a block has been dropped for lack of memory, so that the platform can reclaim its memory soon. */
   readonly onBlockDropped?: (() => void) | undefined
 }
 
@@ -68,7 +68,7 @@ export class Gateway implements Api {
   readonly #memory: SharedMemory
   readonly #log: Logger
 
-  /** `config` returns the current settings. The limits are read only once. */
+  /** `config` returns the current settings. The request limits are read only here, so later changes do not apply. */
   constructor (components: GatewayComponents, config: () => GatewayConfig) {
     this.#components = components
     this.#router = new Router(components, config)
@@ -125,7 +125,10 @@ export class Gateway implements Api {
     }
   }
 
-  /** Applies the upload limit, and records how the client reads. A wait for the upload limit is not a stall. */
+  /**
+   * Yields the body at the rate that the upload limit allows. Records in `running` since when a chunk has been waiting
+   * for the client. Time spent waiting for the upload limit is excluded, so that it does not count as a stalled client.
+   */
   async *#paced (body: AsyncIterable<Uint8Array>, running: RunningRequest): AsyncGenerator<Uint8Array> {
     const { upload, clock } = this.#components
     for await (const chunk of body) {

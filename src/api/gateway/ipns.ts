@@ -35,12 +35,12 @@ export interface IpnsComponents {
 
 type Outcome = ResolvedName | { readonly failure: string }
 
-/** How long results and failures are kept, and the longest time for a lookup, in ms. */
+/** How long the result or failure of a lookup is cached, in ms. */
 const cacheTime = 60_000
 const lookupTimeout = 60_000
 const recordType = 'application/vnd.ipfs.ipns-record'
 
-/** Returns the form of a key or domain that the methods of `IpnsNames` expect. */
+/** Normalizes an IPNS key or a domain. The methods of `IpnsNames` expect names in this form. */
 export const canonicalName = (name: string): string => canonicalKey(name) ?? name.toLowerCase().replace(/\.$/, '')
 
 export class IpnsNames {
@@ -60,7 +60,10 @@ export class IpnsNames {
     this.#tasks.abort()
   }
 
-  /** Throws ApiError. The cause of a failure is only logged, because it may contain internal addresses. */
+  /**
+   * Resolves a name. Throws ApiError if the name is not in `gateway.ipns`, or if the lookup fails. The cause of a
+   * failed lookup is logged but left out of the error, because it may contain internal addresses.
+   */
   async resolve (name: string, { signal }: AbortOptions): Promise<ResolvedName> {
     if (!this.#isListed(name)) {
       throw new ApiError(501, 'this gateway resolves only the names in its setting gateway.ipns')
@@ -127,7 +130,7 @@ export async function recordResponse (
   if (record === undefined || visit.segments.length > mount.prefixLength) {
     throw badRequest('only /ipns/<key> has an IPNS record. A domain or a path below the key has none')
   }
-  // The record contains the CID, so it is as private as the content.
+  // Require the same access as for the content, because the record reveals the content's CID.
   if (await mount.access() === undefined) throw notFound()
   return respondWith({
     type: recordType,

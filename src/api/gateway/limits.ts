@@ -11,9 +11,15 @@ export type LimitOptions = Pick<GatewayConfig, 'clientRate' | 'clientRequests' |
 
 /** Number of clients whose request rate is tracked. */
 const maxClients = 10_000
-/** A request is stalled, and may lose its slot, once its client has accepted no data for this long, in ms. */
+/**
+ * The time in ms after which a request counts as stalled if its client accepts no data. A stalled request may be
+ * cancelled to admit another request.
+ */
 const stallTime = 5000
-/** Replaces `stallTime` for the per-client limits. It is longer, because the client can free a slot itself. */
+/**
+ * The stall time in ms for the per-client limits, where a request can displace only another request of the same client.
+ * It is longer than `stallTime`, because the client can end one of its own requests instead.
+ */
 const ownStallTime = 120_000
 
 export const busy = (): ApiError => new ApiError(503, 'the gateway is busy. Try again later')
@@ -57,7 +63,7 @@ function firstToCancel (stalled: readonly RunningRequest[]): RunningRequest | un
   return byClient.sort((one, other) => other.length - one.length)[0]?.[0]
 }
 
-/** Counts running requests by name. */
+/** Limits the number of concurrent requests for each name, such as a client's address. Each request takes a slot. */
 class Slots {
   readonly #used = new Map<string, Set<RunningRequest>>()
   readonly #limit: number

@@ -31,15 +31,18 @@ export interface Mount {
   /** The name that listings show instead of the URL segments that select the mount. */
   readonly title?: string
   /**
-   * The number of URL segments that select the mount. With 0, the mount has a host of its own, and is served as a
-   * website. All other mounts share a host, so their pages are sandboxed.
+   * The number of leading URL path segments that select the mount, such as 2 for `/ipfs/CID`. A mount with 0 has its
+   * own host name, and is served as a website. All other mounts share a host name, so their pages are sandboxed.
    */
   readonly prefixLength: number
-  /** Returns the permission to read the root, or undefined. It is called again while a download runs. */
+  /** Returns the permission to read the root, or undefined if access is denied. Called repeatedly during a download. */
   readonly access: () => Promise<Access | undefined>
   /** The Cache-Control header, or `immutable` if the URL contains the CID. */
   readonly cacheControl: 'immutable' | 'no-cache' | `${'public' | 'private'}, ${string}`
-  /** The IPFS path of the mount. Without it, responses have no X-Ipfs headers and no blocks above `base`. */
+  /**
+   * The IPFS path of the mount. If omitted, responses have no X-Ipfs headers, and do not include the blocks that lead
+   * from `root` to `base`.
+   */
   readonly ipfsPath?: string
   /** Additional response headers. */
   readonly headers?: HeaderList
@@ -59,7 +62,7 @@ export const rootCid = (text: string): CID =>
     () => `invalid path ${JSON.stringify(`/ipfs/${text.slice(0, 200)}`)}: not a valid CID`
   )
 
-/** Returns the URL path after a namespace and a name, with the escapes that the client sent. */
+/** Returns the URL path without its first two segments, such as `/ipfs/CID`. Percent escapes are kept as sent. */
 export const pathBelowName = ({ path }: Visit): string => path.replace(/^(?:\/+[^/]+){2}/, '')
 
 export function visitOf ({ url, headers }: ApiRequest, signal: AbortSignal): Visit {

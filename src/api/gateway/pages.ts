@@ -29,7 +29,7 @@ function sizeText (size: bigint): string {
   return `${(Number(size) / 1000 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power] ?? ''}`
 }
 
-/** Yields the listing of a directory. `segments` are those of its URL path. */
+/** Yields the HTML listing of a directory. `segments` is the directory's URL path, split into segments. */
 export async function* directoryPage (
   directory: Extract<ContentNode, { readonly kind: 'directory' }>,
   segments: readonly string[],

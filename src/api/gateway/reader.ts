@@ -41,7 +41,10 @@ async function localBlock (
   })
 }
 
-/** Throws ApiError unless the mount may be served. Returns the only function through which the request reads blocks. */
+/**
+ * Authorizes a request, and returns the function that the request must use for all block reads. Throws ApiError if the
+ * mount may not be served.
+ */
 export async function authorize (
   components: ReaderComponents,
   { root, access }: Mount,
@@ -82,7 +85,7 @@ export async function authorize (
     }
   })
   const map: Read['map'] = async (cid, derive) => {
-    // The block may be in memory from a time when its content was still public.
+    // Check access on every read, because a block can still be in memory after its content has become private.
     await allow(cid)
     return await blocks.map(cid, derive)
   }

@@ -12,17 +12,23 @@ import { busy } from './limits.ts'
 /** The places where a request looks for a block. Each returns undefined if the block is not there. */
 export type BlockOrigins = Readonly<Record<'local' | 'remote', (cid: CID) => Promise<Uint8Array | undefined>>>
 
-/** Maximum number of concurrent reads from other peers. If they all hang, a part of the budget remains for local reads. */
+/**
+ * The maximum number of concurrent reads from other peers. Even if all these reads hang, part of the memory budget
+ * remains available for local reads.
+ */
 const maxRemoteReads = 12
 /** The longest wait until a read from another peer can start, in ms. */
 const maxRemoteWait = 30_000
 /**
- * The total size in bytes of the response chunks of all requests. A chunk cannot be dropped while its client is not
- * reading, so the requests divide this amount among themselves. Each request gets at least `minChunk`.
+ * The memory in bytes for the response chunks of all requests together. Each request gets an equal share, and at least
+ * `minChunk`. Chunks need their own limit because, unlike blocks, they cannot be dropped while a client is not reading.
  */
 const chunkBytes = 2 << 20
 const minChunk = 16_384
-/** Number of recent blocks that a request keeps before its body starts, when it often reads the same block again. */
+/**
+ * The number of recently read blocks that a request keeps until its response body starts. In that phase, a request
+ * often reads the same block again.
+ */
 const initialRecent = 4
 
 /** The state that all requests of a gateway share. */
@@ -65,7 +71,7 @@ export class RequestBlocks {
     })
   }
 
-  /** Returns a value that is derived from a block. Throws ApiError if no origin has the block. */
+  /** Reads a block, and returns the result of calling `derive` on it. Throws ApiError if no origin has the block. */
   async map<T> (cid: CID, derive: (block: Uint8Array) => T): Promise<T> {
     const key = cid.toString()
     const recent = this.#findRecent(key)
@@ -83,7 +89,7 @@ export class RequestBlocks {
     this.#shared.budget.touch(block)
     this.#recent.push({ key, block })
     this.#trimRecent(this.#ended.aborted ? 0 : limit)
-    // A prefetched block may have been dropped in the meantime.
+    // A prefetched block may have been dropped in the meantime. In that case, load it again.
     return bytes === undefined ? await this.map(cid, derive) : derive(bytes)
   }
 

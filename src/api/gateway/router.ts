@@ -22,7 +22,7 @@ import { subdomainOf } from './subdomains.ts'
 import { unservedSites } from './unserved-sites.ts'
 
 export interface RouterComponents extends IpnsComponents {
-  /** @default no private links */
+  /** Opens the private links that the gateway serves. @default private links are not served */
   readonly links?: LinkSource | undefined
   readonly content: Pick<PublicContent, 'access' | 'named' | 'renewed'>
 }
@@ -30,17 +30,23 @@ export interface RouterComponents extends IpnsComponents {
 /** A mount, or a response that needs no content, such as a redirect. */
 type Route = Mount | ApiResponse
 
-/** Where a CID is mounted. `serve` selects the pins that may authorize it there, and defaults to `gateway.serve`. */
+/**
+ * The mount settings that depend on where the URL names the content: in the path, as a site, or as a subdomain. `serve`
+ * selects the pins that may be served there, and defaults to `gateway.serve`.
+ */
 type Place = Pick<Mount, 'prefixLength' | 'headers'> & { readonly serve?: Serve }
 
 const underPath: Place = { prefixLength: 2 }
 const onSite: Place = { prefixLength: 0 }
-/** The Referrer-Policy hides the host name from other sites, because its CID is the only secret of a share link. */
+/**
+ * The settings for content on a subdomain. The Referrer-Policy hides the host name from other sites, because the host
+ * name contains the CID, which is the only secret of a share link.
+ */
 const onSubdomain: Place = { prefixLength: 0, serve: 'shared', headers: [['Referrer-Policy', 'same-origin']] }
 
 /**
- * The empty block, which clients request to recognize a gateway. Other inline CIDs need a pin, or anyone could make the
- * gateway serve a page of their own.
+ * The CID of the empty block, which clients request to recognize a gateway. It is served without a pin. Other inline
+ * CIDs need a pin, because anyone could otherwise make the gateway serve their own page by embedding it in a CID.
  */
 const probeCid = plainCid('bafkqaaa')
 
@@ -66,7 +72,7 @@ export class Router {
     this.#ipns.close()
   }
 
-  /** Throws ApiError if the request has no route. */
+  /** Returns the mount or the direct response for a request. Throws ApiError if there is neither. */
   async route (visit: Visit): Promise<Route> {
     return await this.#byHost(visit) ?? await this.#byPath(visit)
   }
@@ -115,7 +121,8 @@ export class Router {
     let granted: Access | undefined
     const access: Mount['access'] = async () => {
       if (root.equals(probeCid)) return { pin: pinWith(root), followsLinks: false }
-      // Renewing the permission lets a download finish even if a newer version of the name has replaced its version.
+      // Try to renew the earlier permission first, so that a running download can finish even if the content is a
+      // version of a name and a newer version has replaced it.
       const renewed = granted && await content.renewed(granted, { signal })
       granted = renewed ?? await content.access(root, serve ?? this.#config().serve, { signal })
       return granted
@@ -125,7 +132,7 @@ export class Router {
 
   /**
    * Mounts the current version of a name, and keeps that version for the whole request. Names can be guessed, so the
-   * version needs the share mark even with `serve: "all"`.
+   * version must be marked as shared, even if `gateway.serve` is `all`.
    */
   async #nameMount (name: string, { prefixLength }: Place, { signal }: Visit): Promise<Mount> {
     const { content } = this.#components
@@ -133,7 +140,7 @@ export class Router {
     if (version === undefined) throw notFound()
     return {
       root: version.content,
-      // The last label of a host name is not a file extension.
+      // A site's name ends in its host name. Give it no file name, or `.com` would be taken for a file extension.
       fileName: name.startsWith(sitePrefix) ? '' : name.slice(name.lastIndexOf('/') + 1),
       prefixLength,
       access: async () => await content.renewed(version, { signal }),

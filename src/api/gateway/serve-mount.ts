@@ -19,7 +19,7 @@ const sharedHostHeaders = ({ headers }: ApiResponse): HeaderList => [
   )
 ]
 
-/** This header also allows the HTTP server to compress text files. */
+/** The headers added to website responses. `Vary: Accept-Encoding` also lets the HTTP server compress text files. */
 const siteHeaders: HeaderList = [['Vary', 'Accept-Encoding']]
 
 export async function serveMount (exchange: Exchange): Promise<ApiResponse> {
@@ -31,7 +31,8 @@ export async function serveMount (exchange: Exchange): Promise<ApiResponse> {
   if (top === undefined) throw notFound()
   const page = isSite ? await requestedPage(top, exchange) : undefined
   const found = isSite ? page?.target : await findTarget(top, segments.slice(prefixLength), read)
-  // A client can verify a CAR file against an IPNS record only if it has the blocks of the record's path too.
+  // Prepend the blocks that lead from the root to `base`. A client needs them to verify a CAR file against an IPNS
+  // record that points to a path.
   const target = found && above && ipfsPath !== undefined ? joinTargets(above, found) : found
   const named = target && { ...target, name: target.name || fileName }
   const response = isSite

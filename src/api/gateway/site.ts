@@ -1,4 +1,4 @@
-/** Serves a website: its symbolic links, its `.html` pages, its `_redirects` and its `404.html`. */
+/** Serves a website, with support for symbolic links, URLs that omit `.html`, `_redirects` rules and `404.html`. */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../base/collections/bounded-map.ts'
@@ -52,16 +52,16 @@ async function findInSite (root: CID, path: readonly string[], read: Read): Prom
 }
 
 /**
- * Finds the page of a path. `/about` also finds `about.html`, which is preferred to a directory `about` without an
- * index, because site generators put the pages below `/about` into such a directory.
+ * Finds the page for a URL path. `/about` also matches `about.html`. If there is also a directory `about` without an
+ * `index.html`, the file wins, because site generators create such a directory for the pages below `/about`.
  */
 async function findPage (root: CID, path: readonly string[], hasSlash: boolean, read: Read): Promise<Page | undefined> {
   const exact = await findInSite(root, path, read)
   if (exact !== undefined) {
     if (!['directory', 'shard'].includes(await kindOf(exact, read))) return { target: exact }
     const index = await findInSite(root, [...path, 'index.html'], read)
-    // If `index.html` is a symbolic link, its target can change while the directory's CID does not. The target is then
-    // served directly, so that the ETag is its CID.
+    // If `index.html` is a symbolic link, the linked file can change while the directory's CID stays the same. Serve
+    // the linked file instead of the directory in that case, so that the ETag is the file's CID.
     const isLinked = index !== undefined && !index.cid.equals((await findTarget(exact.cid, ['index.html'], read))?.cid)
     if (index !== undefined) return { target: isLinked && hasSlash ? index : exact }
   }
@@ -109,8 +109,11 @@ async function rewrite (root: CID, { to, status }: Redirect, exchange: Exchange)
 }
 
 /**
- * Responds with a page, unless a forced rule replaces it. Without a page, applies the first matching rule or
- * `404.html`. Returns undefined if the site has nothing to show.
+ * Responds to a request for a website, according to its `_redirects` rules:
+ * - If `page` exists, serves it, unless a forced rule matches.
+ * - Otherwise, applies the first matching rule, or serves `404.html`.
+ *
+ * Returns undefined if the site has nothing to show.
  */
 export async function siteResponse (
   root: CID,

@@ -72,7 +72,8 @@ export function subdomainOf (visit: Visit, config: GatewayConfig): Subdomain | A
   if (host === subdomainHost) {
     const [namespace, name] = segments
     if ((namespace !== 'ipfs' && namespace !== 'ipns') || name === undefined || isTrustless(visit)) return undefined
-    // Subdomains serve only shared pins, so a redirect would make the other pins of a mirror unreachable.
+    // Do not redirect if the gateway serves all pins. Subdomains serve only shared pins, so a redirect would make the
+    // unshared pins unreachable.
     return serve === 'all' ? undefined : redirectTo({ namespace, name }, pathBelowName(visit), visit, config)
   }
   const namespace = (['ipfs', 'ipns'] as const).find((each) => host.endsWith(`.${each}.${subdomainHost}`))

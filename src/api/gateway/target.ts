@@ -64,7 +64,7 @@ export async function findTarget (root: CID, path: readonly string[], read: Read
   return { cid, size: await read.map(cid, ({ length }) => length), name: path.at(-1) ?? '', roots, onPath }
 }
 
-/** Joins two paths, of which the second begins where the first ends. */
+/** Joins the results of two path lookups. `second` must have been resolved from the block at which `first` ends. */
 export const joinTargets = (first: Target, second: Target): Target => ({
   ...second,
   roots: [...first.roots, ...second.roots.slice(1)],

@@ -13,7 +13,7 @@ interface Sources {
   readonly ipns: Pick<IpnsNames, 'peek'>
 }
 
-/** The number of sites that an alert describes. */
+/** The maximum number of sites that the alert describes. Further sites are only counted. */
 const maxListed = 3
 
 /** Returns the cause and the remedy, or undefined if the site is served or its first lookup is still running. */
@@ -37,7 +37,10 @@ async function problemOf (
   return `it has no shared version. Run "pinswarm publish FOLDER --site ${host}", or remove it from gateway.site_hosts`
 }
 
-/** Returns the text of the alert, or undefined if all sites are served. Patterns and IPNS keys are not sites. */
+/**
+ * Returns the text of the alert, or undefined if all sites are served. Configured entries that are host name patterns
+ * or IPNS keys are skipped, because they do not name a site.
+ */
 export async function unservedSites (
   sources: Sources,
   config: GatewayConfig,

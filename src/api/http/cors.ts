@@ -11,8 +11,8 @@ export interface CorsOptions {
    */
   readonly exactOriginsOnly?: (() => boolean) | undefined
   /**
-   * Limits `*` to the pages of `localhost`, `127.0.0.1` and `[::1]`. Other pages then get 403 for reads too, so that
-   * they cannot embed private files.
+   * If true, `*` in `allowedOrigins` matches only pages on `localhost`, `127.0.0.1` and `[::1]`. A page that is not
+   * allowed gets 403 even for read requests, so that it cannot embed private files.
    * @default false
    */
   readonly isPrivate?: boolean | undefined

@@ -19,7 +19,10 @@ export interface Representation {
   readonly cacheControl?: string | undefined
   /** The Content-Disposition header. */
   readonly saveAs?: string | undefined
-  /** Only a seekable body supports ranges. A function is not called if the client's cached copy is current. */
+  /**
+   * The content, or a function that produces it. Only `Seekable` content supports range requests. The function is not
+   * called if the client's cached copy is current.
+   */
   readonly body: Seekable | (() => Omit<ResponseParts, 'status'>)
 }
 
@@ -35,8 +38,9 @@ export const optionalHeader = (name: string, value: string | undefined): HeaderL
   value === undefined ? [] : [[name, value]]
 
 /**
- * Returns the header that sandboxes content of this type. A PDF gets none, because PDF viewers do not work in a
- * sandbox. That is safe only together with `nosniff`, with which a PDF never runs as a page.
+ * Returns the Content-Security-Policy header that sandboxes content of this type. PDFs are exempt, because PDF viewers
+ * do not work in a sandbox. The exemption is safe only if the response also has `X-Content-Type-Options: nosniff`,
+ * which keeps browsers from running a PDF as a web page.
  */
 export const sandboxHeader = (type: string | undefined, policy: string): HeaderList =>
   type === 'application/pdf' ? [] : [['Content-Security-Policy', policy]]
@@ -95,7 +99,7 @@ export async function started (body: AsyncIterable<Uint8Array>, length: number):
   return continued(concat(first), rest)
 }
 
-/** Yields a body, and calls `end` when it is no longer read. */
+/** Yields the chunks of a body, and calls `end` when the body ends, fails or is abandoned by its reader. */
 export async function* followedBy (body: AsyncIterable<Uint8Array>, end: () => void): AsyncGenerator<Uint8Array> {
   try {
     yield* body

@@ -1,4 +1,4 @@
-/** Requests and describes changes of the member list, in the same way for the command line and the dashboard. */
+/** Requests changes to the member list, and describes them to the user. Shared by the CLI and the dashboard. */
 import { plural } from '../../base/encoding/counts.ts'
 import { listText } from '../../base/format-list.ts'
 import { machineName } from '../../features/alerts/machines.ts'
@@ -19,7 +19,8 @@ export type AccessChange =
   | { readonly mode: Exclude<Mode, 'open'> }
 
 /**
- * Requests a new role or mode. Either change can end open mode, so both accept the role decisions for unlisted peers.
+ * Requests a new role for a peer, or a new mode for the cluster. Either change can take the cluster out of `open` mode,
+ * so both requests include `decisions`, which says what roles to give the peers that are not on the list yet.
  */
 export const requestChange = async (
   calls: ClientOf<typeof memberListApi>,
@@ -66,7 +67,7 @@ export function statusNotes ({ key, mode, peers }: MemberListStatus): readonly s
   )
 }
 
-/** Describes what a new key does, before it is created. */
+/** Returns the sentences that explain the effects of a new member list key, to be shown before the key is created. */
 export const keyNotes = ({ key }: MemberListStatus): readonly string[] =>
   sentences(
     key === undefined
@@ -120,7 +121,7 @@ export function whyNotInForce ({ remaining }: MemberListChange): string | undefi
   return relays.length === 0 ? undefined : `the revoked machine can still change files through ${namesOf(relays)}`
 }
 
-/** Describes a change that was made, except for its warnings. */
+/** Returns the sentences that describe a completed change. Warnings about the change are not included. */
 export function resultNotes (change: AccessChange, result: MemberListChange): readonly string[] {
   const { mode, previousMode, remaining, demoted } = result
   const waiting = result.unconfirmed.filter(({ list }) => list !== 'none')

@@ -6,7 +6,10 @@ import type { OfflineHolder, ReplicationReport } from '../../features/repair/rec
 import { plural } from './format.ts'
 import { files, type Noun } from './phrases.ts'
 
-/** Describes the time of the first scan after `wait` ms, such as `in 9 to 14 minutes`. */
+/**
+ * Formats the time range in which a repair will start, such as `in 9 to 14 minutes`. It starts with the first scan
+ * after `wait` ms, and scans run every `scan` ms.
+ */
 function startText (wait: number, scan: number): string {
   const latest = Math.max(0, wait) + scan
   const [unit, size] = latest < 120_000
@@ -32,7 +35,7 @@ function repairStarts (inventory: Inventory, report: ReplicationReport): readonl
   if (report.caveats.includes('isolated')) return ['Repair cannot start until a second machine is online.']
   const { grace, shortGrace, scan } = timingFor(report.gracePeriod)
   const urgent = peers.reduce((sum, peer) => sum + peer.only_copy.files, -single)
-  // Earlier releases do not report the downtime.
+  // Earlier releases do not report `downtime`, so it defaults to the time since the holder was last seen.
   const startOf = (
     { id, name, lastSeen = report.scannedAt, downtime = report.scannedAt - lastSeen }: OfflineHolder
   ) => {

@@ -146,7 +146,7 @@ const isStale = (machines: readonly Machine[]): boolean =>
 export interface HeadlineOptions {
   /** Formats the error of a failed check. @default the message of the error */
   readonly describe?: (error: unknown) => string
-  /** @default 'file' */
+  /** The word that the headline uses for pins. @default 'file' */
   readonly noun?: Noun
 }
 

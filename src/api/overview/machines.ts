@@ -9,14 +9,17 @@ import type { Identifier } from '../../model/pin/pin.ts'
 
 /** A server's storage in bytes. If the server refuses to report it, only `free` is known, from its metric. */
 export interface Space {
-  /** The space for new files, including the bin. */
+  /** The space available for new files. It includes the space that emptying the bin of removed content would free. */
   readonly free: number
   readonly use?: StorageUse | undefined
 }
 
 export const spaceOf = (stat: RepoStat): Space => ({ free: Number(freeSpaceOf(stat)), use: storageUseOf(stat) })
 
-/** Combines the `freespace` metrics with the storage reports, which are more detailed. */
+/**
+ * Returns the space of each peer, by peer ID. Uses a peer's entry in `stats` if there is one, because it is more
+ * detailed, and otherwise the peer's `freespace` metric.
+ */
 export function spacesOf (
   metrics: ReadonlyArray<{ readonly peer: Identifier, readonly value: string }>,
   stats: Iterable<readonly [peer: string, stat: RepoStat]> = []

@@ -68,13 +68,15 @@ function machineTasks (machine: Machine, alerts: readonly ActiveAlert[], noun: N
   }
   if (isFull(machine)) return [spaceTask(machine, 'is full')]
   const { failed = 0, full = 0 } = holdings ?? {}
-  // A retry cannot help a file that does not fit. The peer retries by itself when it has more space.
+  // For files that do not fit, suggest more space instead of a retry, which would not help. The peer retries by itself
+  // once it has more space.
   const tasks = full > 0
     ? [spaceTask(machine, `lacks the space for ${plural(full, noun)}`)]
     : isLow(machine)
     ? [spaceTask(machine, 'is running out of space')]
     : []
-  // A retry does not help a machine that is behind either. The `behind` alert gives the remedy for that case.
+  // Do not suggest a retry if all failures are due to space, or if the machine's pinset is behind. In the second case,
+  // the `behind` alert gives the remedy.
   if (failed === full || alerts.some((alert) => alert.name === 'behind' && alert.peer === id)) return tasks
   const title = `${name} failed to store ${plural(failed - full, noun)}`
   return [...tasks, {
@@ -114,7 +116,10 @@ function* clusterTasks ({ machines, inventory, report }: TaskSources, noun: Noun
   }
 }
 
-/** The alerts that other tasks cover. Any other alert is shown, even one from a newer release. */
+/**
+ * The alerts that are not shown, because another task reports the same problem. Every other alert becomes a task,
+ * including an unknown alert from a newer release.
+ */
 const coveredAlerts = new Set([
   'offline',
   'storage_failed',

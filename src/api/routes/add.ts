@@ -112,8 +112,8 @@ export async function addUpload (
 }
 
 /**
- * Starts to read a multipart upload, which has at least one entry. `close` does not wait for the stream to close,
- * because that could take forever if the client stops sending.
+ * Starts to read a multipart upload, and returns its entries, of which there is at least one. The returned `close` does
+ * not wait for the stream to close, because that could take forever if the client stops sending.
  */
 export async function openUpload (
   request: ApiRequest
@@ -193,8 +193,8 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
       } catch (error) {
         throw failed = error
       } finally {
-        // Send the reports after a failure too, because an add that fails for lack of copies has still replaced the
-        // pin.
+        // Report the pins that already existed even if the add fails. An add that fails for lack of copies has still
+        // replaced the existing pin.
         for (const report of reports) yield `${encodeJson(report)}\n`
       }
     }

@@ -1,4 +1,4 @@
-/** The routes that `backup` and `restore` use. They are not bundled for browser tabs. */
+/** Routes for the `backup` and `restore` commands. This module is left out of the browser bundle. */
 import { within } from '../../base/async/signals.ts'
 import { DecodeError, InvalidValueError } from '../../base/errors.ts'
 import { backupApi } from '../definitions/backup.ts'
@@ -20,7 +20,8 @@ export const backupRoutes: readonly RestRoute[] = [
       timeout,
       request,
       async ({ signal }, onBytes) => {
-        // `onBytes` restarts the timeout, because a bandwidth limit can delay the block for longer than the timeout.
+        // Pass `onBytes`, which restarts the timeout whenever data arrives. Under a bandwidth limit, receiving the
+        // whole block can take longer than the timeout.
         const options = { signal, onBytes }
         return await backup.block(cidParameter(root), cid, options)
       }

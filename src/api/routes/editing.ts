@@ -47,7 +47,10 @@ function removedSelection ({ query, clock }: RouteContext, text = ''): RemovedSe
   return { ...selection, since }
 }
 
-/** Streams results that may take longer than a proxy's timeout. The response starts at once. */
+/**
+ * Streams results that may be slow to arrive. The response starts at once and is kept alive, so that a proxy does not
+ * time out.
+ */
 const slowListing = <T>(
   { request, clock }: RouteContext,
   line: Codec<T>,
@@ -86,7 +89,8 @@ export const editingRoutes: readonly RestRoute[] = [
   handle(editingApi.pinErase, (context, { body: { cids } }) => {
     const { cluster, request: { signal }, query } = context
     if (cluster.pinErase === undefined) throw unsupported()
-    // The other editing routes accept `dry-run` and filters. Silently ignoring those here would delete content.
+    // Refuse query parameters instead of ignoring them. The other editing routes accept `dry-run` and filters, so a
+    // caller could pass those here and delete content by mistake.
     if (query.size > 0) throw badRequest('this route takes no parameters')
     if (cids.length === 0) throw badRequest('give cids in the body')
     const results = mapped(cluster.pinErase(cidsOf(cids), { signal }), withCidText)

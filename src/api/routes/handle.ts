@@ -12,7 +12,7 @@ import { linesOf, listing } from '../http/stream.ts'
 import { cidParameter, peerParameter } from '../query.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
-/** A definition whose group is listed in definitions/all.ts. */
+/** A route definition that is included in `allRoutes` (definitions/all.ts), and so has an operation name. */
 export type Registered = Definition & { readonly name: OperationName }
 
 /** The validated path parameters, query parameters and body of a request. */
@@ -55,8 +55,10 @@ async function inputOf (route: Definition, { request, query, param }: RouteConte
 }
 
 /**
- * Creates a route. `serviceOf` runs before the request is validated, so it can report that the peer lacks a feature.
- * Access is decided by the definition alone.
+ * Creates a route from its definition and its handler. Only the definition determines who may call the route.
+ *
+ * `serviceOf` returns the service that is passed to the handler. It runs before the request is validated, so it can
+ * report that the peer lacks a feature even if the request is invalid.
  */
 export const handle = <D extends Registered, Service = undefined>(
   route: D,

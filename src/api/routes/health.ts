@@ -60,7 +60,7 @@ export const healthRoutes: readonly RestRoute[] = [
     ])
     return { ...own, peers: stats && [...stats].map(([peer, stat]) => ({ peer, ...stat })) }
   }),
-  // The response starts with the first result or error, which takes at most one second.
+  // The response is not sent until verification yields its first result or fails, which takes at most one second.
   handle(healthApi.verify, ({ cluster, request: { signal } }, options) => {
     if (cluster.verify === undefined) throw new ApiError(404, 'this peer does not support pin verification')
     return mapped(

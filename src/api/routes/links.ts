@@ -27,14 +27,17 @@ export interface LinksHost {
   readonly log: Pick<PinLog, 'pinset' | 'settled' | 'confirm'>
 }
 
-/** 100 years, in seconds. */
+/** The maximum lifetime of a link, in seconds (100 years). */
 const maxLifetime = 36_500 * 86_400
 
-/** Returns the prefix of the pins that the caller can see. Only an upload token has one. */
+/**
+ * Returns the prefix that a pin's name must have for the caller to see the pin. Only upload tokens are restricted, so
+ * the prefix is empty for all other callers.
+ */
 const visiblePrefix = (grant: Grant | undefined): string =>
   grant !== undefined && isUploadToken(grant) ? versionPrefix + uploadPrefix(grant) : ''
 
-/** Hides the names of servers from an upload token. */
+/** Returns the server names to show to the caller. A caller with an upload token gets "another server" instead. */
 const serverNames = (names: readonly string[], grant: Grant | undefined): readonly string[] =>
   isUploadToken(grant) && names.length > 0 ? ['another server'] : names
 

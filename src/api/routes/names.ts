@@ -1,4 +1,4 @@
-/** The routes of names. */
+/** Routes that list, publish, download and remove names, which are stable addresses for content that changes. */
 import { nameOfBytes } from '../../base/encoding/file-names.ts'
 import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
@@ -25,7 +25,10 @@ function clusterNames ({ cluster }: RouteContext): Names {
   return cluster.names
 }
 
-/** Splits the upload of an edit into the list of paths to remove and the entries to add. */
+/**
+ * Parses an upload that edits the content of a name. If the first entry is a file with an empty path, it lists the
+ * paths to remove, separated by NUL. All other entries are content to add.
+ */
 async function editOf (upload: AsyncIterable<AddEntry>): Promise<NameSource> {
   const iterator = upload[Symbol.asyncIterator]()
   const rest = { [Symbol.asyncIterator]: () => iterator }
@@ -68,7 +71,8 @@ const publishRoute = (namesOf: NamesOf): RestRoute =>
         preserveMode: input['preserve-mode'],
         preserveMtime: input['preserve-mtime'],
         maxSize: input['max-size'],
-        // A known size lets the quota refuse an upload before it uses up the owner's daily limit.
+        // For an upload token, default to Content-Length. With a known size, an upload that exceeds the quota is
+        // refused before it uses up the owner's daily limit.
         size: input.size ?? (isUploadToken(grant) ? Number(request.headers.get('content-length')) : undefined),
         replicationFactorMin: input['replication-min'],
         replicationFactorMax: input['replication-max']
@@ -84,7 +88,7 @@ const publishRoute = (namesOf: NamesOf): RestRoute =>
     }
   }, namesOf)
 
-/** Returns the routes for any implementation of names. */
+/** Creates the name routes that servers and tabs share. `namesOf` returns the `Names` implementation to use. */
 export const nameRoutesFor = (namesOf: NamesOf): readonly RestRoute[] => [
   handle(namesApi.names, ({ request: { signal } }, { prefix }, names) => names.list({ prefix, signal }), namesOf),
   handle(namesApi.nameGet, async ({ request: { signal } }, { name }, names) => {
@@ -113,14 +117,15 @@ async function nameContent (
   const found = version === undefined ? state?.current : state?.versions.find(({ cid }) => cid === version)
   if (found === undefined) throw nameNotFound(name, state && version)
   const query = new URLSearchParams(context.query)
-  // A single file has no file name of its own, so the end of the name decides its content type.
+  // A version that is a single file has no file name. Use the last segment of the published name instead, so that its
+  // extension determines the content type.
   if (path === '' && !query.has('filename') && !query.has('format')) query.set('filename', name.replace(/^.*\//s, ''))
-  // The path starts at the version's root, so that the peer can find its pin and its holders.
+  // Start the path at the version's root CID, which is the pinned one, so that the peer can find the pin's holders.
   const target = ['/ipfs', found.cid, 'content', ...segmentsOf(path)].join('/')
   return (await serveContent(target, { ...context, query })).with([['Cache-Control', 'private, no-cache']])
 }
 
-/** The routes of a server. */
+/** The name routes of a server: the routes shared with tabs, and the routes that download content. */
 export const nameRoutes: readonly RestRoute[] = [
   ...nameRoutesFor(clusterNames),
   handle(nameContentApi.nameContent, nameContent),

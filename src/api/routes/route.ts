@@ -32,7 +32,7 @@ export interface RequestParts {
    */
   readonly grant: Grant | undefined
   readonly rights: Rights
-  /** Checks the request's credentials again. A response that continues to send new data must call it. */
+  /** Checks the request's credentials again. A long-lived response must call this as it continues to send new data. */
   readonly isStillAuthorized: () => Promise<boolean>
   readonly query: URLSearchParams
   /** Returns a decoded path parameter. */
@@ -40,9 +40,10 @@ export interface RequestParts {
 }
 
 /**
- * An HTTP method, a path pattern, a handler, and the scopes that a token needs for the route (`['admin']` by default).
- * An upload token needs `uploadScopes` instead, and is refused if they are omitted.
- * Every caller must have the right in `needs`. A request goes to the first route that matches.
+ * A route of an API. A request goes to the first route whose method and path pattern match. Access is controlled by:
+ * - `scopes`: the scopes that a token needs. The default is `['admin']`.
+ * - `uploadScopes`: the scopes that an upload token needs instead. If omitted, upload tokens are refused.
+ * - `needs`: a right that every caller must have.
  */
 export type Route<C> = readonly [
   method: 'GET' | 'HEAD' | 'POST' | 'DELETE' | 'PUT',

@@ -21,7 +21,7 @@ export interface SettingsHost {
   readonly read: (options: AbortOptions) => Promise<Omit<Settings, 'is_admin'>>
   /** Validates, saves and applies all of the changes, or none. */
   readonly change: (changes: JsonObject) => Promise<void>
-  /** Undefined if the store has no bin. */
+  /** Empties the bin, which holds removed content. Undefined if the store has no bin. */
   readonly emptyBin?: ((options: AbortOptions) => Promise<void>) | undefined
   readonly testWebhook: (options: AbortOptions) => Promise<void>
   readonly tokens: () => Promise<readonly TokenRecord[]>

@@ -53,13 +53,16 @@ export class TaskGroup {
     })
   }
 
-  /** Makes `stop` wait for work that has already started. The caller handles its result. */
+  /** Adds work that is already running to the group, so that `stop` waits for it. The caller must handle its result. */
   track<T> (work: Promise<T>): Promise<T> {
     this.#tasks.add(work)
     return work.finally(() => this.#tasks.delete(work))
   }
 
-  /** Runs a task, or joins the running task with the same key, which must have the same result type. */
+  /**
+   * Runs a task, unless one with the same key is already running, in which case its promise is returned. All tasks with
+   * the same key must have the same result type.
+   */
   singleFlight<T> (key: unknown, task: Task<Promise<T>>): Promise<T> {
     const flight = this.#flights.get(key) ?? this.track(task(this).finally(() => this.#flights.delete(key)))
     this.#flights.set(key, flight)

@@ -3,7 +3,7 @@
 /** Formats a count, such as `12,345`. */
 export const formatCount = (count: number | bigint): string => count.toLocaleString('en')
 
-/** Returns a `plural` function that formats the number differently, such as in the locale of a browser. */
+/** Creates a variant of `plural` that formats the number with `format`, for example in a browser's locale. */
 export const pluralWith =
   (format: (count: number) => string) => (count: number, one: string, many = `${one}s`): string =>
     `${format(count)} ${count === 1 ? one : many}`

@@ -6,7 +6,7 @@ import * as Digest from 'multiformats/hashes/digest'
 import { plainCid } from './content-name.ts'
 
 const keyCodec = 0x72
-/** A key is either included in its name (identity) or hashed (sha2-256). */
+/** The multihash codes that an IPNS name can use: identity, which embeds the public key, and sha2-256. */
 const keyHashes = [0x00, 0x12]
 
 export const isBase58Key = (text: string): boolean => /^[1Q]\w+$/.test(text)

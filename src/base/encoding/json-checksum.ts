@@ -9,7 +9,10 @@ const checksumOf = (value: JsonObject): string =>
 
 export const withChecksum = (value: JsonObject): JsonObject => ({ ...value, checksum: checksumOf(value) })
 
-/** Removes the checksum, and throws DecodeError if it is wrong. The files of 0.4.0 and earlier have none. */
+/**
+ * Verifies an object's checksum, and returns the object without it. Throws DecodeError if the checksum is wrong. A
+ * missing checksum is accepted, because files written by 0.4.0 and earlier have none.
+ */
 export function withoutChecksum ({ checksum, ...value }: JsonObject): JsonObject {
   if (checksum === undefined || checksum === checksumOf(value)) return value
   throw new DecodeError('the content does not match its checksum')

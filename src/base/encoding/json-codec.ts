@@ -10,7 +10,7 @@ import type { Json, JsonObject } from './go/json.ts'
 import { asBigInt, asBoolean, asList, asNumber, asObject, asText } from './go/json.ts'
 
 export interface Codec<T, Input = T> {
-  /** `at` names the value in errors. */
+  /** Validates and converts a JSON value. `at` is the name that error messages use for the value. */
   readonly decode: (value: Json | undefined, at: string, isStrict?: boolean) => T
   readonly encode: (value: Input) => Json
   /** The JSON Schema. */
@@ -30,7 +30,7 @@ export type Shape<F> = Flat<
   & { readonly [K in keyof F as F[K] extends Optional ? K : never]?: Infer<F[K]> }
 >
 
-/** Creates a codec. Without `encode`, the decoded value must be JSON. */
+/** Creates a codec. If `encode` is omitted, values are encoded unchanged, so they must already be valid JSON. */
 export const codec = <T>(decode: Codec<T>['decode'], encode = (value: T) => value as Json): Codec<T> => ({
   decode,
   encode,
@@ -42,19 +42,20 @@ export const codec = <T>(decode: Codec<T>['decode'], encode = (value: T) => valu
 
 export const text = codec(asText).about({ type: 'string' })
 export const boolean = codec(asBoolean).about({ type: 'boolean' })
-/** The decoder does not check that the value is a safe integer, because a sum of sizes can exceed 2^53. */
+/** An integer. The decoder does not check that the value is a safe integer, because a sum of sizes can exceed 2^53. */
 export const integer = codec(asNumber).about({ type: 'integer' })
 export const int64 = integer.about({ format: 'int64' })
 export const bigint = codec(asBigInt).about(int64.doc)
 export const anyObject = codec(asObject).about({ type: 'object' })
 
-// These stay strings, because loading their parsers would double the startup time of `ctl`.
+// The next four codecs leave their values as strings. Loading the parsers for them would double the startup time of
+// `ctl`.
 export const cid = text.about({ type: undefined, $ref: '#/components/schemas/Cid' })
 export const peerId = text.about({ type: undefined, $ref: '#/components/schemas/PeerId' })
 export const multiaddr = text.about({ type: undefined, $ref: '#/components/schemas/Multiaddr' })
 
 export const timeText = text.about({ type: undefined, $ref: '#/components/schemas/Time' })
-/** RFC 3339 in JSON, and Unix ms in the program. */
+/** A point in time, which is an RFC 3339 string in JSON, and Unix ms in the program. */
 export const time = codec((value, at) => timeOf(value, at) ?? 0, formatTime).about(timeText.doc)
 
 export const choice = <const T extends string>(values: readonly T[]): Codec<T> =>
@@ -73,7 +74,7 @@ export const checked = <T>(inner: Codec<T>, test: (value: T) => boolean, message
   }
 })
 
-/** Maps `json` to `none`, and leaves all other values to `inner`. */
+/** Extends `inner` with an empty value, which is represented as `json` in JSON and as `none` in the program. */
 const orElse = <T, None>(inner: Codec<T>, json: null | undefined, none: None): Codec<T | None> =>
   codec<T | None>(
     (value, at, isStrict) => value === undefined || value === json ? none : inner.decode(value, at, isStrict),
@@ -105,7 +106,7 @@ export const mapOf = <T extends Json | undefined>(item: Codec<T>): Codec<Readonl
     )
   ).about({ type: 'object', additionalProperties: item.doc })
 
-/** Returns fields that all have the same schema. */
+/** Returns the fields for an object schema, in which each of `names` has the codec `field`. */
 export const fieldsOf = <const Name extends string, C>(names: readonly Name[], field: C): Record<Name, C> =>
   Object.fromEntries(names.map((name) => [name, field])) as Record<Name, C>
 

@@ -16,7 +16,7 @@ function parse (text: string): number | undefined {
   if (/^(?:off|0|)$/i.test(text)) return 0
   const bits = /(?:[bB]its?(?:\/s)?|bps|(?<=[KMG])b\/s)$/
   const size = readSize(text.replace(bits, '').replace(/(?:\/|(?<=B)p)s$/, ''))
-  // A fraction without a unit rounds to 0, and must not turn the limit off.
+  // A fraction such as `0.5` rounds down to 0, which would turn the limit off. Treat it as invalid instead.
   return size === undefined ? undefined : Math.floor(size / (bits.test(text) ? 8 : 1)) || undefined
 }
 

@@ -16,5 +16,5 @@ export class StoreError extends CodedError {
   }
 }
 
-/** The store holds the records of a Go peer. */
+/** Thrown if the store contains the records of a Go peer. */
 export class ForeignRecordsError extends StoreError {}

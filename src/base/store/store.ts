@@ -50,8 +50,8 @@ export interface Store {
    */
   readonly mend?: (() => Promise<void>) | undefined
   /**
-   * Removes the deleted values whose keys start with `prefix` from all files of the store. `prefix` must not itself be
-   * a key. This method is optional.
+   * Compacts the keys that start with `prefix`, so that their deleted values no longer remain in any file of the store.
+   * `prefix` must not itself be a key. This method is optional.
    */
   readonly compact?: ((prefix: string) => Promise<void>) | undefined
   close: () => Promise<void>

@@ -37,7 +37,10 @@ export interface AllocationRequest {
   readonly affinity?: ((peer: PeerId) => number) | undefined
   /** With rewards, returns the payout address of an admitted peer, which is its outermost failure domain. */
   readonly operatorOf?: ((peer: PeerId) => string | undefined) | undefined
-  /** Returns the ID of a peer's machine, which is its innermost failure domain. A peer without one shares no machine. */
+  /**
+   * Returns the ID of the computer on which a peer runs, which is the peer's innermost failure domain. A peer without
+   * such an ID is assumed to have a computer to itself.
+   */
   readonly hostOf?: ((peer: PeerId) => string | undefined) | undefined
 }
 

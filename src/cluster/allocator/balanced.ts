@@ -50,7 +50,8 @@ function allocate (
   const hosts = new Set([...holding, ...priority, ...candidates].map(({ peer }) => hostKey(peer, request)))
   const hostsMatter = hosts.size > 1 && hosts.size < holding.length + available
   const chosen = [...holding]
-  // The peers that the user prefers come first, whatever their space.
+  // Choose peers from the best fit to the worst. Rank -1 stands for the peers that the user prefers, which come first
+  // regardless of their free space.
   for (let rank = -1; rank <= fit.tooSmall; rank++) {
     const peers = rank < 0 ? priority : candidates.filter(({ peer }) => (request.fitOf?.(peer) ?? fit.free) === rank)
     const count = (rank < fit.short ? replicationFactorMax : replicationFactorMin) - chosen.length
@@ -85,9 +86,9 @@ function drawn (
 }
 
 /**
- * Selects up to `count` candidates, each from the failure domain with the fewest holders so far. Each partitionable
- * metric is one level of domains, and outer levels are compared first. Ties go to the highest affinity, and then keep
- * the order of the candidates.
+ * Selects up to `count` candidates, each from the failure domain with the fewest holders so far. Failure domains are
+ * nested, with one level for each partitionable metric, and outer levels are compared first. In a tie, the candidate
+ * with the highest affinity wins, and then the one that comes first in `candidates`.
  */
 function spread (
   holders: readonly RankedPeer[],

@@ -22,24 +22,24 @@ export interface ReplicationComponents extends PeerContext {
   readonly isReady: () => boolean
   /** Sets the flag that marks this peer as a reconciler candidate in its pings, and publishes a ping. */
   readonly announce: (isCandidate: boolean, options: AbortOptions) => Promise<void>
-  /** Publishes a ping, because the state or the cause of the lag has changed. */
+  /** Publishes a ping. Called when this peer's lag behind the pinset of other servers changes in state or cause. */
   readonly onLagChange?: ((options: AbortOptions) => Promise<void>) | undefined
 }
 
 export interface ReplicationService extends Startable {
   /**
-   * Keeps the removal of a peer from losing content. The peer starts this component before it serves requests, and
-   * stops it after the consensus has left the cluster.
+   * Ensures that removing a peer loses no content. The peer starts this component before it serves requests, and stops
+   * it after the consensus component has left the cluster.
    */
   readonly drains: RemovalGuard
-  /** Checks this peer's copies for other peers. The peer starts it before it serves requests. */
+  /** Checks this peer's copies when other peers request it. This component is started before requests are served. */
   readonly copies: Startable
-  /** Remembers that the pinset has lost changes. The peer starts it before it serves requests. */
+  /** Tracks whether the pinset has lost changes. This component is started before requests are served. */
   readonly pinsetLoss: Startable & { readonly isActive: boolean }
   readonly lagWatch: LagSource
   readonly space: SpaceLedger
   readonly handlers: RpcHandlers
-  /** The number of replicas that a pin with factor -1 needs. Offline servers count. */
+  /** The number of replicas that a pin with replication factor -1 (everywhere) needs. Includes offline servers. */
   readonly minimumOfAll: number
 }
 

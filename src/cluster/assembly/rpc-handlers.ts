@@ -80,7 +80,8 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
     },
     'Consensus.RmPeer': async (peer, call) => {
       const remove = async (): Promise<void> => await consensus.peerset.remove(peer, call)
-      // Guard only requests from Go peers. A pinswarm peer has already checked or forced the removal that it forwards.
+      // If a Go peer requests the removal, check first that no content would be lost. A pinswarm peer forwards a
+      // removal only after it has made that check itself, or if the removal is forced.
       await (drains !== undefined && profileOf(monitor, call.caller).kind === 'go'
         ? drains.removeForGo(peer, remove)
         : remove())

@@ -1,4 +1,4 @@
-/** Asks peers about many pins at once, for a report or an edit. `Holders` collects the evidence for a single pin. */
+/** Queries peers about many pins at once, for a report or an edit. To confirm the copies of one pin, use `Holders`. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../base/async/concurrently.ts'
@@ -16,8 +16,10 @@ import { requestStatuses } from './status-requests.ts'
 type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'log'>
 
 /**
- * `pinned` asks for the status of a pin. `stored` asks whether all blocks exist, pinned or not. `restorable` also asks
- * the peer to keep them until the pin is back.
+ * The kind of query to send to a holder:
+ * - `pinned`: is the content pinned?
+ * - `stored`: do all its blocks exist, whether pinned or not?
+ * - `restorable`: like `stored`, but also asks the holder to keep the blocks until the pin is restored.
  */
 type Question = 'pinned' | 'stored' | 'restorable'
 
@@ -30,7 +32,10 @@ export interface Copy {
 const rootsPerRequest = 100
 const concurrency = 64
 
-/** Returns the CIDs of the copies that a peer retains. Rejects if the peer lacks the method or does not respond. */
+/**
+ * Returns the CIDs of the copies that a peer still keeps although their pins were reallocated to other peers. Rejects
+ * if the peer lacks the RPC method or does not respond.
+ */
 export async function retainedBy (
   { rpc, clock }: Pick<Components, 'rpc' | 'clock'>,
   peer: PeerId,

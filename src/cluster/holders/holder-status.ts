@@ -1,4 +1,4 @@
-/** The requests for the statuses of many pins, and their results. Peer IDs and CIDs are strings. */
+/** Types for requesting the statuses of many pins from a holder. Peer IDs and CIDs are strings. */
 import type { AbortOptions } from '../../base/component.ts'
 import type { PinJson } from '../../model/pin/pin-json.ts'
 import type { TrackerStatus } from '../../model/pin/status.ts'
@@ -13,15 +13,18 @@ export interface HolderStatus extends Pick<PinJson, 'cid' | 'allocations' | 'tim
 }
 
 /**
- * The result of a status request. `isPartial` marks a response that broke off or was too long. `silent` covers timeouts
- * and all errors other than a refusal.
+ * The result of a status request:
+ * - A list of statuses. `isPartial` is set if the response broke off or was too long.
+ * - `refused` if the peer refused the request.
+ * - `silent` after a timeout or any other error.
  */
 export type StatusResponse = (readonly HolderStatus[] & { readonly isPartial?: boolean }) | 'refused' | 'silent'
 
 export interface StatusRequests {
   /**
-   * Requests the pins that a peer should hold and lacks. `withSkipped` includes the pins with factor -1 that do not fit
-   * in its storage budget. Must time out within 30 s.
+   * Requests the statuses of the pins that a peer should hold but lacks. With `withSkipped`, this includes the pins
+   * with replication factor -1 that the peer has skipped because they exceed its storage budget. Must time out within
+   * 30 s.
    */
   unfinished: (peer: string, options: AbortOptions, withSkipped?: boolean) => Promise<StatusResponse>
   /** Requests a peer's status for these CIDs. Must time out within 30 s. */

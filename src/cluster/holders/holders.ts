@@ -1,4 +1,4 @@
-/** Asks other peers whether they hold a pin, and collects the evidence that is needed before a copy is given up. */
+/** Queries other peers to confirm that they hold a pin's content, which is required before a copy is removed. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { within } from '../../base/async/signals.ts'
@@ -18,8 +18,8 @@ import { confirmationLifetime } from './timing.ts'
 type Components = Pick<PeerContext, 'monitor' | 'rpc' | 'clock' | 'random' | 'log'>
 
 /**
- * A peer's response about its copy. The state `pinned` is only a pin status: no blocks were checked. `unknown` gives
- * the reason why there is no response.
+ * A peer's response about its copy. The state `pinned` means only that the peer reports the pin as pinned: no blocks
+ * were checked. If there is no usable response, `unknown` gives the reason.
  */
 type Copy = CopyReply | { readonly unknown: string }
 
@@ -33,14 +33,18 @@ export interface Confirmation {
   readonly confirmed: number
   /** The bytes that the running checks have read. */
   readonly bytes: number
-  /** One sentence for each holder that was asked and does not count. */
+  /** For each queried holder that has not confirmed its copy, a sentence that gives the reason. */
   readonly problems: readonly string[]
 }
 
 export interface ConfirmOptions extends AbortOptions {
-  /** The monotonic time from which evidence counts. @default the first of consecutive calls for this CID */
+  /**
+   * The monotonic time that limits how old a holder's check may be. A check counts if it was still valid at this time,
+   * or was made later.
+   * @default the time of the first in a series of consecutive `confirm` calls for this CID
+   */
   readonly since?: number | undefined
-  /** Accepts the status `pinned` also from holders that can check their blocks. @default false */
+  /** Accepts the status `pinned` as confirmation, even from a holder that could check its blocks. @default false */
   readonly byStatus?: boolean | undefined
 }
 
@@ -58,8 +62,8 @@ const maxServers = 16
  */
 const steadyServers = 8
 /**
- * Two `confirm` calls for a CID count as consecutive if the gap between them is at most the time already spent waiting
- * plus this many ms.
+ * The allowed gap in ms between consecutive `confirm` calls for a CID. A call continues a series if the gap since the
+ * previous call is at most this value plus the duration of the series so far.
  */
 const pollSlack = 300_000
 const refuses = 'refuses status requests from this peer'
@@ -100,14 +104,15 @@ export class Holders {
   }
 
   /**
-   * Returns the reason why this peer must keep content that it should not store, or undefined once other peers have
-   * confirmed the pin's minimum number of replicas. If the cluster never relied on this copy (`isSpare`), the result is
-   * also undefined if a server without a storage budget refuses the status request. Go peers refuse such requests from
-   * their followers.
+   * Decides whether this peer may delete content that it is no longer meant to store. Returns the reason why it must
+   * keep the content, or undefined in either of these cases:
+   * - Other peers have confirmed the pin's minimum number of replicas.
+   * - The cluster never relied on this copy (`isSpare`), the pin has replication factor -1, and a server without a
+   *   storage budget refuses the status request. Go peers refuse such requests from their followers.
    */
   async reasonToRetain (pin: Pin, options: AbortOptions, isSpare = false): Promise<string | undefined> {
     const isAll = isEverywhere(pin)
-    // The last holder is the newest, and its fetch may still count as evidence.
+    // Query the newest holder, which is listed last, first. Its recent download may still count as a check.
     const holders = isAll ? this.servers() : pin.allocations.toReversed()
     const needed = Math.max(1, pin.replicationFactorMin)
     const { isEnough, isChecking, confirmed, problems } = await this.confirm(pin.cid, holders, needed, options)
@@ -171,7 +176,8 @@ export class Holders {
   async #query (peer: PeerId, request: CopyRequest, isChecked: boolean, options: AbortOptions): Promise<Copy> {
     const { monitor, rpc, clock, log } = this.#components
     const [key, ping] = [peer.toString(), monitor.latestPing(peer)]
-    // A placeholder ping does not tell whether the peer can check its blocks.
+    // `ping` is undefined for a peer that has only the placeholder ping stored during bootstrap. Treat that peer as
+    // offline, because it is not yet known whether it can check its blocks.
     if (ping === undefined || !isOnline(monitor, peer)) {
       return { unknown: 'is offline' }
     }
@@ -212,7 +218,10 @@ export class Holders {
   }
 }
 
-/** Waits until `needed` candidates have confirmed their copies, or too few can. `onBytes` receives the progress. */
+/**
+ * Waits until `needed` candidates have confirmed their copies, or until too few candidates remain that could. `onBytes`
+ * receives the number of bytes that the running checks have read.
+ */
 export async function awaitConfirmation (
   { holders, clock }: { readonly holders: Holders, readonly clock: Clock },
   cid: CID,

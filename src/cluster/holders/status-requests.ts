@@ -20,12 +20,15 @@ type Components = Pick<PeerContext, 'rpc' | 'monitor' | 'consensus' | 'clock' | 
 /** The maximum number of statuses that are read from one response. */
 const maxStatuses = 100_000
 /**
- * The largest pinset that a holder compares with the pins of its IPFS node for each status listing. For a larger
- * pinset, the comparison is left to the holder's periodic recovery, which queues the missing pins.
+ * The largest pinset for which a status request makes the holder compare the pinset with the pins of its IPFS node.
+ * With a larger pinset, missing pins are found by the holder's periodic recovery instead, which queues them.
  */
 const maxCompared = 20_000
 
-/** A peer with a storage budget reports `remote` for a pin with factor -1 that it has skipped. */
+/**
+ * Returns true if a peer has skipped a pin with replication factor -1 because of its storage budget. The peer reports
+ * such a pin as `remote`.
+ */
 const isSkipped = ({ status, allocations }: PinInfo): boolean => status === 'remote' && allocations.length === 0
 
 /** Yields a peer's status of each CID, in order. Go peers take one CID per call. */
@@ -42,8 +45,8 @@ export const requestStatuses = (
 export function statusRequests ({ rpc, monitor, consensus, clock, log }: Components): StatusRequests {
   const statusOf = (info: PinInfo, peer: PeerId): HolderStatus => {
     const { cid, allocations, created, status, timestamp, blocks } = info
-    // If the peer reports no block count, the age of the attempt serves as its progress, because `pin_timeout` ends an
-    // attempt that has stalled.
+    // If the peer reports no block count, use the age of the attempt as its progress. The attempt then always appears
+    // to advance, which is safe because `pin_timeout` ends an attempt that has stalled.
     const progress = profileOf(monitor, peer).verifies ? blocks : clock.now() - timestamp
     return {
       cid: cid.toString(),
@@ -84,12 +87,14 @@ export function statusRequests ({ rpc, monitor, consensus, clock, log }: Compone
       const isCompared = consensus.log.pinset.count() <= maxCompared
       const filter = bits.pin_error | bits.pinning | bits.pin_queued | (isCompared ? bits.unexpectedly_unpinned : 0)
         | (withPinned ? bits.pinned : 0)
-      // The ping of a Go peer or an earlier release does not say whether its IPFS node works.
+      // Call `RepoStat` to test that the peer's IPFS node works. The ping of a Go peer or an earlier release does not
+      // report that.
       if (!isCompared && !profileOf(monitor, peer).verifies) {
         await rpc.call(peer, 'IPFSConnector.RepoStat', {}, limited)
       }
       const infos = rpc.stream(peer, 'PinTracker.StatusAll', [filter | (withSkipped ? bits.remote : 0)], limited)
-      // Go lists direct pins, such as a list of shards, as lost. Its status of a single CID is correct.
+      // In a status listing, a Go peer wrongly reports direct pins, such as a list of shards, as
+      // `unexpectedly_unpinned`. Its status for a single CID is correct, so query those pins again one by one.
       const mayBeGo = !profileOf(monitor, peer).hasExtensions
       const doubtful: CID[] = []
       for await (const info of infos) {
