@@ -286,7 +286,8 @@ class ServerPeer implements NodePeer {
   }
 
   #reloaded (next: Config): TakenOver {
-    // `peers manage` replaces the key of a running peer, so that change needs no restart.
+    // Compare with the member list key that is in use, because `peers manage` replaces the key of a running peer. That
+    // change must not be reported as needing a restart.
     const memberListKey = this.#running?.signer.list.key ?? this.config.cluster.memberListKey
     const running = { ...this.config, cluster: { ...this.config.cluster, memberListKey } }
     return reloadConfig(running, this.#components.options.configure?.(next) ?? next)

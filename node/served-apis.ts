@@ -18,7 +18,7 @@ export type ServedApis = {
   readonly proxy?: HttpServer | undefined
 }
 
-/** The parts of the features that the APIs serve. */
+/** The routes and objects that the peer's features provide to the APIs. */
 interface ServedFeatures extends Pick<Sharing, 'gateway'> {
   readonly routes: readonly RestRoute[]
   readonly secretInvitation: () => Promise<Invitation>
@@ -59,8 +59,8 @@ export async function startApis (
 ): Promise<ServedApis> {
   const { peer, transport, measures, logger, initialConfig: { observations: { metrics } } } = server
   const apis = server.hasApis ? await openApis(server, features) : {}
-  // They stop concurrently, because each gives running requests a grace period. Consecutive grace periods could exceed
-  // the timeout of `docker stop`.
+  // Stop the APIs concurrently, because each gives running requests a grace period. Consecutive grace periods could
+  // exceed the timeout of `docker stop`.
   stack.defer(async () => {
     await Promise.all(Object.values(apis).map(async (api) => await api?.stop()))
   })

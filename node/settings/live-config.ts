@@ -20,7 +20,7 @@ export interface LiveConfigComponents {
   /** Sets the storage limit of the embedded store. Undefined with kubo. */
   readonly setStorageMax?: ((bytes: bigint) => void) | undefined
   readonly createScrub: (interval: number) => Startable
-  /** The listeners that start and stop with their settings. */
+  /** The HTTP listeners that a setting turns on and off, such as the gateway. `update` applies the current setting. */
   readonly listeners: ReadonlyArray<{ readonly update: () => Promise<void> }>
 }
 

@@ -45,10 +45,11 @@ function whyUnavailable ({ cluster, ipfsConnector }: Config, name: SettingName):
     : undefined
 }
 
-/** The time in ms after which a disk that does not respond is left out. */
+/** The timeout in ms for measuring a disk. A disk that does not respond in time is left out of the totals. */
 const measureTimeout = 5000
 /**
- * Concurrent requests share one measurement per disk, so that a hung disk blocks only the threads of that measurement.
+ * The running disk measurements. Concurrent requests share one measurement per disk, so that a hung disk does not block
+ * more threads with each request.
  */
 const measurements = new TaskGroup()
 
@@ -61,12 +62,12 @@ const measure = async (path: string) =>
   )
     .catch(() => [])
 
-/** Returns the sum over the disks that are present. */
+/** Returns the total size and free space of the embedded store's disks that are present, or undefined with kubo. */
 async function diskOf (folder: Folder, { ipfsConnector: ipfs }: Config): Promise<Settings['disk']> {
   if (ipfs.kind !== 'helia') return undefined
   const store = folder.at(ipfs.helia.folder)
   const disks = await readDisks(store).catch(() => [])
-  // The block folder may be a mount point or a link to another disk.
+  // Measure the block folder instead of the store's folder, because it may be a mount point or a link to another disk.
   const paths = hasAddedDisks(disks)
     ? disks.map((disk) => join(pathOfDisk(store, disk), idFileName))
     : [blocksFolder(store)]

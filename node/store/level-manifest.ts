@@ -90,7 +90,10 @@ export function readManifest (file: Uint8Array): ManifestSummary {
   return summary
 }
 
-/** Summarizes the manifest of a folder with these files. Returns undefined if it has none that can be parsed. */
+/**
+ * Summarizes the current manifest of a LevelDB folder whose files are `names`. Returns undefined if the manifest is
+ * missing or cannot be parsed.
+ */
 export async function currentManifest (
   folder: string,
   names: readonly string[]

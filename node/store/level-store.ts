@@ -22,9 +22,13 @@ export interface LevelStoreOptions {
   readonly cacheSize?: number | undefined
   /** Bytes of writes collected before they go to a sorted file. @default 16 MiB */
   readonly writeBufferSize?: number | undefined
-  /** Reads all tables before opening, because LevelDB returns damaged values without an error. @default false */
+  /**
+   * Whether to verify the checksums of all tables before opening. LevelDB itself returns damaged values without an
+   * error.
+   * @default false
+   */
   readonly verifiesTables?: boolean | undefined
-  /** Frees space when the disk is full. The failed open or write is then tried once more. @default it fails */
+  /** Frees space when the disk is full. The failed open or write is then retried once. @default no retry */
   readonly onFull?: (() => Promise<void>) | undefined
 }
 
@@ -96,7 +100,7 @@ class LevelStore implements Store {
   readonly #database: Database
   readonly #gets: GroupedGets<string, Uint8Array | undefined>
   readonly #options: LevelStoreOptions
-  /** Each promise resolves when its iterator has closed. */
+  /** One promise for each open iterator, which resolves when that iterator has closed. */
   readonly #openIterators = new Set<Promise<void>>()
   /** `#written` counts the batches written so far. `#synced` counts how many of them are known to be on disk. */
   #written = 0
@@ -180,11 +184,13 @@ class LevelStore implements Store {
     const { gte, lt } = prefixRange(prefix)
     await this.#run(async () => {
       const compactTo = async (end: string): Promise<void> => {
-        // An open iterator keeps deleted values, and the files that a compaction has replaced.
+        // Wait for the open iterators, because they keep deleted values and replaced files on disk.
         await Promise.all(this.#openIterators)
         await this.#database.compactRange(gte, end)
       }
-      // The log can become a table of the deepest level, which is rewritten only when a later table overlaps it.
+      // Compacting can turn LevelDB's log into a table of the deepest level, which is rewritten only when a later table
+      // overlaps it. So flush the log first, and then create such an overlap by deleting a key at each end of the
+      // range.
       await compactTo(gte)
       await this.#database.batch([gte, `${gte}\x7f`].map((key) => ({ type: 'del', key })))
       await compactTo(lt)

@@ -10,7 +10,9 @@ import { rename } from './rename.ts'
 export const codeOf = (error: unknown): string | undefined =>
   error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined
 
-/** Returns true if there are too many open files. Such an error says nothing about the file or its disk. */
+/**
+ * Returns true if an error means that too many files are open. It does not indicate a fault of the file or its disk.
+ */
 export const lacksDescriptors = (error: unknown): boolean => ['EMFILE', 'ENFILE'].includes(codeOf(error) ?? '')
 
 /** The remedy for a file or folder that cannot be written. */

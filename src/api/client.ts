@@ -99,7 +99,7 @@ const withPin = <T extends { readonly cid: string, readonly pin?: Json | undefin
 
 async function kindsOf (client: Pick<ClusterClient, 'members'>, options: AbortOptions): Promise<KindOf> {
   try {
-    // A holder that has never sent a ping is listed as a server, but may be a tab.
+    // Skip the members that have never sent a ping. They are listed as servers, but may be browser tabs.
     const seen = (await client.members(options)).filter(({ state, lastSeen }) =>
       state === 'present' || lastSeen !== undefined
     )
@@ -326,8 +326,8 @@ export class ClusterClient {
     return pinFromJson(await this.json.removeReappeared(cid, options))
   }
   /**
-   * Stops waiting for the missing pinset changes that no peer supplies, and returns their number. Requires the `admin`
-   * scope.
+   * Makes the peer stop waiting for missing pinset changes that no other peer can supply. Returns the number of these
+   * changes. Requires the `admin` scope.
    */
   async giveUpMissing (options?: AbortOptions): Promise<number> {
     return decoded(replicationApi.giveUpMissing, await this.json.giveUpMissing(options)).changes

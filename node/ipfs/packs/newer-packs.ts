@@ -1,8 +1,9 @@
 /**
- * Tracks the packs of a disk that was newer than the pin database, until all of their blocks are recorded as unclaimed.
- * Flagging the packs is immediate, whereas the scan that finds their blocks can take hours.
+ * Tracks the packs of a disk that is newer than the pin database. The database may lack the pins of their blocks, so
+ * each block must be recorded as unclaimed until a pin claims it. Finding the blocks can take hours, so the packs are
+ * first flagged in the pin database, which is immediate:
  *
- * newer/<pack>   a flag in the pin database
+ *   newer/<pack>   the flag of one pack
  */
 import { prefixRange, type Store } from '../../../src/base/store/store.ts'
 import { addUnclaimed } from '../../../src/content/ipfs/space/unclaimed-records.ts'
@@ -14,7 +15,7 @@ const prefix = 'newer/'
 export class NewerPacks {
   readonly #records: Store | undefined
   readonly #flagged = new Set<string>()
-  /** The flagged packs whose entries have not been recorded yet. */
+  /** The IDs of the flagged packs whose indexed blocks have not yet been recorded as unclaimed. */
   readonly #pending = new Set<string>()
 
   constructor (records: Store | undefined) {
@@ -52,7 +53,7 @@ export class NewerPacks {
     for (const id of packs) this.#pending.delete(id)
   }
 
-  /** Removes the flag of a pack in which no scan can find further blocks. */
+  /** Removes the flag of a pack, unless it is still pending. Call it once no scan can find more blocks in the pack. */
   async unflag ({ id }: Pack): Promise<void> {
     if (!this.#flagged.has(id) || this.#pending.has(id)) return
     await this.#records?.batch([{ type: 'del', key: prefix + id }])

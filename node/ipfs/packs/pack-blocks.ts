@@ -39,7 +39,7 @@ export interface PackComponents {
   readonly log: Logger
   readonly fs?: FileSystem | undefined
   readonly clock?: Clock | undefined
-  /** Returns the 16 hexadecimal digits that name a new pack or counter. @default random ones */
+  /** Returns 16 hexadecimal digits as the ID of a new pack or disk counter. @default random digits */
   readonly newPackId?: (() => string) | undefined
   /** Handles the damage that `open` finds, and later damage until `onDamage` is called. */
   readonly onDamage?: DamageHandler | undefined
@@ -53,7 +53,7 @@ export interface PackOptions extends AbortOptions, ReserveOptions {
   readonly onProgress?: ScanProgress | undefined
 }
 
-/** Sizes are in bytes. */
+/** The state and usage of one disk. `used` and `free` are in bytes. */
 export interface DiskStatus {
   readonly folder: string
   readonly state: 'active' | 'draining' | 'missing'
@@ -64,13 +64,16 @@ export interface DiskStatus {
   readonly error: string | undefined
 }
 
-/** The dead fraction at which a pack is compacted in the background, and by `ipfs gc`. */
+/**
+ * The fraction of a pack that must be dead (unused) bytes for it to be compacted: in the background, or on request by
+ * `ipfs gc`.
+ */
 const thresholds = { background: 0.5, requested: 0.05 } as const
 
 export class PackBlocks implements BlockStorage {
   /** May be changed at any time. A lower limit removes no blocks. */
   storageMax: bigint
-  /** Increases when blocks that counted as missing may be available again. */
+  /** A counter that increases whenever blocks that counted as missing may be available again. */
   finds = 0
   readonly #context: CompactionContext
   readonly #maintenance: Maintenance
@@ -80,7 +83,10 @@ export class PackBlocks implements BlockStorage {
   readonly #waitsForSync: boolean
   #onDamage: DamageHandler
   #needsAudit = true
-  /** True if a block was deleted since the last `maintain`. Compaction then waits, as more will probably follow. */
+  /**
+   * True if a block was deleted since the last `maintain`. Compaction then waits, because more deletions will probably
+   * follow.
+   */
   #isDeleting = false
   #reportedLoss: PackWriter['lastLoss']
 
@@ -209,7 +215,10 @@ export class PackBlocks implements BlockStorage {
     return BigInt(this.#admission.size)
   }
 
-  /** Returns the free space, including dead bytes and excluding the reserves. Rejects if no disk is writable. */
+  /**
+   * Returns the free space, which includes the bytes that compaction can reclaim, and excludes the space reserved for
+   * when a disk fills up. Rejects if no disk is writable.
+   */
   async diskFree (): Promise<bigint | undefined> {
     const { disks } = this.#context
     await this.check()
@@ -219,7 +228,9 @@ export class PackBlocks implements BlockStorage {
     return free === Infinity ? undefined : BigInt(Math.floor(free))
   }
 
-  /** Rejects if no disk is left, or with IndexDamagedError. */
+  /**
+   * Checks the disks that are in use. Rejects if no disk is left, or with IndexDamagedError if the index is damaged.
+   */
   async check (): Promise<void> {
     const { index, disks } = this.#context
     if (index.damage !== undefined) throw index.damage
@@ -254,8 +265,8 @@ export class PackBlocks implements BlockStorage {
   }
 
   /**
-   * Does the background work that is due, which can take hours. The owner calls it every few seconds, without waiting
-   * for the previous call.
+   * Does the background work that is due, which can take hours. Call it every few seconds, without waiting for the
+   * previous call.
    */
   async maintain (): Promise<void> {
     const { disks, reader, writer } = this.#context
@@ -287,7 +298,7 @@ export class PackBlocks implements BlockStorage {
     await this.#maintenance.restoreReserves()
   }
 
-  /** Adds disks, and changes their settings. A disk that the list omits is given up, and its files are left alone. */
+  /** Replaces the list of disks and their settings. An omitted disk is no longer used, but keeps its files. */
   async setDisks (list: readonly DiskSettings[]): Promise<void> {
     await this.#run(async () => {
       await this.#context.disks.set(list)
@@ -311,12 +322,15 @@ export class PackBlocks implements BlockStorage {
     }))
   }
 
-  /** Describes what needs the owner's attention, although the store still works. */
+  /** Describes the problems that need the operator's attention, although the store still works. */
   problems (): readonly string[] {
     return this.#maintenance.problems()
   }
 
-  /** Deletes the reserve of a full disk. Call it when a database of the peer has no space. Never rejects. */
+  /**
+   * Frees space by deleting the reserve file of a full disk. Call it when a database of the peer has no space. Never
+   * rejects.
+   */
   async releaseReserves (): Promise<void> {
     await this.#context.disks.releaseReserves()
   }
@@ -344,7 +358,7 @@ export class PackBlocks implements BlockStorage {
     disks.close()
   }
 
-  /** Runs an operation for which `close` waits. */
+  /** Runs an operation, and tracks it so that `close` waits for it. */
   async #run<T> (work: () => Promise<T>): Promise<T> {
     this.#tasks.signal.throwIfAborted()
     try {

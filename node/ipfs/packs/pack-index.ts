@@ -12,7 +12,7 @@ import { decodeEntry, decodeMark, decodePack, putEntry, putMark, putPack } from 
 import { entryPrefix, isSameLocation, markKey, markPrefix, packPrefix } from './index-values.ts'
 import { noUsage, Pack, type Usage } from './pack.ts'
 
-/** The owner of the store must close it, delete the index, and open it again. */
+/** Thrown when the index is damaged. To recover, close the store, delete the index, and open the store again. */
 export class IndexDamagedError extends Error {
   override name = 'IndexDamagedError'
   constructor (cause?: unknown) {
@@ -20,7 +20,7 @@ export class IndexDamagedError extends Error {
   }
 }
 
-/** A record, with the `blockKey` of its block. */
+/** The index entry of a record in a pack, together with the `blockKey` of its block. */
 export interface Keyed {
   readonly key: string
   readonly entry: Entry
@@ -35,7 +35,10 @@ export interface Appended extends Keyed {
 
 /** The number of values that a recount reads in one step. Changes to the index wait during each step. */
 const recountChunk = 4000
-/** This key sorts after all keys that a recount reads. */
+/**
+ * The key of the random token that each start writes (see `dropOutdatedMarks`). It sorts after all keys that a recount
+ * reads.
+ */
 const tokenKey = 'start/token'
 
 const entryUsage = ({ size, length }: Entry, sign = 1): Usage => ({ live: sign * size, used: sign * length, marked: 0 })
@@ -48,13 +51,13 @@ const sum = (one: Usage, other = noUsage): Usage => ({
 const addTo = (sums: Map<string, Usage>, pack: string, usage: Usage): unknown =>
   sums.set(pack, sum(usage, sums.get(pack)))
 
-/** One batch of the index, and its effect on the sums of the packs. */
+/** One batch of writes to the index, and its effect on the usage totals of each pack. */
 class Batch {
   isSynced = false
   readonly operations: StoreOperation[] = []
   readonly effects: Array<{ readonly key: string, readonly pack: string, readonly usage: Usage }> = []
   readonly packs = new Map<Pack, Partial<PackValue>>()
-  /** The entries that were read for this batch, including its own changes. */
+  /** The index entries that were read for this batch, updated with the changes that the batch makes. */
   readonly entries: Map<string, Entry | undefined>
 
   constructor (entries: Map<string, Entry | undefined>) {
@@ -81,7 +84,7 @@ export class PackIndex {
   readonly #store: Store
   readonly #onFull: () => Promise<void>
   readonly #queue = new Mutex()
-  /** The sums of a running recount, which cover the keys up to `cursor`. */
+  /** The progress of a running `recount`: the usage totals by pack ID, for the keys up to `cursor`. */
   #recount: { cursor: string, readonly sums: Map<string, Usage> } | undefined
 
   /** `onFull` frees space on the disk of the index. */
@@ -111,7 +114,7 @@ export class PackIndex {
     try {
       for (const store of [this.#store, records]) await this.#withRoom(() => store.batch(renewal, { sync: true }))
     } catch (error) {
-      // The store must also open on a full disk.
+      // Ignore a full disk, because the store must still be able to open.
       if (!isDiskFull(error)) throw error
     }
   }
@@ -158,7 +161,10 @@ export class PackIndex {
     })
   }
 
-  /** Indexes synced records, up to the length `indexed`. `onApplied` runs at the moment when the sums include them. */
+  /**
+   * Indexes records that have been synced, and saves `indexed` as the indexed length of the pack. `onApplied` is called
+   * at the moment when the pack's usage totals include the records.
+   */
   async commit (pack: Pack, indexed: number, records: readonly Appended[] = [], onApplied?: () => void): Promise<void> {
     await this.#change(records, async (batch) => {
       batch.packs.set(pack, { indexed })
@@ -172,7 +178,7 @@ export class PackIndex {
     }, onApplied)
   }
 
-  /** Points entries at verified records, except those that have been deleted since they were read. */
+  /** Indexes records that a scan has verified, except for records that were deleted after the scan read them. */
   async adopt (records: readonly Keyed[]): Promise<void> {
     await this.#change(records, async (batch) => {
       const marks = await this.#decodeMany(records.map(({ entry }) => markKey(entry)), decodeMark)
@@ -191,7 +197,10 @@ export class PackIndex {
     })
   }
 
-  /** Marks records as deleted if no entry points to them any longer, because their blocks have other copies. */
+  /**
+   * Marks superseded records as deleted: those whose block has another copy, and that no index entry points to any
+   * longer.
+   */
   async retire (records: readonly Keyed[]): Promise<void> {
     await this.#change(records, async (batch) => {
       const marks = await this.#decodeMany(records.map(({ entry }) => markKey(entry)), decodeMark)
@@ -210,12 +219,12 @@ export class PackIndex {
     })
   }
 
-  /** Lets the next scan read the deleted records of a pack again. */
+  /** Removes the deletion marks of a pack, so that the next scan reads its deleted records again. */
   async dropMarks (id: string): Promise<void> {
     await this.#deleteAll(`${markPrefix}${id}/`)
   }
 
-  /** Removes the marks and the key of a pack whose file is gone. */
+  /** Removes a pack and its deletion marks from the index, after the pack's file is gone. */
   async forget ({ id }: Pack): Promise<void> {
     await this.dropMarks(id)
     await this.#change(
@@ -255,7 +264,10 @@ export class PackIndex {
     }
   }
 
-  /** Counts the next entries and marks. Returns the key after which to continue, or undefined at the end. */
+  /**
+   * Adds the next chunk of entries and deletion marks to `sums`. Returns the key after which to continue, or undefined
+   * at the end.
+   */
   async #countAfter (cursor: string, sums: Map<string, Usage>, { operations }: Batch): Promise<string | undefined> {
     let lastValid: string | undefined
     let last: string | undefined
@@ -326,7 +338,10 @@ export class PackIndex {
     await this.#withRoom(write).catch(this.#rethrow)
   }
 
-  /** Repeats a write once after freeing space. That is safe, because a batch holds only absolute values. */
+  /**
+   * Runs `write`. If the disk is full, frees space and retries once. A retry is safe, because a batch holds only
+   * absolute values, not increments.
+   */
   async #withRoom (write: () => Promise<void>): Promise<void> {
     await write().catch(async (error: unknown) => {
       if (!isDiskFull(error)) throw error

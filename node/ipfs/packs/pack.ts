@@ -3,13 +3,13 @@ import { join } from 'node:path'
 import type { Disk } from './disk.ts'
 import { packHeader } from './records.ts'
 
-/** The total bytes of a pack's index entries and deletion marks. */
+/** The usage totals of a pack, in bytes, as summed from its index entries and deletion marks. */
 export interface Usage {
-  /** The blocks that have an entry. */
+  /** The size of the blocks that have an index entry. */
   readonly live: number
-  /** The whole records of those blocks. */
+  /** The size of the same blocks, including the length prefix and the CID of each record. */
   readonly used: number
-  /** The records that were deleted. */
+  /** The size of the records that are marked as deleted. */
   readonly marked: number
 }
 
@@ -17,7 +17,7 @@ export const noUsage: Usage = { live: 0, used: 0, marked: 0 }
 
 /** Describes bytes that a scan could not read as an intact record. They may be a torn write, or a misread block. */
 export interface Doubt {
-  /** The checksum of these bytes. `since` is the time of the first scan that found this checksum. */
+  /** The checksum of the damaged bytes. `since` is the time of the first scan that found this checksum. */
   readonly checksum: number
   readonly since: number
   /** The period in ms over which scans have read identical bytes. Undefined until a second scan has matched. */
@@ -32,13 +32,13 @@ const doubtTime = 86_400_000
 export interface PackState extends Usage {
   /** The length up to which the pack is synced and indexed. Undefined if the index does not know the pack. */
   readonly indexed: number | undefined
-  /** Undefined if the file was not found. */
+  /** The disk that holds the pack. Undefined if the pack's file was not found. */
   readonly disk: Disk | undefined
   readonly size: number
   readonly isOpen: boolean
   /** Why the last scan or compaction failed, and when compaction may try again. */
   readonly failure: { readonly error: Error, readonly attempts: number, readonly retryAt: number } | undefined
-  /** The number of its blocks whose last read failed. */
+  /** The number of blocks in the pack whose last read failed. */
   readonly damaged: number
   readonly doubt: Doubt | undefined
 }
@@ -69,7 +69,7 @@ export class Pack {
     return this.#state.disk !== undefined && this.#state.disk.failure === undefined
   }
 
-  /** Throws unless the pack is present. */
+  /** The disk that holds the pack. Throws if the pack's file or its disk is missing. */
   get disk (): Disk {
     const { disk } = this.#state
     if (disk === undefined || disk.failure !== undefined) throw disk?.failure ?? new Error(`pack ${this.id} is missing`)
@@ -80,7 +80,7 @@ export class Pack {
     return join(this.disk.folder, `${this.id}.car`)
   }
 
-  /** The bytes after the header, without those that are waiting for a commit. */
+  /** The number of bytes after the pack's header, excluding records that are not yet committed. */
   get recordBytes (): number {
     const { isOpen, indexed = 0, size } = this.#state
     return Math.max(0, (isOpen ? indexed : size) - packHeader.length)
@@ -104,7 +104,10 @@ export class Pack {
     return doubt !== undefined && (doubt.confirmedFor ?? 0) < doubtTime
   }
 
-  /** True if unattended compaction skips the pack, because a later read may still find its damaged bytes intact. */
+  /**
+   * True if automatic compaction must skip the pack, because it has damaged bytes that a later read may still find
+   * intact.
+   */
   get isHeld (): boolean {
     return this.#state.damaged > 0 || this.isInDoubt
   }

@@ -23,14 +23,17 @@ export class PackReader {
   #closed = Promise.resolve()
   /** The last time that a pack with live blocks was found missing or too short. A failed `stat` counts as missing. */
   shortAt = -Infinity
-  /** The length of each file, or Infinity if it has all the bytes that were written to it. */
+  /** The cached file length of each pack, or Infinity if the file has all the bytes that were written to it. */
   readonly #lengths = new WeakMap<Pack, { readonly at: number, readonly length: Promise<number> }>()
 
   constructor (context: PackContext) {
     this.#context = context
   }
 
-  /** Returns true if the pack exists and is long enough. A cached file length is used for up to `maxAge` ms. */
+  /**
+   * Returns true if the pack of a record exists, and is long enough to contain the record. A cached file length is used
+   * for up to `maxAge` ms.
+   */
   async isValid ({ pack: id, offset, length }: Location, maxAge = lengthLifetime): Promise<boolean> {
     const pack = this.#context.index.packs.get(id)
     if (pack?.isPresent !== true) return false
@@ -50,7 +53,7 @@ export class PackReader {
     if (pack.state.used > 0 && length !== await previous) {
       this.shortAt = this.#context.now()
       requestAudit()
-      // The audit reports the damage again if this fails.
+      // Report the damage. A failure can be ignored, because the requested audit reports the damage again.
       await onDamage(async () => {}).catch(() => {})
     }
     return length
@@ -92,7 +95,7 @@ export class PackReader {
       await handle?.reads.idle()
       await handle?.opened.then(({ file }) => closeFile(file), () => {})
     })
-    // An earlier call may still be closing another descriptor of the same pack.
+    // Also wait for earlier calls, which may still be closing another descriptor of the same pack.
     await (this.#closed = Promise.all([this.#closed, ...closed]).then(() => {}))
   }
 }

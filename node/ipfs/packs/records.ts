@@ -29,7 +29,10 @@ function isKnownHash (code: number, length: number): boolean {
   return hash !== undefined && hasLength(hash, length)
 }
 
-/** Returns false for a block that a scan would not accept. */
+/**
+ * Returns true if a block can be stored in a pack. A scan would not accept one that is too large, or whose hash
+ * function is unknown.
+ */
 export const fitsInRecord = ({ cid: { multihash }, bytes }: Block): boolean =>
   bytes.length <= maxBlockSize && isKnownHash(multihash.code, multihash.size)
 
@@ -38,7 +41,10 @@ export function recordLength ({ cid, bytes }: Block): number {
   return varint.encodingLength(rest) + rest
 }
 
-/** Returns the bytes of consecutive records. Only small blocks are copied, because each part of a write has a cost. */
+/**
+ * Encodes blocks as consecutive records, and returns the buffers to write. Small blocks are copied into a shared
+ * buffer, because each additional buffer makes the write more expensive. Large blocks are not copied.
+ */
 export function encodeRecords (blocks: readonly Block[]): readonly Uint8Array[] {
   const isLarge = ({ bytes }: Block): boolean => bytes.length > pageSize
   const size = blocks.reduce((sum, block) => sum + recordLength(block) - (isLarge(block) ? block.bytes.length : 0), 0)
@@ -68,10 +74,13 @@ interface Layout {
   readonly length: number
 }
 
-/** Parses the start of a record. It returns undefined instead of throwing, because it runs for each damaged byte. */
+/**
+ * Parses the length prefix and the CID of the record at `start`. Returns undefined if they are invalid. It does not
+ * throw, because a scan calls it for every damaged byte.
+ */
 export function parseLayout (bytes: Uint8Array, start: number): Layout | undefined {
   let at = start
-  /** Returns NaN unless the number is complete and has its shortest encoding. */
+  /** Reads a varint. Returns NaN if it is incomplete, or is not in its shortest encoding. */
   const nextVarint = (): number => {
     for (let index = 0, value = 0; index < 8; index++) {
       const byte = bytes[at++]
@@ -92,7 +101,7 @@ export function parseLayout (bytes: Uint8Array, start: number): Layout | undefin
 }
 
 export interface ScanOptions {
-  /** The offset of a record. @default the first one */
+  /** The offset of the record at which the scan starts. @default the first record */
   readonly from?: number | undefined
   /** The lengths of the records to skip, by offset. @default none */
   readonly marks?: ReadonlyMap<number, number> | undefined
@@ -116,11 +125,12 @@ export class RecordScanner {
     this.#size = size
   }
 
-  /** Yields the records whose blocks match their CIDs. Their bytes share buffers of several megabytes. */
+  /** Yields the records whose blocks match their CIDs. Their bytes are views into buffers of several megabytes. */
   async *records ({ from = 0, marks, signal }: ScanOptions = {}): AsyncGenerator<PackRecord> {
     /**
-     * The offset of the last record found after damage. That record may really be part of a block that contains a pack,
-     * and may overlap the next real record. If no record follows it, the search therefore continues inside it.
+     * The offset of the last record that was found after damage. It may be a false match: a block can itself contain a
+     * pack, and a record in that inner pack may overlap the next real record. If no valid record follows the match, the
+     * search therefore resumes one byte after this offset.
      */
     let doubtful: number | undefined
     for (let offset = Math.max(from, packHeader.length); offset < this.#size;) {
@@ -166,7 +176,10 @@ export class RecordScanner {
     this.#windowStart = start
   }
 
-  /** Returns zeros for unreadable pages, so that a bad sector affects only the records on it. */
+  /**
+   * Reads a range one page at a time, and fills unreadable pages with zeros, so that a bad sector affects only the
+   * records on it.
+   */
   async #readPages (start: number, end: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(end - start)
     for (let at = start; at < end;) {

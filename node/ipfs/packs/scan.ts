@@ -1,4 +1,6 @@
-/** Scans a sealed pack, and gives each intact record an entry unless its block has another intact copy. */
+/**
+ * Scans a pack that is no longer written to, and indexes each intact record unless its block has another intact copy.
+ */
 import { backoffTime } from '../../../src/base/async/backoff.ts'
 import { asError, errorText } from '../../../src/base/component.ts'
 import { blockKey, isPbLeaf, matchesCid } from '../../../src/model/blocks/block.ts'
@@ -29,7 +31,7 @@ export interface ScanHooks {
 
 export type ScanResult = Pick<RecordScanner, 'isDamaged' | 'readError'>
 
-/** Scans from the record at the offset `from`. Marked records are not read. */
+/** Scans a pack, starting with the record at the offset `from`. Skips the records that are marked as deleted. */
 export async function scan (context: ScanContext, pack: Pack, from = 0, hooks: ScanHooks = {}): Promise<ScanResult> {
   const { index, newer, signal, onDamage } = context
   const { fs, folder } = pack.disk
@@ -37,12 +39,14 @@ export async function scan (context: ScanContext, pack: Pack, from = 0, hooks: S
   const { indexed, doubt } = pack.state
   const isTruncated = size < (indexed ?? 0)
   const isLonger = size > (indexed ?? 0)
-  // The records may have moved, as in a salvaged copy, so a mark could hide a live block.
+  // Drop the deletion marks of a pack that has shrunk. Its records may have moved, as in a salvaged copy, so a mark
+  // could hide a live block.
   if (isTruncated) await index.dropMarks(pack.id)
   if (size > pack.state.size) pack.update({ size })
   return await withFile(fs.open(pack.path, isLonger ? 'update' : 'read'), async (file) => {
-    // A pack that is not in the index is synced but not rewritten, because an index rebuild would otherwise rewrite the
-    // whole store. Adding the pack to the index here makes the next attempt rewrite it.
+    // Records beyond the indexed length are normally rewritten (see `rewrite`). A pack that the index does not know is
+    // only synced, because rebuilding the index would otherwise rewrite the whole store. Add the pack to the index now,
+    // so that the next scan does rewrite it if this one fails.
     if (isLonger && indexed === undefined) await index.commit(pack, 0)
     const scanner = new RecordScanner(file, size)
     const batch: Found[] = []
@@ -51,7 +55,7 @@ export async function scan (context: ScanContext, pack: Pack, from = 0, hooks: S
       if (isLonger) {
         if (indexed !== undefined) await rewrite(file, records.filter(({ entry }) => entry.offset >= indexed))
         await file.sync()
-        // The pack may just have been copied from a backup.
+        // Sync the folder too, because the pack may just have been copied from a backup.
         await fs.syncFolder(folder)
       }
       await adopt(context, records, hooks)

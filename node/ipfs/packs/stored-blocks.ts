@@ -25,7 +25,10 @@ export class StoredBlocks {
     this.#admission = admission
   }
 
-  /** Returns the entry of a block if its damage status equals `isDamaged`, and undefined otherwise. */
+  /**
+   * Looks up a block without reading it. Finds only damaged blocks if `isDamaged` is true, and only undamaged blocks
+   * otherwise.
+   */
   async peek (cid: CID, isDamaged: boolean): Promise<BlockInfo | undefined> {
     const key = blockKey(cid)
     const entry = this.#halfDeleted.has(key) ? undefined : await this.#locate(key)
@@ -41,12 +44,15 @@ export class StoredBlocks {
     if (entry !== undefined) this.#context.index.packs.get(entry.pack)?.state.disk?.counter?.use()
   }
 
-  /** Returns the valid entry of a block. */
+  /**
+   * Returns the entry of a block, or undefined if it has none or its pack is missing or too short. `invalid` is an
+   * entry that has already failed this check.
+   */
   async #locate (key: string, invalid?: Entry): Promise<Entry | undefined> {
     const { index, reader, writer } = this.#context
     const entry = writer.pending.get(key) ?? await index.get(key)
     if (entry === undefined || isSameLocation(invalid, entry)) return undefined
-    // Compaction may have moved the block since the index was read.
+    // If the entry is invalid, look it up again, because compaction may have moved the block in the meantime.
     return await reader.isValid(entry) ? entry : await this.#locate(key, entry)
   }
 
@@ -100,7 +106,7 @@ export class StoredBlocks {
     if (!await reader.isValid(entry, 0)) return
     const add = async (): Promise<void> =>
       await this.#locks.run(key, async () => {
-        // An intact copy may have been stored since the read.
+        // Check the location again, because an intact copy may have been stored since the failed read.
         if (isSameLocation(await this.#locate(key), entry)) await damaged.add(key, entry.pack)
       })
     if (damaged.has(key)) return await add()
@@ -141,7 +147,8 @@ export class StoredBlocks {
       try {
         await writer.append({ key, cid, bytes, disk, growth, replaces: damaged.has(key) ? entry : undefined })
       } catch (error) {
-        // Another disk can take the block. If earlier blocks were lost as well, their `sync` fails.
+        // If this disk has failed, let the caller retry on another disk. If the failure also lost earlier blocks, the
+        // `sync` for those blocks reports it.
         if (!disk.isWritable && disks.hasWritable && ++failures.count < disks.all.length) return growth
         throw isDiskFull(error) ? error : disk.writeFailure ?? error
       }

@@ -1,4 +1,7 @@
-/** Appends records to the open pack, and commits them: it syncs the pack, and only then writes their entries. */
+/**
+ * Appends records to the open pack, and commits them. A commit syncs the pack, and only then writes the index entries
+ * of the records.
+ */
 import { randomBytes } from 'node:crypto'
 import { Mutex } from '../../../src/base/async/mutex.ts'
 import { errorText } from '../../../src/base/component.ts'
@@ -39,7 +42,10 @@ interface Uncommitted extends Appended {
   readonly growth: number
 }
 
-/** Each failure that lost blocks is a new object, so that writers can compare them by identity. */
+/**
+ * A failure that lost blocks. Each failure is a new object, so that writers can detect a new loss by comparing
+ * identities.
+ */
 interface Loss {
   readonly error: unknown
 }
@@ -56,18 +62,21 @@ interface OpenPack {
 export class PackWriter {
   /** Locates the blocks that are written but not yet committed. */
   readonly pending = new Map<string, Entry>()
-  /** The growth from all blocks that are not yet committed. */
+  /** The total `growth` of the blocks that are not yet committed, in bytes. */
   pendingBytes = 0
   lastLoss: Loss | undefined
   readonly #context: PackContext
   readonly #sizeLimit: () => number
   readonly #newId: () => string
-  /** Writes continue during a commit. A holder of `#writes` may wait for `#commits`, but not the reverse. */
+  /**
+   * Writes and commits have separate locks, so that writes continue during a commit. Code that holds `#writes` may wait
+   * for `#commits`, but not the reverse.
+   */
   readonly #writes = new Mutex()
   readonly #commits = new Mutex()
   #queue: Queued[] = []
   #open: OpenPack | undefined
-  /** The commit that has not begun yet, which all further requests share. */
+  /** The queued commit that has not started yet. Calls to `commit` share it until it starts. */
   #nextCommit: Promise<void> | undefined
   #sinceCommit = { bytes: 0, records: 0 }
 
@@ -82,7 +91,10 @@ export class PackWriter {
     return this.#open?.pack
   }
 
-  /** Claims the space at once, and resolves when the record is written. Concurrent records share a system call. */
+  /**
+   * Appends a record, and resolves when it is written. Its disk space is claimed immediately. Concurrent appends share
+   * one system call.
+   */
   append (append: Append): Promise<Location> {
     const [length, done] = [recordLength(append), Promise.withResolvers<Location>()]
     append.disk.claimed += length
@@ -102,7 +114,7 @@ export class PackWriter {
     }))
   }
 
-  /** Throws if blocks were lost since `lastLoss` had this value. */
+  /** Throws if blocks were lost since the caller read `loss` from `lastLoss`. */
   requireNoLossSince (loss: Loss | undefined): void {
     if (this.lastLoss !== loss) throw this.lastLoss?.error
   }
@@ -197,7 +209,7 @@ export class PackWriter {
     if (open.failure !== undefined) return await this.#discard(open, open.failure)
     try {
       await file.sync()
-      // A sync also succeeds if the file has been deleted, or its disk has been detached.
+      // Check the file by its path, because a sync also succeeds if the file was deleted or its disk was detached.
       if (await fs.size(pack.path) < size) throw new Error(`${pack.path} was truncated by another program`)
       await index.commit(pack, size, records, () => this.#release(open.records.splice(0, records.length)))
     } catch (error) {
@@ -231,7 +243,10 @@ export class PackWriter {
   }
 }
 
-/** Removes the first record from the queue, and those after it that go to the same disk until `room` is filled. */
+/**
+ * Takes the records for one write from the front of the queue. It takes at least one, and continues while they go to
+ * the same disk, until they fill `room` bytes.
+ */
 function takeGroup (queue: Queued[], room: number): readonly Queued[] {
   let [count, bytes] = [0, 0]
   for (const { append: { disk }, length } of queue) {

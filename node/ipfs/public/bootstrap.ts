@@ -1,6 +1,6 @@
 /**
- * Keeps the node connected to the DHT. If the configured bootstrappers are gone, it joins through the servers of an
- * earlier run, other IPFS nodes that it knows, or servers that a router names.
+ * Keeps the node connected to the DHT. If the configured bootstrappers are unreachable, it joins through DHT servers
+ * saved by an earlier run, other known IPFS nodes, or DHT servers that a delegated router returns.
  */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'

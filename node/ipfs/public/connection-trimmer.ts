@@ -18,21 +18,22 @@ export const providerTag = 'provider'
 const maxOutbound = 120
 const maxTotal = 270
 const batch = 30
-/** The number of newest connections that are never closed, because their first request may still be on its way. */
+/** This many of the newest connections are never closed, because their first request may still be on its way. */
 const newest = 40
 const checkInterval = 10_000
 
 /** Returns the cost of closing a connection, or Infinity if it must stay open. */
 function valueOf ({ streams, direction }: Connection, tags: readonly string[]): number {
-  // libp2p would dial a peer with a keep-alive tag again, and a relay reservation ends with its connection.
+  // Keep these connections: libp2p would redial a peer with a keep-alive tag, and closing the connection to a relay
+  // ends the reservation there.
   if (tags.some((tag) => /keep-alive|relay/.test(tag))) return Infinity
   if (streams.some(({ protocol }) => protocol.includes('/relay/'))) return Infinity
-  // Inbound streams prove no activity, because kubo leaves its streams open.
+  // Count only outbound streams as activity, because kubo leaves the streams that it opens open.
   const own = streams.filter((stream) => stream.direction === 'outbound' && stream.writeStatus === 'writable')
   if (own.length === 0) return 0
   if (own.some(({ protocol }) => !protocol.includes('/bitswap'))) return Infinity
-  // During a fetch, Bitswap wants may go to all peers, so an open stream proves little. Blocks are mostly received from
-  // providers, and sent to nodes that dialed this node.
+  // Only Bitswap streams are left. They do not show that the connection is useful, because a fetch may send wants to
+  // all peers. Prefer the connections that mostly carry blocks: inbound ones for sending, and providers for receiving.
   if (direction === 'inbound') return Infinity
   return tags.includes(providerTag) ? 2 : 1
 }

@@ -23,7 +23,7 @@ export interface GetOptions {
 export interface OpenResponse {
   /** The `Content-Type` header. */
   readonly type: string
-  /** Throws if it exceeds `maxBytes`. */
+  /** The response body. Iterating over it throws once it exceeds `maxBytes`. */
   readonly body: AsyncIterable<Uint8Array>
 }
 
@@ -41,7 +41,7 @@ const maxRedirects = 3
 const redirects = new Set([301, 302, 303, 307, 308])
 /** Time in ms without any received byte after which a request fails, or an unused connection closes. */
 const idleTimeout = 20_000
-/** The pause in ms after status 429 without `Retry-After`, and the longest pause that a server can ask for. */
+/** Backoff times in ms: the default after status 429 without `Retry-After`, and the most that a server can request. */
 const defaultPause = 5_000
 const maxPause = 3_600_000
 const maxPausedServers = 1000

@@ -161,7 +161,7 @@ async function connectedServers (node: PublicLibp2p): Promise<Multiaddr[]> {
   return found.flat()
 }
 
-/** Returns the addresses of the DHT servers that the routers name. */
+/** Asks the delegated routers for DHT servers near this node, and returns their addresses. */
 async function routedServers (routers: readonly Router[], self: PeerId, outer: AbortSignal): Promise<Multiaddr[]> {
   const found = await withTimeout(systemClock, routerTimeout, { signal: outer }, async ({ signal }) => {
     return await Promise.all(routers.map(async (router) => await toArray(router.dhtServers(self, signal))))

@@ -18,9 +18,9 @@ export interface RouterComponents {
 }
 
 const ndjson = 'application/x-ndjson'
-/** A router may search for 30 s before it sends its first byte. */
+/** The options of every request. The timeout is long because a router may search for 30 s before it responds. */
 const request = { accept: `${ndjson}, application/json`, maxBytes: 1024 * 1024, timeout: 35_000 }
-/** The statuses with which a working router rejects one CID, or a route that it lacks. */
+/** The HTTP statuses that mean an unsupported CID or route. They do not count as failures of the router. */
 const unsupported = new Set([400, 405, 422, 501])
 /** Times in ms. */
 const minBackoff = 2_000

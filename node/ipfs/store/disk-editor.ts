@@ -42,13 +42,16 @@ export const packsIn = async (folder: string): Promise<readonly string[]> =>
 const belongsOnDisk = (name: string): boolean =>
   packIdOf(name) !== undefined || /^(\.|store-id|counter-|reserve$|lost\+found$)/.test(name)
 
-/** Resolves the links in the part of a path that exists. */
+/** Like `realpath`, but the path need not exist: resolves the symbolic links in the part that does. */
 const realPathOf = async (path: string): Promise<string> =>
   await realpath(path).catch(async () =>
     dirname(path) === path ? path : join(await realPathOf(dirname(path)), basename(path))
   )
 
-/** Compares inodes too, because a bind mount gives a folder a second real path. */
+/**
+ * Returns true if two paths lead to the same folder. Compares inodes as well as real paths, because a bind mount gives
+ * a folder a second real path.
+ */
 async function isSameFolder (one: string, other: string): Promise<boolean> {
   const [first, second] = await Promise.all(
     [one, other].map(async (path) => await stat(path, { bigint: true }).catch(() => undefined))
@@ -113,7 +116,7 @@ export class DiskEditor {
     } else if (await isDiskLocked(folder)) throw lockedDisk(peer, folder)
   }
 
-  /** Checks the ID before and after the listing, because an unmounted disk looks empty. */
+  /** Lists the packs of a disk. Checks its store ID before and after listing, because an unmounted disk looks empty. */
   async #packsOf (disk: ListedDisk): Promise<readonly string[]> {
     const check = async (): Promise<void> => await requireDisk(this.#folders, disk, this.#id)
     await check()
@@ -124,7 +127,7 @@ export class DiskEditor {
 
   /** Returns true if the folder was a disk of this store, and has been emptied or given up. */
   async isFormerDisk (path: string): Promise<boolean> {
-    // The configuration folder and the pin database have the same ID, but contain other files.
+    // Check the file names too, because the configuration folder and the pin database have the same store ID.
     return await this.#find(await readDisks(this.#store), path) === undefined
       && await readId(path).catch(() => undefined) === this.#id && (await namesIn(path)).every(belongsOnDisk)
   }
@@ -142,7 +145,8 @@ export class DiskEditor {
         return [...disks, await this.#claim(resolve(path), force)]
       }
       const folder = pathOfDisk(this.#store, listed)
-      // An unmounted disk has no packs, so this never creates a store below a mount point.
+      // Overwrite the store ID only if the folder has packs. The mount point of an unmounted disk has none, so it is
+      // never turned into a store.
       const hasWrongId = force && await readId(folder) !== this.#id && (await namesIn(folder)).some(packIdOf)
       await (hasWrongId ? this.#claim(folder, force) : this.#packsOf(listed))
       isChanged = hasWrongId || listed.emptying === true
@@ -183,7 +187,7 @@ export class DiskEditor {
     })
   }
 
-  /** Rejects if the disk is missing, or is no longer being emptied. */
+  /** Returns the number of packs left on a disk. Rejects if the disk is missing, or is no longer being emptied. */
   async packsToMove (path: string): Promise<number> {
     const disk = await this.#require(await readDisks(this.#store), path)
     if (disk.emptying !== true) throw new Error(`${path} was put back into use by \`store disk add\``)

@@ -9,7 +9,7 @@ import { readIfExists } from '../../system/files.ts'
 import { writeStoreFile } from './layout.ts'
 
 export const maxDisks = 256
-/** Relative to the store, so that the store can be moved. */
+/** The folder of the first disk. The path is relative to the store, so that the store can be moved. */
 export const firstDisk = 'blocks/packs'
 
 const listedDisk = struct({
@@ -22,10 +22,10 @@ const diskList = checked(
   `must list 1 to ${maxDisks} disks`
 )
 const diskReport = struct({
-  /** The `fileVersion` of the list that is in effect. */
+  /** The `fileVersion` of the disk list that the store has applied. */
   version: text,
   problems: listOf(text),
-  /** Commands do not touch these disks, which may hang. */
+  /** The disks that the store counts as missing. Commands do not access them, because the access may hang. */
   missing: optional(listOf(struct({ folder: text, error: text })))
 })
 
@@ -56,7 +56,7 @@ export async function writeDisks (store: string, disks: readonly ListedDisk[]): 
   await writeStoreFile(diskListFile(store), JSON.stringify(diskList.encode(disks), undefined, 2))
 }
 
-/** Returns undefined if there is no readable report. */
+/** Reads the store's report on its disks. Returns undefined if the report is missing or unreadable. */
 export const readReport = async (store: string): Promise<DiskReport | undefined> =>
   await readIfExists(diskReportFile(store)).then((json = '') => decodeDiskReport(json)).catch(() => undefined)
 

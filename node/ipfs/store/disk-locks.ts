@@ -5,7 +5,7 @@ import { DiskLock } from '../disks/lock.ts'
 import { storeCommand } from './layout.ts'
 import { WrongDiskError } from './store-id.ts'
 
-/** The time in ms for which the release of a lock waits for a disk that hangs. */
+/** The maximum time in ms to wait for the release of a lock, because its disk may hang. */
 const releaseTimeout = 5000
 
 export const lockedDisk = (peer: string, folder: string): WrongDiskError =>
@@ -34,7 +34,7 @@ export class DiskLocks {
       if (error instanceof WrongDiskError) await lock.release()
       throw error
     })
-    // A check that hung can return after the store has closed.
+    // Do not take the lock if the store was closed, or the disk was removed, while the check was running.
     if (this.#isClosed || this.#locks.get(folder) !== lock) throw new Error(`${folder} is no longer used`)
     if (!await lock.hold()) throw lockedDisk(this.#peer, folder)
   }

@@ -13,7 +13,7 @@ import { diskListFile, readReport } from './disk-list.ts'
 import { openStore, type OpenStoreComponents } from './open-store.ts'
 
 const pollInterval = 1000
-/** The number of polls without progress after which a problem of the store counts as the cause. */
+/** After this many polls without progress, the wait fails if the store reports a problem. */
 const pollsWithProblem = 30
 /** The number of polls without progress after which the wait ends in any case. */
 const maxIdlePolls = 1800
@@ -21,7 +21,7 @@ const maxIdlePolls = 1800
 /** Receives the number of packs that are left, or undefined until the store has seen the request. */
 type EmptyingProgress = (left: number | undefined) => void
 
-/** Resolves when the disk has no pack, and has been removed from the list. */
+/** Moves all packs off the disk at `path`, and then removes the disk from the store's list. */
 export async function moveAllPacks (
   components: Omit<OpenStoreComponents, 'lose'>,
   path: string,
@@ -73,7 +73,7 @@ export async function moveAllPacks (
     }
   }
   await editor.forget(path, true)
-  // The lock of a running peer keeps the disk from being unmounted, until the peer has read the list again.
+  // Wait for a running peer to reread the disk list and release its lock, which prevents unmounting the disk.
   for (let polls = 0; await isDiskLocked(path); polls++) {
     if (polls >= pollsWithProblem) {
       throw new Error(`${path} has no packs, but the peer still has it open. Restart the peer`)

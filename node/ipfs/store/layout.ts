@@ -1,4 +1,4 @@
-/** The paths inside `ipfs_connector.helia.folder`, and the format that they reveal. */
+/** Defines the paths inside `ipfs_connector.helia.folder`, and detects the store's format from those that exist. */
 import type { Stats } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -20,11 +20,11 @@ export const blocksFolder = (store: string): string => join(store, 'blocks')
 /** The first disk of a pack store. */
 export const packsFolder = (store: string): string => join(store, 'blocks', 'packs')
 export const indexFolder = (store: string): string => join(store, 'index')
-/** The pin database of a store with block files. A pack store has a plain file in its place. */
+/** Returns the folder of the pin database in a store with block files. In a pack store, this path is a plain file. */
 export const pinsFolder = (store: string): string => join(store, 'pins')
 export const recordsFolder = (store: string, format: StoreFormat): string =>
   format === 'packs' ? join(store, 'records') : pinsFolder(store)
-/** Exists from the start of a conversion until its end. */
+/** Returns the path of the marker file that exists while a conversion is unfinished. */
 export const conversionMarker = (store: string): string => join(store, 'converting')
 
 /** Returns the start of a `store` command for this peer, for use in messages. */
@@ -65,7 +65,7 @@ export async function writeStoreFile (path: string, text: string): Promise<void>
 
 export const pinsFileText = 'This store uses packs. Keep this file: it stops pinswarm 0.3.0 and earlier.'
 
-/** Creates the plain file that stops the releases up to 0.3.0, which cannot read packs. */
+/** Creates the plain file `pins`, which prevents releases up to 0.3.0 from starting, because they cannot read packs. */
 export async function stopEarlierReleases (store: string): Promise<void> {
   const path = pinsFolder(store)
   const found = await statIfExists(path)

@@ -38,7 +38,10 @@ export async function deleteIndex (store: string): Promise<void> {
   }
 }
 
-/** The lock of the open pin database keeps other processes out while the index is replaced. */
+/**
+ * Opens the packs and their index, and rebuilds the index if it is damaged. The pin database must be open, because its
+ * lock keeps other processes out while the index is replaced.
+ */
 export async function openPacks (
   store: string,
   components: OpenPacksComponents,

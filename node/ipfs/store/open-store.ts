@@ -37,7 +37,7 @@ export interface OpenStoreComponents {
   readonly folders: StoreFolders
   readonly reserves: Reserves
   readonly log: Logger
-  /** Called when the store can no longer be used. Returns the error for its callers. */
+  /** Called when the store can no longer be used. Returns the error with which the store's operations then reject. */
   readonly lose: (cause: unknown) => Error
   /** Called when blocks that counted as missing may be available, or when a disk with packs was added. */
   readonly onMoreBlocks?: (() => void) | undefined
@@ -48,7 +48,7 @@ export interface OpenStoreOptions extends Omit<PackOptions, 'databaseFolders'> {
   readonly format?: StoreFormat | undefined
 }
 
-/** The store from the time that it is opened until its disk is lost. */
+/** An open store. It is usable until it is closed or its disk is lost. */
 export interface OpenStore {
   readonly records: Store
   readonly blocks: BlockStorage & (FileBlocks | PackBlocks)
@@ -71,7 +71,10 @@ interface OpenBlocks extends Omit<OpenStore, 'records' | 'databaseFailure'> {
   readonly index?: WatchedDatabase
 }
 
-/** Creates the store if the peer never had one. Throws WrongDiskError if its disk is missing or different. */
+/**
+ * Opens the store, or creates it if the peer never had one. Throws WrongDiskError if its disk is missing or belongs to
+ * another store.
+ */
 export async function openStore (components: OpenStoreComponents, options: OpenStoreOptions): Promise<OpenStore> {
   const { folders, folders: { peer, store }, reserves, log } = components
   await refuseHalfConverted(folders)
@@ -79,7 +82,8 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
   const parts = essentialParts(store, format, await readDisks(store))
   const { state, id: found } = await identify(peer, parts)
   if (format === 'packs') {
-    // This comes first, because it also decides the format of a store whose creation was interrupted.
+    // Write this marker file before creating the folders. If creation is interrupted, `formatOf` uses it to recognize a
+    // pack store.
     await stopEarlierReleases(store)
     if (found === undefined) await makeFolder(packsFolder(store))
   }
@@ -93,7 +97,8 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
   }
   try {
     const blocks = blocksFolder(store)
-    // The accepted folders may have been written without this database, even by a release that had no counters.
+    // After `store accept`, stop trusting disks that have no write counter. The accepted folders may have been written
+    // without this database, even by a release that had no counters.
     if (state === 'accepted') await startCounting(records)
     if (
       state === 'accepted' || (state === 'unknown' && format === 'files' && !await passesSpotCheck(records, blocks))
@@ -134,7 +139,10 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
   }
 }
 
-/** Returns the store's ID. A store that cannot get one now, for example on a full disk, is used without it. */
+/**
+ * Saves the store's ID in the peer's folder, assigning a new ID if there is none, and returns it. If no ID can be
+ * assigned now, for example on a full disk, the store is used without one.
+ */
 async function saveId (
   { folders: { peer }, log }: OpenStoreComponents,
   parts: readonly string[],
@@ -231,7 +239,7 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
     const before = present
     present = presentDisks()
     if (present.every((folder) => before.includes(folder))) return
-    // The blocks of an added disk appear one pack at a time.
+    // An added disk is indexed one pack at a time, so wait for the scan to finish before reporting its blocks.
     await blocks.scanned()
     context.onMoreBlocks?.()
   }

@@ -8,7 +8,10 @@ import { formatOf, indexFolder, recordsFolder } from './layout.ts'
 import { deleteIndex } from './open-packs.ts'
 import { Reserves } from './reserves.ts'
 
-/** A damaged index is deleted, because the next start rebuilds it from the packs. */
+/**
+ * Repairs the pin database, and checks the index. A damaged index is deleted, because the next start rebuilds it from
+ * the packs.
+ */
 export async function repairEmbeddedStore (store: string, options: RepairStoreOptions): Promise<void> {
   const format = await formatOf(store)
   if (format === undefined) return
@@ -21,7 +24,8 @@ export async function repairEmbeddedStore (store: string, options: RepairStoreOp
   await new Reserves(store).withRoom(async () => {
     await repairStore(folder, { onDamage })
     if (!isDamaged) return
-    // The repair may have dropped pin records, whose blocks must not become garbage.
+    // The repair may have dropped pin records. Make every disk count as newer than the database, so that the blocks of
+    // those pins are not collected as garbage.
     const records = await openLevelStore(folder)
     try {
       await forgetCounters(records)

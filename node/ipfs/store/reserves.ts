@@ -1,4 +1,4 @@
-/** Frees space for the databases of a peer, by deleting the reserves that its pack store keeps on their disks. */
+/** Frees space for a peer's databases on a full disk, by deleting the reserve files that the pack store keeps there. */
 import { rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Config } from '../../../src/config/config.ts'
@@ -14,7 +14,10 @@ const deviceOf = async (folder: string): Promise<number> => await stat(folder).t
 
 export class Reserves {
   readonly databaseFolders: readonly string[]
-  /** The pack store, while it is open. It must delete the reserves itself, or new blocks would take their space. */
+  /**
+   * The pack store, while it is open. The reserves are then deleted through it, because it would otherwise fill the
+   * freed space with new blocks.
+   */
   blocks: Pick<PackBlocks, 'releaseReserves'> | undefined
   readonly #store: string
 
@@ -24,7 +27,7 @@ export class Reserves {
     this.databaseFolders = [recordsFolder(store, 'packs'), indexFolder(store), ...otherDatabases]
   }
 
-  /** Never rejects. */
+  /** Deletes the reserve files on the disks that hold a database. Never rejects. */
   readonly release = async (): Promise<void> => {
     if (this.blocks !== undefined) return await this.blocks.releaseReserves()
     const disks = (await readDisks(this.#store).catch(() => [])).map((disk) => pathOfDisk(this.#store, disk))

@@ -14,7 +14,10 @@ export interface Salvaged {
   readonly skipped: number
 }
 
-/** The new file is itself a pack. It has a new name, because its records may have other offsets. */
+/**
+ * Copies the intact blocks of a pack into a new pack in `outputFolder`. The copy gets a new name, because its records
+ * may have different offsets.
+ */
 export async function salvagePack (path: string, outputFolder: string): Promise<Salvaged> {
   const output = join(outputFolder, `${randomBytes(8).toString('hex')}.car`)
   const partial = `${output}.tmp`

@@ -1,6 +1,7 @@
 /**
  * Keeps the pin records and the blocks of the embedded store open while their disk is present. Without the disk, every
- * operation rejects with the cause. They are opened again when the disk returns or is accepted.
+ * operation rejects with the cause. The store is reopened when the disk returns, or when `store accept` approves a
+ * replacement.
  */
 import { TaskGroup } from '../../../src/base/async/task-group.ts'
 import type { AbortOptions, Logger } from '../../../src/base/component.ts'
@@ -16,7 +17,10 @@ import { WrongDiskError } from './store-id.ts'
 
 /** Interval in ms at which the disk is checked. */
 const pollInterval = 2000
-/** At startup, the peer waits for a scan of at most this many bytes of packs. A crash leaves fewer bytes to scan. */
+/**
+ * The maximum number of pack bytes that are scanned during startup. A longer scan runs in the background. The scan
+ * after a crash stays below this limit.
+ */
 const maxScanAtStart = 64 << 20
 
 export interface StoreDiskOptions {
@@ -26,7 +30,7 @@ export interface StoreDiskOptions {
   readonly sync?: boolean | undefined
   /** The format of a new store. @default that of `ipfs_connector.helia.format` */
   readonly format?: StoreFormat | undefined
-  /** @default reserves for the store's own databases only */
+  /** The reserved disk space to release when a disk fills up. @default reserves for the store's own databases only */
   readonly reserves?: Reserves | undefined
 }
 
@@ -119,7 +123,7 @@ export class StoreDisk {
     this.#reserves = options.reserves ?? new Reserves(folders.store)
   }
 
-  /** Describes what needs the owner's attention, although the store still works. */
+  /** Describes the problems that need the operator's attention, although the store still works. */
   problems (): readonly string[] {
     return this.#opened?.problems() ?? []
   }

@@ -26,7 +26,8 @@ import {
 
 export const idFileName = 'store-id'
 /**
- * The content of the peer's `store-id` file while the store gets its first ID. After a crash, that step is repeated.
+ * The placeholder in the peer's `store-id` file while the store's first ID is being assigned. If it is found after a
+ * crash, the assignment is repeated.
  */
 const pending = 'pending'
 /**
@@ -57,7 +58,7 @@ export async function readId (folder: string): Promise<string | undefined> {
   }
 }
 
-/** Creates the folder if it is missing. */
+/** Writes the `store-id` file of a folder. Creates the folder if it is missing. */
 export async function writeId (folder: string, text: string): Promise<void> {
   await makeFolder(folder)
   await syncFolder(dirname(folder))
@@ -70,14 +71,14 @@ export function essentialParts (store: string, format: StoreFormat, disks: reado
   return [...blocks, recordsFolder(store, format)]
 }
 
-/** A conversion needs the folders of both formats. */
+/** Returns the folders that a conversion needs: the block folders of both formats, and the pin database. */
 export const conversionParts = (store: string, format: StoreFormat): readonly string[] => [
   blocksFolder(store),
   packsFolder(store),
   recordsFolder(store, format)
 ]
 
-/** Throws WrongDiskError unless all parts have this ID. */
+/** Throws WrongDiskError unless every folder in `parts` has this store ID. */
 export async function requireId (peer: string, parts: readonly string[], id: string): Promise<void> {
   const ids = await Promise.all(parts.map(async (folder) => ({ folder, found: await readId(folder) })))
   const wrong = ids.find(({ found }) => found !== id)
@@ -107,13 +108,22 @@ export async function requireDisk ({ peer, store }: StoreFolders, disk: ListedDi
 }
 
 export interface Identified {
-  /** Undefined for a new store, and for one that an earlier version wrote. */
+  /** The store's ID. Undefined for a new store, and for one that an earlier release wrote without an ID. */
   readonly id?: string
-  /** `accepted` means that blocks may be missing. `unknown` means that the peer's folder does not have the ID yet. */
+  /**
+   * How the store relates to the peer.
+   *
+   * - `known`: the peer's folder has the store's ID.
+   * - `accepted`: `store accept` has assigned the store to the peer, so blocks may be missing.
+   * - `unknown`: the peer's folder does not have the ID yet.
+   */
   readonly state: 'known' | 'accepted' | 'unknown'
 }
 
-/** Reads the IDs, and changes nothing. Throws WrongDiskError if the peer must not use the store. */
+/**
+ * Compares the store IDs of the peer's folder and of the folders in `parts`, without changing anything. Throws
+ * WrongDiskError if the peer must not use the store.
+ */
 export async function identify (peer: string, parts: readonly string[]): Promise<Identified> {
   const [remembered, mark] = (await readId(peer))?.split(' ') ?? []
   let id = remembered
@@ -147,8 +157,8 @@ async function idOfDisks (
 }
 
 /**
- * Makes the existing folders the peer's store, and creates missing folders. Returns false if they already were its
- * store. `newFormat` applies if nothing is left of the store.
+ * Implements `store accept`: makes the existing folders the peer's store, and creates missing folders. Returns false if
+ * they already were its store. If no folder reveals the store's format, `newFormat` is used.
  */
 export async function acceptStore (
   folders: StoreFolders,

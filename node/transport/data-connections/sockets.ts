@@ -93,7 +93,7 @@ export class TlsSockets {
     const socket = connect({
       ...settings,
       ...address,
-      // Without this option, NODE_TLS_REJECT_UNAUTHORIZED=0 would turn off the check below.
+      // Set this explicitly, or NODE_TLS_REJECT_UNAUTHORIZED=0 would turn off the `checkServerIdentity` check below.
       rejectUnauthorized: true,
       pskCallback: () => ({ psk: key, identity: identityOf(key) }),
       // Node calls this function only for a server that presents a certificate instead of proving that it has the key.

@@ -49,11 +49,13 @@ export interface StreamComponents {
 }
 
 const markers = { stay: 0, leave: 1 } as const
-/** How long the reset of a stream may arrive after the end of its data connection, in ms. */
+/**
+ * The time in ms to wait for a stream reset after a data connection fails, before reporting the connection as broken.
+ */
 const resetDelay = 500
 /**
- * The number of silent `Rates.return` periods after which a data connection counts as broken. A writer ends an idle
- * data connection within two periods.
+ * A data connection counts as broken if no data arrives for this many times `Rates.return.time`. A working writer ends
+ * an idle data connection within two such periods.
  */
 const silentPeriods = 4
 

@@ -45,7 +45,9 @@ export interface Auth {
   readonly token: (user: string) => Promise<ApiResponse>
 }
 
-/** Creates the authenticator of an API. The API passes in its error format and its scoped tokens. */
+/**
+ * Creates the authenticator of an API. `problem` builds the API's error responses, and `tokens` checks scoped tokens.
+ */
 export type Login = (
   problem: Problem,
   options: { readonly tokens?: TokenGate | undefined, readonly clock: Clock, readonly audience?: string | undefined }
@@ -94,7 +96,8 @@ export const loginWith =
         const algorithm = algorithms.find((known) => known === header.alg)
         const user = payload.iss
         if (algorithm === undefined || typeof user !== 'string' || user === '') return undefined
-        // Other audiences are ignored, as in Go, so that a program can still sign its own tokens.
+        // Refuse a token of the Pinning Service API on the other APIs. Any other `aud` value is ignored, as in the Go
+        // implementation, so that programs can still sign their own tokens.
         if (payload.aud === pinsvcAudience && audience !== pinsvcAudience) return undefined
         // If the user is unknown, still verify the token, using a random key. The response time then does not reveal
         // which users exist.

@@ -1,4 +1,4 @@
-/** Decides whether a caller may use a route. The service is the only place that applies this decision. */
+/** Decides whether a caller may use a route. Only the API service (../service.ts) enforces this decision. */
 import { base64pad } from 'multiformats/bases/base64'
 import { isSameOrigin } from '../http/cors.ts'
 import type { ApiRequest } from '../http/response.ts'
@@ -26,7 +26,7 @@ const noAdminToken =
   'this needs an admin token. On the peer\'s machine, run "pinswarm settings link", or send its admin.token'
 const noInviteToken = "this needs a token with the scope invite, such as the peer's invite.token"
 
-/** The rights of a caller in the same process, on an API that has no routes for admins. */
+/** The rights of a caller of the in-process API. `admin` is not among them, because that API has no admin routes. */
 export const localRights: Rights = { whyNot: { admin: noAdminToken, invite: undefined } }
 
 /** Returns the strings in an Authorization header that may be a token. */
@@ -49,8 +49,8 @@ function whyNotAdmin (isUser: boolean, token: Token | undefined): string | undef
 }
 
 /**
- * Returns the rights that a request proves. A loopback address proves none, because a reverse proxy on this machine
- * makes external requests come from there too.
+ * Returns the rights that the credentials of a request give. Coming from a loopback address gives no rights, because
+ * external requests that pass through a reverse proxy on this machine come from there too.
  */
 export async function rightsOf (
   request: ApiRequest,
@@ -59,7 +59,7 @@ export async function rightsOf (
 ): Promise<Rights> {
   const [, given = '', value = ''] = /^(\S+)\s+(\S+)\s*$/.exec(request.headers.get('authorization') ?? '') ?? []
   const [scheme, isUser] = [given.toLowerCase(), user !== undefined]
-  // An API without credentials has not checked the token yet.
+  // If the API has no credentials configured, authentication was skipped, so check the request's token here.
   let token: Token | undefined = grant
   for (const text of isUser ? [] : candidates(scheme, value)) token ??= await checkToken(text)
   const mayInvite = isUser || request.isInProcess === true || (token !== undefined && hasScope(token, 'invite'))

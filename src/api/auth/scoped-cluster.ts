@@ -18,7 +18,7 @@ import type { Grant } from './tokens.ts'
 import { ownerKey } from './tokens.ts'
 import { uploadNames } from './upload-names.ts'
 
-/** The members that change nothing. Their routes need the scope `read`, and a name prefix does not apply to reads. */
+/** The read-only members of `Cluster`. Their routes need the scope `read`, and a name prefix does not limit them. */
 type Reads =
   | 'peerId'
   | 'id'
@@ -52,7 +52,7 @@ type Reads =
   | 'addEventListener'
   | 'removeEventListener'
 
-/** The members whose routes need the scope `admin`, and that a name prefix or a quota does not limit. */
+/** The members of `Cluster` whose routes need the scope `admin`. A name prefix or a quota does not limit them. */
 type Administration =
   | 'peerAdd'
   | 'peerRemove'
@@ -65,12 +65,15 @@ type Administration =
   | 'repoGcParts'
   | 'verify'
 
-/** Every other member of `Cluster` needs a rule, so a new member causes a compile error until its access is decided. */
+/**
+ * The restricted implementations of all other members of `Cluster`. A new member causes a compile error until it gets
+ * an implementation here, or is added to one of the lists above.
+ */
 type Rules = { readonly [Name in Exclude<keyof Cluster, Reads | Administration>]: Cluster[Name] }
 
 type Described = Pick<PinSummary, 'name' | 'metadata' | 'origins'>
 
-/** Throws a 403 error if a token is limited to pins with other names. */
+/** Throws a 403 error if the token has a name prefix, and the pin's name does not start with it. */
 export function checkNamePrefix (grant: Grant | undefined, pinName: string): void {
   const name = pinName.startsWith(versionPrefix) ? pinName.slice(versionPrefix.length) : pinName
   if (grant?.namePrefix !== undefined && !name.startsWith(grant.namePrefix)) {
@@ -84,8 +87,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
 
   const checkName = (pinName: string): void => checkNamePrefix(grant, pinName)
   /**
-   * Checks the name that a request gives to a pin. The pin name of a version needs the scope `admin`, because a forged
-   * version could replace or displace the real versions.
+   * Checks the name that a request gives to a pin. A name with `versionPrefix` marks the pin as a version, and needs
+   * the scope `admin`, because a forged version could replace or displace the real versions.
    */
   const checkNewName = (name = ''): void => {
     if (name.startsWith(versionPrefix)) requireAdminForVersions()
@@ -141,7 +144,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   }
   const owned = <T extends Partial<PinOptions>>(options: T): T => ({
     ...options,
-    // An imported version gets no owner added to its metadata, so that the import can be repeated.
+    // Do not add the owner to the metadata of an imported version, so that its import can be repeated.
     metadata: { ...options.metadata, ...options.name?.startsWith(versionPrefix) !== true && { [ownerKey]: owner } }
   })
   /**
@@ -179,7 +182,10 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       release(made)
     }
   }
-  /** Restricts an upload that keeps the options of an existing pin. The upload cannot set or change the pin's owner. */
+  /**
+   * Applies the token's limits when uploaded content is already pinned and keeps the options of that pin (`before`).
+   * The pin's name must be allowed, and the upload cannot set or change its owner.
+   */
   const restrict = (merged: Pin, before: Pin): Pin => {
     checkName(before.name)
     const { [ownerKey]: _, ...metadata } = merged.metadata
@@ -243,7 +249,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       // copies.
       if (!isUpdate || name !== '') checkNewName(name)
       await checkExisting(cid, abort.signal)
-      // Any token may keep the share mark of an already shared pin, unless the mark would then cover more blocks.
+      // Re-pinning a shared pin as shared needs no scope `share`, unless a direct pin becomes recursive, which would
+      // make more blocks public.
       const before = isShared({ cid, metadata: options.metadata ?? null }) && await existing(cid, abort.signal)
       const keepsMark = before && isShared(before) && (before.mode === 'recursive' || options.mode === 'direct')
       checkMetadata(keepsMark ? { metadata: unshared(options.metadata ?? {}) } : options)

@@ -1,4 +1,4 @@
-/** Restricts the changes to names to what a scoped token allows. */
+/** Wraps `Names` so that a scoped token can publish, remove and unshare names only as its permissions allow. */
 import type { Cluster } from '../../cluster/cluster.ts'
 import { HeadsChangedError, type Names } from '../../content/versions/names.ts'
 import { parseName, sitePrefix } from '../../content/versions/syntax.ts'
@@ -48,7 +48,7 @@ export function scopedNames (cluster: Cluster, names: Names, grant: Grant): Name
           ? new ApiError(409, error.message, { cause: error })
           : error
       } finally {
-        // A new version is in the pinset by now, so the quota already counts it.
+        // Release the reserved quota. If a version was published, it is in the pinset by now and counts from there.
         reservation?.release()
       }
     }

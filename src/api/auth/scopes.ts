@@ -1,13 +1,19 @@
 /**
- * The permissions that a token can have. `share` allows making pins public. `invite` allows creating join links that
- * contain the cluster secret. `admin` allows everything. `publish` makes the token an upload token, which can use only
- * the names of its owner.
+ * The permissions that a token can have. Besides `read`, `pin` and `unpin`:
+ *
+ * - `share` allows making pins public.
+ * - `invite` allows creating join links that contain the cluster secret.
+ * - `admin` allows everything.
+ * - `publish` makes the token an upload token, which can use only the names of its owner.
  */
 export const scopes = ['read', 'pin', 'unpin', 'share', 'invite', 'admin', 'publish'] as const
 export type Scope = typeof scopes[number]
 export const isScope = (text: unknown): text is Scope => scopes.some((scope) => scope === text)
 
-/** A right that a caller must prove even on an API without credentials. `invite` gives access to the cluster secret. */
+/**
+ * A permission that is checked even if the API has no credentials configured. `invite` gives access to the cluster
+ * secret.
+ */
 export type Right = 'admin' | 'invite'
 
 interface Scoped {

@@ -12,7 +12,7 @@ export type ContentSource = 'uploaded' | 'stored'
 /** Throws a 403 error unless the token may share content from this source. */
 export function requireSharing (grant: Grant, source: ContentSource): void {
   if (!hasScope(grant, 'share')) throw forbidden('sharing needs the scope share')
-  // The token could otherwise read any stored content through the gateway.
+  // Sharing stored content also needs `read`, or the token could read anything by sharing it and using the gateway.
   if (source === 'stored' && !hasScope(grant, 'read')) {
     throw forbidden('sharing a CID, a path or a CAR file also needs the scope read')
   }

@@ -4,7 +4,7 @@ import { asObject, parseJson } from '../../base/encoding/go/json.ts'
 import { type ErrorCode, parseErrorCode } from '../../base/error-codes.ts'
 import { ApiResponse, failureWith } from '../http/response.ts'
 
-/** The refusals with status 409 that concern only the caller's own name. */
+/** The error codes of 409 responses that keep their message, because they concern only a name that the caller owns. */
 const ownConflicts = new Set<ErrorCode | undefined>([
   'content_shrunk',
   'edit_refused',
@@ -13,7 +13,10 @@ const ownConflicts = new Set<ErrorCode | undefined>([
   'name_shared'
 ])
 
-/** If the response reports a problem of the cluster, moves its message to the log. The status and the code remain. */
+/**
+ * If a response reports a problem of the cluster, logs its message and replaces it with a generic one. The status and
+ * the error code are kept.
+ */
 export function withoutDetails (response: ApiResponse, log: Logger | undefined): ApiResponse {
   const { status, headers, body } = response
   if ((status < 500 && status !== 409) || typeof body !== 'string') return response

@@ -7,8 +7,8 @@ import { CodedError } from '../../base/error-codes.ts'
 import { maxTokens } from './tokens.ts'
 
 /**
- * The maximum number of links that an owner can have, and can create per day. The daily limit exists because servers
- * also remember revoked links.
+ * The maximum number of links that an owner can have, and also the maximum that an owner can create per day. The daily
+ * limit exists because revoked links still take up space on the servers.
  */
 const maxLinks = 100
 

@@ -1,4 +1,4 @@
-/** Restricts names to what an upload token allows: its owner's own names, uploaded content, and default settings. */
+/** Wraps `Names` for an upload token, which may use only its owner's names, uploaded content and default settings. */
 import { CodedError } from '../../base/error-codes.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import type { Names, PublishOptions } from '../../content/versions/names.ts'
@@ -78,8 +78,8 @@ export function uploadNames (names: Names, grant: Grant): Names {
           preserveMode,
           preserveMtime,
           keep: 1,
-          // No other token can have this owner, so the pin does not count against the pin limit of another token whose
-          // owner has the same name as this token's owner.
+          // Record `users/<owner>` as the owner. No token's owner can contain a slash, so the pin never counts against
+          // the pin limit of an ordinary token that has the same owner name.
           metadata: { [ownerKey]: prefix.slice(0, -1) },
           quota: { prefix, maxBytes: grant.maxBytes ?? 0 }
         }

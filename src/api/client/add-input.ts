@@ -56,8 +56,8 @@ export function entriesOf (input: AddInput): readonly UploadEntry[] | AsyncItera
 }
 
 /**
- * Calls `warn` if the results of an add are awaited but not read, in which case nothing is added. It does not throw,
- * because correct code also awaits them, for example by returning them from an async function.
+ * Wraps the results of an add. Calls `warn` if they are awaited but never iterated, in which case nothing is added. It
+ * does not throw, because correct code can also await them, for example by returning them from an async function.
  */
 export function warnIfOnlyAwaited<T> (results: AsyncIterable<T>, warn: (message: string) => void): AsyncIterable<T> {
   let needsWarning = true

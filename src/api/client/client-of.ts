@@ -1,4 +1,7 @@
-/** Derives typed client methods from route definitions. A program bundles only the groups that it uses. */
+/**
+ * Derives typed client methods from groups of route definitions, so that a program bundles only the groups that it
+ * uses.
+ */
 import type { AbortOptions } from '../../base/component.ts'
 import type { Infer } from '../../base/encoding/json-codec.ts'
 import type { BodyOf, Definition } from '../definitions/definition.ts'
@@ -17,7 +20,10 @@ export type ClientOf<G extends Group> = {
   readonly [Name in keyof G]: (...input: Arguments<RouteParameters<G[Name]> & BodyOf<G[Name]>>) => Result<G[Name]>
 }
 
-/** Returns a method for each route. Its argument holds the path parameters, the query parameters and the `body`. */
+/**
+ * Returns an object with one method for each route in `group`. Each method takes an object with the path parameters,
+ * the query parameters and the `body`.
+ */
 export function clientOf<G extends Group> (group: G, client: JsonClient, { signal }: AbortOptions = {}): ClientOf<G> {
   const methodOf = (route: Group[string]) => (input: { readonly body?: unknown } = {}): unknown => {
     const { body, response, lines } = route

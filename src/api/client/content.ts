@@ -38,7 +38,10 @@ export type RemoteNode =
     | { readonly kind: 'symlink', readonly target: string }
   )
 
-/** Returns the name of a directory entry. Throws if it is not one path segment, because it could then escape a folder. */
+/**
+ * Validates the name of a directory entry, and returns it. Throws unless it is a single path segment, because any other
+ * name could point outside the folder.
+ */
 export function entryName (name: string): string {
   if (name === '' || name === '.' || name === '..' || /[/\0]/.test(name)) {
     throw new ApiError(0, `invalid directory entry name ${JSON.stringify(name)}`)

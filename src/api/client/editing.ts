@@ -39,7 +39,8 @@ export function* editingCalls (
   const selection = Symbol.iterator in pins ? {} : pins
   const [query, since] = [selectionQuery(selection), sinceOf(selection)]
   const all = selection === pins && query.size === 0 && since === undefined
-  // Every option is sent, even if the route does not support it, so that the peer refuses a dry run of `pinErase`.
+  // Send every option, even one that the route does not support. The peer then refuses a dry run of `pinErase`, instead
+  // of really erasing the content.
   const withOptions = { ...route, query: editingApi.pinRestore.query }
   const request = requestOf(withOptions, { since, all, 'dry-run': dryRun, 'include-expired': includeExpired }, query)
   const call = (cids?: readonly Identifier[]) =>

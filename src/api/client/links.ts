@@ -7,7 +7,10 @@ import type { JsonClient } from './json-client.ts'
 export interface PrivateLinkRequest {
   /** The CID of a pin, or the `cid` of a version. */
   readonly cid: string
-  /** A file or folder inside the pin. In a version, it begins with `content/`. @default all of the content */
+  /**
+   * The path of a file or folder inside the pin. If `cid` is a version of a name, the path begins with `content/`.
+   * @default all of the content
+   */
   readonly path?: string | undefined
   /** A note that visitors do not see. @default none */
   readonly label?: string | undefined

@@ -1,4 +1,4 @@
-/** Calls the routes of names. */
+/** The REST API calls that list, read, publish and remove names. */
 import type { AbortOptions } from '../../base/component.ts'
 import { bytesOfName } from '../../base/encoding/file-names.ts'
 import { asObject, asText } from '../../base/encoding/go/json.ts'
@@ -27,7 +27,10 @@ export interface NameCalls extends Omit<Names, 'publish'> {
   publish: (name: string, source: NameSource<UploadEntries>, options?: PublishCallOptions) => Promise<PublishResult>
 }
 
-/** Returns the parts of the request body. An edit starts with the paths to remove, and a folder with its own entry. */
+/**
+ * Returns the parts of the multipart request body. For an edit, the first part lists the paths to remove. For a folder,
+ * the first part is the folder itself.
+ */
 function partsOf (source: Exclude<NameSource<UploadEntries>, { readonly kind: 'path' }>): UploadEntries {
   const { entries } = source
   if (source.kind === 'file') return entries
@@ -47,9 +50,9 @@ const hasStatus = (error: unknown, ...codes: number[]): boolean =>
 const probeLength = 16_384
 
 /**
- * Returns a request with only the start of the upload, to find out whether the server refuses the upload. Firefox reads
- * a response only after it has sent the whole body, so it reports an early refusal as a network error. The server never
- * publishes a truncated upload.
+ * Returns a probe request that carries only the start of a large upload, to find out whether the server refuses the
+ * upload. The probe is needed because Firefox reads a response only after it has sent the whole body, and so reports an
+ * early refusal as a network error. The probe is harmless, because the server never publishes a truncated upload.
  */
 function probeOf (
   source: NameSource<UploadEntries>
@@ -99,7 +102,7 @@ export function nameCalls (client: JsonClient): NameCalls {
       throw new ApiError(409, asText(body['message'], 'message'), { errorCode: parseErrorCode(body['error_code']) })
     },
     remove: async (name, options) => {
-      // An empty parameter would be omitted, and the request would then remove every version.
+      // Reject an empty `version`. It would be omitted from the query, and the request would then remove every version.
       if (options?.version === '') throw nameNotFound(name, '')
       return await routes(options).nameRemove({ name: parseName(name), version: options?.version })
     },

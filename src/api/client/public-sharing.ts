@@ -8,12 +8,14 @@ import type { JsonClient } from './json-client.ts'
 import { absent } from './many.ts'
 import { nameCalls } from './names.ts'
 
-/** The peer did not change this pin. Other pins of the same command may still succeed. */
+/** Thrown when the sharing of one pin cannot be changed. Other pins of the same command may still succeed. */
 export class SharingRefusedError extends Error {
   override name = 'SharingRefusedError'
 }
 
-/** Sets or removes the share mark. Returns true if that changed the pin. */
+/**
+ * Sets the metadata key that marks a pin as shared, or removes it if `value` is null. Returns true if the pin changed.
+ */
 async function mark (client: JsonClient, cid: string, value: string | null, options: AbortOptions): Promise<boolean> {
   let isChanged = false
   for await (const { outcome, error } of client.pinSet([cid], { metadata: { [shareKey]: value } }, options)) {
@@ -24,8 +26,8 @@ async function mark (client: JsonClient, cid: string, value: string | null, opti
 }
 
 /**
- * Shares a pin or a name, and returns the CID that became public. The share mark cannot be added to an existing
- * version, so a name is published again as a shared version.
+ * Shares a pin or a name, and returns the CID that became public. An existing version cannot be marked as shared, so
+ * the content of a name is published again as a new, shared version.
  */
 export async function makePublic (client: JsonClient, pin: Shareable, options: AbortOptions = {}): Promise<string> {
   const [name, names] = [publishedName(pin), nameCalls(client)]
@@ -50,7 +52,8 @@ export async function makePrivate (client: JsonClient, pin: Shareable, options: 
   const name = publishedName(pin)
   if (name === undefined) return await mark(client, pin.cid, null, options)
   const versions = await nameCalls(client).unshare(name, options).catch(absent) ?? []
-  // `unshare` leaves the share mark if the pin has no valid version record, or if the peer's release lacks names.
+  // Remove the share mark directly if it is still there. `unshare` leaves it if the pin has no valid version record, or
+  // if the peer's release does not support names.
   const { metadata } = await client.allocation(pin.cid, options)
   const isMarked = shareKey in asObject(metadata ?? {}, 'metadata')
   return (isMarked && await mark(client, pin.cid, null, options)) || versions.length > 0

@@ -1,7 +1,10 @@
 import { recoveryGuide } from '../../pinset/consensus/raft/errors.ts'
 import { newestLog, type RaftJson } from '../json/raft.ts'
 
-/** Summarizes the Raft state for users. Recovery can lose changes, so it is suggested only without a majority. */
+/**
+ * Summarizes the Raft state for users. The summary suggests recovery only if no majority of the voters is reachable,
+ * because recovery can lose changes.
+ */
 export function raftSummary ({ role, leader, voters }: RaftJson): string {
   if (role === 'joining') return 'This peer has not joined a cluster yet.'
   const reachable = voters.filter(({ term }) => term !== null).length

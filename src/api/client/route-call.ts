@@ -5,12 +5,18 @@ import type { Codec } from '../../base/encoding/json-codec.ts'
 import type { Identifier } from '../../model/pin/pin.ts'
 import type { Definition, ParameterName, QueryOf } from '../definitions/definition.ts'
 
-/** A query parameter can also be given as the string that a user typed. The peer validates it. */
+/**
+ * The path and query parameters of a route. A query parameter can also be given as the raw string that a user typed,
+ * which the peer validates.
+ */
 export type RouteParameters<D extends Definition> =
   & { [Name in keyof QueryOf<D>]: QueryOf<D>[Name] | string }
   & Readonly<Record<ParameterName<D['path']>, Identifier | number>>
 
-/** Returns the method, and the path with its query. Omits empty and false query parameters, and adds `others`. */
+/**
+ * Returns the HTTP method of a route, and its path with the query string. Empty and false query parameters are omitted.
+ * `others` holds additional query parameters.
+ */
 export function requestOf<D extends Definition> (
   route: D,
   parameters?: NoInfer<RouteParameters<D>>,

@@ -127,7 +127,7 @@ export const revocationNotes = (unconfirmed: readonly string[]): readonly string
       } yet. Until it does, a gateway there still serves the link.`
     ]
 
-/** Names the token and the machine that created a private link. */
+/** Returns the creator of a private link for display, as `<token> on <machine>`, or only the machine. */
 export const creatorText = ({ creator }: Pick<LinkInfo, 'creator'>): string =>
   creator === undefined
     ? 'unknown'

@@ -10,9 +10,9 @@ import type { OpenPacks } from '../open-packs.ts'
 
 export interface FolderSystem extends FileSystem {
   readonly kindOf: (path: string) => Promise<'file' | 'folder' | undefined>
-  /** Does nothing if the folder exists. */
+  /** Creates a folder. Does nothing if it exists. */
   readonly makeFolder: (path: string) => Promise<void>
-  /** Rejects unless the folder is empty. */
+  /** Removes an empty folder. Rejects if it is not empty. */
   readonly removeFolder: (path: string) => Promise<void>
   readonly rename: (from: string, to: string) => Promise<void>
 }
@@ -34,7 +34,7 @@ export interface ConversionContext {
   readonly onTotal: (blocks: number) => void
   /** Receives the number of blocks and of bytes in each batch that was moved. */
   readonly onMoved: (blocks: number, bytes: number) => void
-  /** Receives whatever cannot be converted, because it is corrupt or unreadable. */
+  /** Receives the location of data that is skipped because it is corrupt or unreadable, and the reason. */
   readonly onSkipped: (location: string, reason: string) => void
 }
 

@@ -36,7 +36,10 @@ export interface ConvertComponents extends Pick<ConversionContext, 'onTotal' | '
 
 const unlimited = BigInt(Number.MAX_SAFE_INTEGER)
 
-/** Returns false if the store already has the format. The caller holds the lock of the peer's folder. */
+/**
+ * Converts the store to the `target` format. Returns false if it already has that format. The caller must hold the lock
+ * of the peer's folder.
+ */
 export async function convertStore (
   folders: StoreFolders,
   target: StoreFormat,
@@ -47,7 +50,7 @@ export async function convertStore (
   const id = await reserves.withRoom(async () => await prepare(folders, target))
   if (id === undefined) return false
   const folder = packsFolder(store)
-  // Delete the reserves, because the copied blocks need their space. The peer restores them when it runs.
+  // Delete the reserve files, because the copied blocks need their space. The peer recreates them when it runs.
   for (const holder of [folder, ...reserves.databaseFolders]) await rm(join(holder, reserveName), { force: true })
   const locks = new DiskLocks(peer)
   const check = async (): Promise<void> => {
@@ -78,14 +81,17 @@ export async function convertStore (
   return true
 }
 
-/** Checks the store, and gives its ID to the folders of both formats. Returns that ID, unless there is nothing to do. */
+/**
+ * Checks that the store can be converted, and writes its ID to the folders of both formats. Returns the ID, or
+ * undefined if there is nothing to convert.
+ */
 async function prepare ({ peer, store }: StoreFolders, target: StoreFormat): Promise<string | undefined> {
   const [format, disks, isResumed] = [await formatOf(store), await readDisks(store), await isHalfConverted(store)]
   if (format === undefined) throw new Error(`${store} has no store. Mount its disk, or start the peer to create one`)
   const parts = isResumed ? conversionParts(store, format) : essentialParts(store, format, disks)
   let { id } = await identify(peer, parts)
   if (!isResumed) {
-    // Block files that an earlier conversion could not read get another attempt.
+    // A pack store may still have block files that an earlier conversion could not read. If so, convert it again.
     const hasBlockFiles = (await namesIn(blocksFolder(store))).some(({ length }) => length === 2)
     if (format === target && (target === 'files' || !hasBlockFiles || hasAddedDisks(disks))) return undefined
     if (hasAddedDisks(disks)) throw tooManyDisks(store, disks)
@@ -110,7 +116,7 @@ async function requireMovable (store: string, database: string): Promise<void> {
   if ((await lstat(database)).dev !== (await stat(store)).dev) {
     throw new Error(`${database} is a mount point, and cannot be renamed. Mount its disk elsewhere, and link to it`)
   }
-  // This fails if the database is damaged, or if a peer with another configuration folder uses it.
+  // Open the database as a test. That fails if it is damaged, or if a peer with another configuration folder uses it.
   await (await openLevelStore(database)).close()
 }
 
@@ -119,7 +125,7 @@ async function removePackFolders (store: string): Promise<void> {
   await deleteIndex(store)
   await removeLock(packsFolder(store))
   const names = await namesIn(packsFolder(store))
-  // A damaged pack that was kept needs its counter when the store is converted back.
+  // Keep the disk's counter files if a damaged pack remains, because converting the store back needs them.
   const counters = names.some(packIdOf) ? [] : names.filter(isCounterName).map((name) => join(packsFolder(store), name))
   for (const file of [...counters, join(packsFolder(store), idFileName), diskListFile(store), diskReportFile(store)]) {
     await rm(file, { force: true })

@@ -21,7 +21,8 @@ export async function runConversion (context: ConversionContext, target: StoreFo
   await keepPeersOut(context)
   if (target === 'packs' && await fs.kindOf(records) === undefined) await fs.rename(pins, records)
   if (await fs.kindOf(records) !== undefined) {
-    // An earlier release that was started right after the rename has created an empty database before it failed.
+    // If `pins` is a folder again, move it aside. It is an empty database, which an earlier release creates before it
+    // fails if it is started right after the rename above.
     if (await fs.kindOf(pins) === 'folder') await fs.rename(pins, `${pins}-unused-${randomBytes(4).toString('hex')}`)
     await createFile(context, pins, pinsFileText)
     await moveBlocks(context, target)
@@ -34,7 +35,7 @@ export async function runConversion (context: ConversionContext, target: StoreFo
   await letPeersIn(context)
 }
 
-/** Only the existence of the file matters, so its text is not synced. */
+/** Creates a marker file unless it exists. Only its existence matters, so its folder is synced but its text is not. */
 async function createFile ({ fs, store }: ConversionContext, path: string, text: string): Promise<void> {
   if (await fs.kindOf(path) === undefined) {
     await withFile(fs.open(path, 'create'), async (file) => await writeAll(file, [Buffer.from(`${text}\n`)], 0))
@@ -43,9 +44,12 @@ async function createFile ({ fs, store }: ConversionContext, path: string, text:
 }
 
 /**
- * Prevents peers from starting during the conversion. Releases up to 0.3.0 ignore the conversion marker, and `pins`
- * cannot change from a folder to a file atomically. Those releases fail to start if they cannot delete the file with
- * the saved size, so this function replaces that file with a folder.
+ * Prevents peers from starting during the conversion.
+ *
+ * - The conversion marker stops this release, but releases up to 0.3.0 ignore it.
+ * - A plain file named `pins` stops those releases, but it cannot replace the folder of that name atomically.
+ * - They also fail to start if they cannot delete the file with the store's saved size, so that file is replaced with a
+ *   folder.
  */
 async function keepPeersOut (context: ConversionContext): Promise<void> {
   const { fs, store } = context
@@ -71,7 +75,8 @@ async function moveBlocks (context: ConversionContext, target: StoreFormat): Pro
     // pack store makes this comparison for its own disks.
     const folder = { folder: blocksFolder(context.store), fs: context.fs, records, now: () => performance.now() }
     await compareFolder(folder, await predatesCounters(records))
-    // No peer runs until the conversion ends, so this pin check also covers the damage that the conversion finds.
+    // Schedule a check of all pins for the next start. No peer runs until the conversion ends, so the check also covers
+    // any damage that the conversion finds.
     await schedulePinCheck(records)
     const { blocks: packs, close } = await context.openPacks(records)
     try {

@@ -1,4 +1,7 @@
-/** Moves the blocks of one pack at a time into block files, and the small ones into the pin database. */
+/**
+ * Converts a store from packs to block files, one pack at a time. Small blocks go into the pin database instead of
+ * files.
+ */
 import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import { blockKey } from '../../../../src/model/blocks/block.ts'
@@ -10,7 +13,8 @@ import { blocksFolder, packsFolder } from '../layout.ts'
 import { fileConcurrency, type MoveContext } from './context.ts'
 
 /**
- * The upper limit of the space that is left free, so that the databases can still open for a conversion back to packs.
+ * The conversion leaves a margin of free space, so that the databases can still open for a conversion back to packs.
+ * The margin is at most this many bytes.
  */
 const maxMargin = 32 << 20
 
@@ -19,7 +23,7 @@ export async function moveToFiles (context: MoveContext): Promise<void> {
   let [total, moved] = [0, 0]
   for await (const _cid of packs.all()) total++
   onTotal(total)
-  // After a failed write, `moveAll` would otherwise read all remaining packs in vain.
+  // Abort after a failed write, because `moveAll` would otherwise read all remaining packs in vain.
   const failure = new AbortController()
   let hasKept = false
   const onDamaged = (path: string, reason: string): void => {
@@ -33,7 +37,7 @@ export async function moveToFiles (context: MoveContext): Promise<void> {
     })
     moved += blocks.length
   }, { signal: failure.signal, onDamaged })
-  // A killed process may have unlinked the last pack without syncing its folder.
+  // Always sync the folder, because an earlier run may have been killed right after it unlinked the last pack.
   await context.fs.syncFolder(packsFolder(context.store))
   if (moved < total && !hasKept) {
     onSkipped(packsFolder(context.store), `${plural(total - moved, 'block was', 'blocks were')} missing from the packs`)
@@ -47,7 +51,8 @@ async function store ({ fs, store: path, records, onMoved }: MoveContext, blocks
   const small = distinct.filter(([, { length }]) => length <= smallBlock)
   const size = distinct.reduce((sum, [, { length }]) => sum + length, 0)
   const folders = new Set(large.map(([key]) => blockFile(root, key).folder))
-  // An interrupted run may have left files that are incomplete, or whose sync failed. The pack still has their blocks.
+  // Delete any files that an interrupted run left for these blocks, because they may be incomplete or their sync may
+  // have failed. The blocks are still in the pack.
   await forEachConcurrently(
     large,
     fileConcurrency,

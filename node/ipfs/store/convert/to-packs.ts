@@ -35,7 +35,10 @@ const freeSpace = async ({ packs }: MoveContext): Promise<number> => Number(awai
 
 type RemoveOriginals = (originals: readonly string[], bytes: number) => Promise<void>
 
-/** The originals whose copies are not synced yet. The copies take at most half of the free space. */
+/**
+ * Copies blocks into packs, and deletes their originals (block files or database entries) once the copies are synced. A
+ * batch is limited to half of the free space.
+ */
 class Batch {
   readonly #context: MoveContext
   readonly #remove: RemoveOriginals
@@ -72,7 +75,10 @@ const readFile = async ({ fs }: MoveContext, path: string): Promise<Uint8Array> 
 const isIntact = async (block: Block): Promise<boolean> =>
   fitsInRecord(block) && await matchesCid(block.cid, block.bytes)
 
-/** Returns the block of an original. If it has no intact copy, reports the original and returns undefined. */
+/**
+ * Reads and verifies the block at `location`. If no intact copy of the block exists, reports the location as skipped
+ * and returns undefined.
+ */
 async function verified (
   { packs, onSkipped }: MoveContext,
   key: string,
@@ -81,7 +87,8 @@ async function verified (
 ): Promise<Block | undefined> {
   try {
     const block = { cid: cidOfKey(key), bytes: await read() }
-    // An interrupted conversion to files can leave an incomplete file of a block that is still in its pack.
+    // If the bytes are corrupt, look for the block in the packs. An interrupted conversion to files can leave an
+    // incomplete file for a block that is still in its pack.
     const bytes = await isIntact(block) ? block.bytes : inlineBlock(block.cid) ?? await packs.get(block.cid)
     if (bytes !== undefined) return { ...block, bytes }
     onSkipped(location, 'it is corrupt')
@@ -112,14 +119,14 @@ async function movePinnedFiles (context: MoveContext, batch: Batch): Promise<voi
       try {
         for (const link of linksOf(cid, bytes).toReversed()) waiting.push(link)
       } catch {
-        // The pin check reports a block that does not decode.
+        // Skip the links of a block that cannot be decoded. The check of all pins at the next start reports it.
       }
     }
   }
   await batch.finish()
 }
 
-/** Returns the folders of the block files. It also deletes the partial files of a killed peer. */
+/** Returns the folders that hold block files. Also deletes the temporary files that a killed peer left behind. */
 async function findFolders ({ fs, store }: MoveContext): Promise<readonly string[]> {
   const root = blocksFolder(store)
   const folders: string[] = []
@@ -159,7 +166,8 @@ async function moveSmallBlocks (context: MoveContext): Promise<void> {
   const batch = new Batch(context, async (keys, bytes) => {
     await records.batch(keys.map((key) => ({ type: 'del', key })), { sync: true })
     deleted += bytes
-    // A compaction rewrites all remaining small blocks, so it runs only when its space is needed.
+    // Compact the database only when the space of the deleted blocks is needed, because a compaction rewrites all
+    // remaining small blocks.
     if (2 * deleted < await freeSpace(context)) return
     await records.compact?.(smallBlockPrefix)
     deleted = 0

@@ -32,7 +32,7 @@ export function sourceOf (content: NameContent): NameSource<UploadEntries> {
   if (Array.isArray(content)) return { kind: 'folder', entries: content.map(entryOf) }
   const cid = CID.asCID(content)
   if (cid !== null) return { kind: 'path', path: cid.toString() }
-  // JavaScript callers can pass anything, such as the result of a function that forgot to return.
+  // Do not trust the type here: a JavaScript caller can pass anything, such as undefined from a missing `return`.
   const source = content as NameSource<UploadEntries> | undefined
   if (source?.kind === 'edit') return { ...source, entries: source.entries ?? [] }
   if (source?.kind === 'path' || (source?.kind !== undefined && 'entries' in source)) return source

@@ -13,20 +13,21 @@ import { type WatchComponents, watchName } from './watch.ts'
 export interface NameClient extends Omit<Names, 'publish'> {
   /** Publishes a version that replaces the current one. Use `update` if the new content depends on the old. */
   publish: (name: string, content: NameContent, options?: PublishCallOptions) => Promise<PublishResult>
-  /** Downloads the content of a version that is a file, or the file at `path` in a version that is a folder. */
+  /** Downloads a file from a version: its whole content if that is a file, or the file at `path` if it is a folder. */
   read: (
     version: Pick<NameVersion, 'cid' | 'name'>,
     options?: ContentOptions & { readonly path?: string | undefined }
   ) => Promise<Blob>
   /**
-   * Yields the state at once, after it changes, and after reconnecting. The state is undefined while the name does not
-   * exist. A slow consumer skips to the latest state.
+   * Yields the state of a name: immediately, after each change, and after reconnecting. Yields undefined while the name
+   * does not exist. A slow consumer skips to the latest state.
    */
   watch: (name: string, options?: AbortOptions) => AsyncIterable<NameState | undefined>
   /**
-   * Publishes the content that `updater` derives from the heads. If the name has changed in the meantime, `updater` is
-   * called again, up to ten times in all. At most one of its results is published. Rejects with the error code
-   * `outcome_unknown` if the response was lost and the version does not appear within 10 seconds.
+   * Publishes the content that `updater` derives from the current version and any conflicting versions. If the name has
+   * changed in the meantime, `updater` is called again, up to ten times in all. At most one of its results is
+   * published. Rejects with the error code `outcome_unknown` if the response was lost and the version does not appear
+   * within 10 seconds.
    */
   update: (name: string, updater: NameUpdater, options?: NameUpdateOptions) => Promise<PublishResult>
 }
@@ -57,7 +58,7 @@ export function nameClient (
       if (typeof cid !== 'string') throw new TypeError('pass a version, such as `current` from the result of `get`')
       const inner = ['content', ...path.split('/').filter((segment) => segment !== '')]
       if (inner.includes('..')) throw new TypeError('the path must not contain ".."')
-      // The path starts at the version's root, so that the peer can find its pin and its holders.
+      // Address the file through the version instead of its own CID, so that the peer can find the pin and its holders.
       const root = readsByName ? `/names/${encodeURIComponent(name)}` : `/ipfs/${encodeURIComponent(cid)}`
       const query = new URLSearchParams({
         ...readsByName && { version: cid },

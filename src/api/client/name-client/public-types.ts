@@ -1,4 +1,4 @@
-/** The types of names, which the entry points export. */
+/** The public types of the names API, which the package's entry points re-export. */
 export type {
   NameHeads,
   Names,

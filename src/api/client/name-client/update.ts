@@ -9,16 +9,22 @@ import type { NameCalls, PublishCallOptions } from '../names.ts'
 import { newRequestId } from '../request-id.ts'
 import { type NameContent, sourceOf } from './content.ts'
 
-/** Returns the new content. `heads` holds the current version and then its conflicts, and is empty for a new name. */
+/**
+ * Computes the new content of a name. `heads` lists the current version, followed by any versions that conflict with
+ * it, and is empty for a new name.
+ */
 export type NameUpdater = (heads: readonly NameVersion[]) => NameContent | Promise<NameContent>
 
 export type NameUpdateOptions = Omit<PublishCallOptions, 'replaces' | 'request' | 'attempt'>
 
 const maxAttempts = 10
-/** How often to look for the version of a request whose response was lost, and the interval in ms. */
+/** If the response to a publish request is lost, the number of polls for its version, and their interval in ms. */
 const [lookups, lookupInterval] = [20, 500]
 
-/** Returns true if the response was lost. Proxies report that with a status above 501, and without an error code. */
+/**
+ * Returns true if an error means that the response was lost, so that the request may have succeeded. A proxy reports
+ * this case with a status above 501 and no error code.
+ */
 const isOutcomeUnknown = (error: unknown): boolean =>
   errorCodeOf(error) === 'outcome_unknown'
   || (error instanceof ApiError && (error.code === 0 || (error.code > 501 && error.errorCode === undefined)))
@@ -33,8 +39,8 @@ export async function updateName (
   const request = newRequestId()
 
   /**
-   * Polls for the version of a request whose response was lost. The request is not sent again, because the retry could
-   * reach a server that has not received that version yet.
+   * Polls for the version that the request may have published, after its response was lost. The request is not sent
+   * again, because the retry could reach a server that has not received that version yet.
    */
   async function findResult (cause: unknown): Promise<PublishResult> {
     for (let lookup = 0; lookup < lookups; lookup++) {
@@ -58,7 +64,7 @@ export async function updateName (
     } catch (error) {
       if (isOutcomeUnknown(error)) return await findResult(error)
       if (!(error instanceof HeadsChangedError) || attempt === maxAttempts) throw error
-      // The next attempt starts at once, because the server makes other updates wait for it.
+      // Retry without a backoff, because the server holds back other updates until this request's next attempt.
       heads = error.heads
     }
   }

@@ -20,12 +20,12 @@ export interface WatchComponents {
   readonly isStopped?: (() => boolean) | undefined
 }
 
-/** A stream that is silent for this many ms has missed three keep-alive messages. */
+/** The time in ms after which a silent event stream is aborted. By then, it has missed three keep-alive messages. */
 const idleTimeout = 50_000
 
 /**
- * Yields the bytes of the event stream. An additional event comes first, as soon as the peer has subscribed, so that
- * no change can fall between reading the state and subscribing.
+ * Yields the bytes of the event stream. As soon as the subscription is active, it first yields a synthetic event, which
+ * makes the caller read the state. No change can then fall between reading the state and subscribing.
  */
 async function* subscribe ({ client, clock }: WatchComponents, options: AbortOptions): AsyncGenerator<Uint8Array> {
   const connection = new AbortController()
@@ -49,7 +49,10 @@ async function* subscribe ({ client, clock }: WatchComponents, options: AbortOpt
   }
 }
 
-/** Returns false for an event that concerns another pin, or that `state` already reflects. */
+/**
+ * Returns true if an event may change the state of the name. An event cannot if it concerns an unrelated pin, or if
+ * `state` already reflects it.
+ */
 function mayChange (name: string, state: NameState | undefined, { type, data }: SentEvent): boolean {
   const event = eventFromJson(type, parseJson(data))
   const find = (cid: string) => state?.versions.find((version) => version.cid === cid)
