@@ -11,7 +11,8 @@ export async function isOrphan (
   abort: AbortOptions
 ): Promise<boolean> {
   if (await pinset.has(cid, abort) || await isFormerPin(store, cid, abort)) return false
-  // Skip a removed pin whose unpin is queued, or has ended since the pins were listed.
+  // A removed pin is not an orphan while the tracker is unpinning it. The unpin may also have finished since the caller
+  // listed the pins, so query the IPFS node again.
   const { status } = await tracker.status(cid, abort)
   if (status !== 'unpinned' && status !== 'unpin_error') return false
   const held = await Promise.all(

@@ -213,7 +213,10 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
     await this.#accepted(options)
   }
 
-  /** Rejects if nobody trusts this peer. A follower refuses changes with its own error. */
+  /**
+   * Rejects if no other peer trusts this peer. Skips the check in follower mode, where changes are refused with a
+   * different error.
+   */
   async #accepted (options?: AbortOptions): Promise<void> {
     if (!this.context.options.followerMode) await this.#parts.acceptance.require(options)
   }

@@ -57,7 +57,10 @@ export function webPageWarning ({ cluster, api: { restapi, pinsvcapi, ipfsproxy 
     : undefined
 }
 
-/** Returns why the users of a web app could avoid the limits of their upload tokens, or undefined if they cannot. */
+/**
+ * Returns the reason why upload tokens cannot be enforced, or undefined if they can. The user of a token could bypass
+ * its limits through an API that requires no credentials.
+ */
 export function whyNoUploadTokens (
   api: Config['api'],
   requiresLogin = api.restapi?.basicAuthCredentials != null

@@ -42,7 +42,10 @@ const withCredentials = <T extends HttpApiConfig | undefined>(
     ? api
     : { ...api, basicAuthCredentials }
 
-/** Applies the name, the default copies, repair, scrubbing, the bandwidth limits, the webhook and the join page. */
+/**
+ * Returns the running `cluster` section with these settings taken from `next`: the peer name, the default replication
+ * factors, repair, scrubbing, the bandwidth limits, the alert webhook and the join page.
+ */
 function withClusterSettings (running: Config['cluster'], next: Config['cluster']): Config['cluster'] {
   const { peername, replicationFactorMin, replicationFactorMax, disableRepinning, alertWebhookUrl } = next
   const { repair, scrubInterval } = next.replication
@@ -66,9 +69,11 @@ const withStorageMax = (running: IpfsConnectorConfig, next: IpfsConnectorConfig)
     : running
 
 /**
- * Applies the gateway's addresses and sites. Its other settings are applied only while the gateway is off. A change of
- * `serve` needs a restart. Until that restart, the only address change that applies is turning the gateway off, so that
- * it never serves more files at a new address than the configuration allows.
+ * Returns the gateway configuration to use after a reload:
+ * - Changes to the addresses and sites apply immediately.
+ * - Other changes apply only while the gateway is off.
+ * - A change of `serve` needs a restart. Until then, the listen addresses can only be cleared, which turns the gateway
+ *   off. Otherwise, a new address could serve more files than the configuration allows.
  */
 function withGateway (running: Config['gateway'], next: Config['gateway']): Config['gateway'] {
   if (next === undefined) return undefined

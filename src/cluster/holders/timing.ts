@@ -13,8 +13,10 @@ export interface Timing {
   /** How long removals pause when another reconciler may be writing. */
   readonly pause: number
   /**
-   * One duration with three uses: the timeout of a fetch that makes no progress, the interval between routine checks,
-   * and the time for which failures and removals are remembered.
+   * A long duration (a day, if the grace period is an hour) that serves as:
+   * - the timeout of a fetch that makes no progress
+   * - the interval between routine checks
+   * - the time for which failures and removals are remembered
    */
   readonly day: number
   /** The downtime after which a holder is removed even if only the minimum number of replicas remains. */

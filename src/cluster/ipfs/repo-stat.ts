@@ -29,8 +29,8 @@ export async function repoStat (components: Components, { signal }: AbortOptions
 }
 
 /**
- * Asks each server for its storage. The `freespace` metric cannot replace this, because a peer without free space
- * publishes none.
+ * Queries each server for its storage statistics. They cannot be taken from the `freespace` metric, because a peer
+ * without free space does not publish that metric.
  */
 export async function peerStorage (
   components: Components,

@@ -17,9 +17,9 @@ export async function heldVersion (
 }
 
 /**
- * Changes the status of a pin in which a check has found a bad block. The embedded store then fetches the pin again,
- * and with kubo it goes to `pin_error`. Returns false, and does nothing, if the pin was removed during the check.
- * `isFirst` is false for further bad blocks of the same check, which do not queue the pin again.
+ * Reports that a check has found a missing or corrupt block in a pin. The embedded store then fetches the pin again.
+ * With kubo, the pin gets the status `pin_error`. Returns false, and does nothing, if the pin was removed during the
+ * check. Pass `isFirst` as false for later bad blocks of the same check, so that the pin is queued only once.
  */
 export async function reportDamage (
   components: Components,

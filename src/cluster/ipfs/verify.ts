@@ -21,7 +21,10 @@ import { reportDamage } from './report-damage.ts'
 
 type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
 
-/** Replacing a block makes kubo scan its whole repository, which only the operator may start. */
+/**
+ * Takes the place of the connector in an unattended check, and refuses to replace corrupt blocks. Replacing a block
+ * makes kubo scan its whole repository, and only the operator may start such a scan.
+ */
 const unattended = {
   replaceBlocks: async () => await Promise.reject(new Error('this IPFS node cannot replace corrupt blocks'))
 }
@@ -64,7 +67,7 @@ interface Repair {
   readonly pin: Pin
   /** The pin's status if the repair fails. */
   readonly status: TrackerStatus
-  /** Undefined if the tracker is already fetching the pin. */
+  /** The numbers of missing and corrupt blocks. Undefined if the tracker is already fetching the pin. */
   readonly counts?: Pick<PinCheck, 'missing' | 'corrupt'> | undefined
   /** The corrupt blocks for which another peer has supplied a copy. */
   readonly replaced: readonly CID[]
@@ -236,7 +239,8 @@ class Verification {
     const options = { signal: this.#signal }
     const { damageEffect } = connector.properties
     if (await reportDamage(this.#components, pin, block, options)) return damageEffect !== 'none'
-    // Record the corrupt block anyway, because kubo would otherwise pin the corrupt copy that it already has.
+    // The damage was not reported, because this peer no longer holds the pin. Record a corrupt block anyway if the CID
+    // is still in the pinset. Otherwise, kubo would later pin the corrupt copy that it already has.
     if (damageEffect === 'reject' && corrupt > 0 && await pinset.has(pin.cid, options)) {
       await connector.reportDamage(pin.cid, block)
     }

@@ -1,6 +1,6 @@
 /**
- * Finds out whether the cluster accepts this peer's changes. The changes of a peer that nobody trusts have no effect,
- * until someone trusts it: then even its old removals apply.
+ * Finds out whether the cluster accepts this peer's changes to the pinset. Other peers ignore the changes of an
+ * untrusted peer. If they trust that peer later, its earlier changes take effect too, including its removals.
  */
 import { CID } from 'multiformats/cid'
 import { within } from '../../base/async/signals.ts'
@@ -15,7 +15,7 @@ type Components = Pick<PeerContext, 'self' | 'transport' | 'consensus' | 'monito
   readonly store?: Store | undefined
 }
 
-/** `unknown` means that no trusted peer has responded. */
+/** Whether the trusted peers accept this peer's changes. `unknown` means that none of them has responded. */
 type Verdict = 'accepted' | 'refused' | 'unknown'
 
 /** A CID whose status any peer can report without work. */
@@ -41,9 +41,9 @@ export class Acceptance {
   }
 
   /**
-   * Checks whether the cluster accepts this peer's changes. A peer that is missing from its own list of trusted peers
-   * may still be trusted, because `init --peers` and `join` list only other peers. Such a peer counts as refused only
-   * if every listed peer that responds refuses its requests.
+   * Checks whether the cluster accepts this peer's changes. If this peer is missing from its own list of trusted peers,
+   * the others may still trust it, because `init --peers` and `join` list only other peers. In that case, sends a test
+   * request to the listed peers. The verdict is `refused` only if every peer that responds denies the request.
    */
   async check (): Promise<Verdict> {
     const { self, transport, monitor, consensus: { trust }, rpc, clock } = this.#components
@@ -93,8 +93,8 @@ export class Acceptance {
   /** Raises an alert if the changes that this peer made offline turn out to be ignored. Must be called periodically. */
   async review (): Promise<void> {
     const { self, store, monitor, consensus, log } = this.#components
-    // A peer that the member list allows only to read gets the alert `diverged` instead, because adding it to
-    // `trusted_peers` would not help.
+    // Do not raise this alert if the member list makes this peer read-only, because adding the peer to `trusted_peers`
+    // would not help. Such a peer gets the alert `diverged` instead.
     if (consensus.trust.policy?.isMember(self) === false) return void (this.problem = undefined)
     const isStored = this.#hasUnconfirmed === undefined && await store?.has(key) === true
     if (!(this.#hasUnconfirmed ??= isStored)) return

@@ -37,7 +37,10 @@ export function clockLead (components: Components): number | undefined {
   return -known.median > tolerance ? -known.median : 0
 }
 
-/** Returns the trusted peers whose clocks agree with this peer's, unless this peer's clock is ahead of most. */
+/**
+ * Returns the trusted peers whose clocks agree with this peer's clock. Returns an empty list if this peer's clock is
+ * ahead of the median by more than the tolerance.
+ */
 export function agreeingPeers (components: Components): readonly PeerId[] {
   const { clocks, median } = clocksOf(components) ?? { clocks: [], median: 0 }
   if (-median > tolerance) return []

@@ -1,5 +1,6 @@
 /**
- * Makes sure that this peer knows every pin that another peer knows, before it decides which pins depend on that peer.
+ * Checks that this peer has received another peer's changes to the pinset. The check is needed before this peer decides
+ * which pins depend on the other peer.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -17,21 +18,27 @@ const maxPolls = 12
 
 export const isCrdt = (consensus: Consensus): consensus is CrdtConsensus => 'stats' in consensus
 
-/** Serves `Replication.Heads`. The heads include the changes that wait in a batch. */
+/**
+ * Returns this peer's CRDT heads for `Replication.Heads`. Waits for batched changes first, so that the heads include
+ * them.
+ */
 export async function currentHeads ({ consensus }: Pick<PeerContext, 'consensus'>): Promise<readonly CID[]> {
   await consensus.log.settled()
   return isCrdt(consensus) ? consensus.stats().heads.slice(0, maxHeads).map(({ cid }) => cid) : []
 }
 
 /**
- * Returns false if a running peer has changes that do not arrive here within seconds. Returns true for Go peers and
- * earlier releases, which cannot report their heads, and for untrusted peers, whose changes never arrive.
+ * Returns true if this peer has all changes of `peer`, or receives them within a few seconds. Also returns true if the
+ * check does not apply:
+ * - Go peers and earlier releases cannot report their heads.
+ * - The changes of an untrusted peer never arrive.
  */
 export async function hasChangesOf (components: PeerContext, peer: PeerId, options: AbortOptions): Promise<boolean> {
   const { consensus, monitor } = components
   const { kind, verifies } = profileOf(monitor, peer)
   if (!isCrdt(consensus) || !consensus.trust.isTrusted(peer)) return true
-  // Also query a peer whose ping has not arrived, because it is the most likely to have pins that this peer lacks.
+  // Skip a peer that is known not to serve its heads. Do query a peer whose ping has not arrived yet, because it is the
+  // most likely to have pins that this peer lacks.
   if (kind !== 'unknown' && !verifies) return true
   let heads: readonly CID[]
   try {
@@ -44,8 +51,9 @@ export async function hasChangesOf (components: PeerContext, peer: PeerId, optio
 }
 
 /**
- * Waits a few seconds for the changes that another peer had when it called `currentHeads`, and returns false if some are
- * still missing. Raft has no heads, so there the leader confirms that this peer is up to date.
+ * Waits a few seconds until this peer has all changes up to `heads`, which come from another peer's `currentHeads`.
+ * Returns false if some are still missing. Raft has no heads, so with Raft the leader confirms that this peer is up to
+ * date.
  */
 export async function reachesHeads (
   { consensus, clock }: Pick<PeerContext, 'consensus' | 'clock'>,

@@ -64,7 +64,7 @@ export class Members {
   readonly #unsaved = new Map<string, StoreOperation>()
   #searchedAt = -Infinity
   #isLoaded = false
-  /** The monotonic time at which this peer started, or last heard another server that it trusts. */
+  /** The monotonic time at which another trusted server was last seen online. Initially, this peer's start time. */
   #accompaniedAt: number
 
   constructor (components: MembersComponents) {
@@ -73,8 +73,11 @@ export class Members {
   }
 
   /**
-   * Returns true if this peer may act on its system time: it hears a trusted server whose clock agrees, it knows no
-   * such server, or it has run alone for a week. A peer that boots without a network may have any time.
+   * Returns true if this peer may act on its system time, which can be arbitrary after a boot without a network. One of
+   * these conditions must hold:
+   * - Another trusted server is online, and its clock agrees with this peer's clock.
+   * - This peer knows no other trusted server.
+   * - This peer has run for a week without seeing another trusted server.
    */
   isClockReliable (): boolean {
     const { monitor, clock } = this.#components

@@ -5,20 +5,22 @@ import type { Monitor } from '../../network/monitor/monitor.ts'
 
 export interface PeerProfile {
   /**
-   * `unknown` means that the peer has sent no readable ping. `go` includes servers of pinswarm 0.1.0, whose pings look
-   * the same.
+   * The kind of peer. `unknown` means that it has sent no readable ping. Servers that run pinswarm 0.1.0 count as `go`,
+   * because their pings look like those of Go peers.
    */
   readonly kind: 'go' | 'server' | 'tab' | 'unknown'
   /** True if the peer is known to serve the RPC methods that Go lacks, such as `PinTracker.StatusMany`. */
   readonly hasExtensions: boolean
   /**
-   * True if the peer is known to check its blocks on request, to keep its copies until other peers have checked
-   * theirs, and to serve its heads and its replication report. Servers do so from 0.4.0 on.
+   * True if the peer is known to do all of the following, as servers do since 0.4.0:
+   * - check its blocks on request
+   * - keep its copies until other peers have checked theirs
+   * - serve its CRDT heads and its replication report
    */
   readonly verifies: boolean
 }
 
-/** Returns the profile of the sender of a ping. A peer without a ping has no abilities. */
+/** Returns the profile of the sender of a ping. Without a ping, the kind is `unknown` and all flags are false. */
 export function profileOfPing (ping: PingValue | undefined): PeerProfile {
   const hasExtensions = ping?.instance !== undefined
   const kind = ping === undefined ? 'unknown' : ping.light === true ? 'tab' : hasExtensions ? 'server' : 'go'

@@ -1,6 +1,6 @@
 /**
- * Decides when to send records that are kept outside the pinset to other servers. A server is called only if it may lack
- * a record: after the records have changed, or after it has restarted. An idle cluster therefore sends nothing.
+ * Decides when to send other servers the records that are kept outside the pinset. A server is called only if it may
+ * lack a record: after the records have changed, or after it has restarted. An idle cluster therefore sends nothing.
  */
 import type { PeerId } from '@libp2p/interface'
 import { backoffTime } from '../../base/async/backoff.ts'
@@ -15,13 +15,13 @@ type Components = Pick<PeerContext, 'self' | 'options' | 'monitor' | 'clock' | '
 type Result = 'accepted' | 'refused' | 'failed'
 
 export interface ExchangedRecords {
-  /** Names the records in the log. */
+  /** The name of this kind of record, for log messages. */
   readonly name: string
   /** Returns a number that grows with every change. */
   readonly version: () => number
   /** Selects the servers that get the records. @default all */
   readonly isFor?: (peer: PeerId) => boolean
-  /** Rejects unless the server has stored the records. */
+  /** Sends the records to a server. Rejects unless the server has stored them. */
   readonly send: (peer: PeerId, options: AbortOptions) => Promise<void>
 }
 

@@ -5,14 +5,17 @@ import type { PeerContext } from '../components.ts'
 import type { RemoveOptions } from '../types.ts'
 import type { Members } from './members.ts'
 
-/** Keeps the removal of a peer from losing content. Each method calls `remove` once the removal is safe. */
+/**
+ * Prevents content from being lost when a peer is removed. Each method that takes a `remove` callback calls it once the
+ * removal is safe.
+ */
 export interface RemovalGuard extends Startable {
   /** Returns the IDs of the peers that are being drained. */
   draining: () => ReadonlySet<string>
   remove: (peer: PeerId, options: RemoveOptions, remove: () => Promise<void>) => Promise<void>
-  /** Guards a removal that a Go peer has requested. */
+  /** Calls `remove` once it is safe to remove `peer`. Used when a Go peer has requested the removal. */
   removeForGo: (peer: PeerId, remove: () => Promise<void>) => Promise<void>
-  /** Guards the departure of this peer. */
+  /** Calls `remove` once it is safe for this peer to leave the cluster. */
   leave: (remove: () => Promise<void>) => Promise<void>
 }
 

@@ -46,8 +46,9 @@ export class PinAllocation {
   }
 
   /**
-   * Returns the holders of a pin. A peer without free space publishes no disk metric, but neither does a peer whose
-   * IPFS is down, and a peer without free space may never have stored the content. Such holders are therefore queried.
+   * Returns the holders of a pin, and lists in `full` those that are out of space but may have the content. An online
+   * holder without a disk metric is queried, because the missing metric is ambiguous: the holder may be full and have
+   * the content, it may have been too full to store it, or its IPFS node may be down.
    */
   async holders ({ cid, allocations }: Pin, abort: AbortOptions): Promise<Holders> {
     const { allocator, replicas } = this.#components

@@ -14,7 +14,10 @@ interface Components {
 /** Maximum number of peers listed by name for each reason. Further peers appear only in `count`. */
 const maxNamed = 20
 
-/** A peer without free space publishes no `freespace` metric. Neither does a Go peer whose IPFS node is down. */
+/**
+ * The reason shown for a peer that publishes no `freespace` metric. It names two causes, because a Go peer whose IPFS
+ * node is down cannot be told apart from a full peer.
+ */
 export const noSpace = 'no free space, or IPFS is not responding'
 
 /** Returns the reason why the local settings or the rewards ledger exclude a peer from allocations, if any. */

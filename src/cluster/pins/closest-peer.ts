@@ -9,9 +9,12 @@ import { wrongClocks } from '../members/clock-skew.ts'
 import { isTab } from '../members/peer-profile.ts'
 
 /**
- * Returns a function that tests whether this peer is responsible for a CID. The trusted peer that is closest to the CID
- * is responsible. Browser tabs are ignored, because they may be asleep or read-only. So are peers with a wrong clock,
- * and peers that lag. If a Raft cluster's leader runs pinswarm, that leader is responsible for every CID.
+ * Returns a function that tests whether this peer is responsible for a CID. If a Raft cluster's leader runs pinswarm,
+ * the leader is responsible for every CID. Otherwise, the trusted peer that is closest to the CID is responsible. These
+ * peers are not considered:
+ * - browser tabs, because they may be asleep or read-only
+ * - peers with a wrong clock
+ * - peers whose pinset lags behind
  */
 export async function closestFor (
   { self, consensus, monitor }: Pick<PeerContext, 'self' | 'consensus' | 'monitor'>

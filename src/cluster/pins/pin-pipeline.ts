@@ -35,7 +35,10 @@ interface Components
   extends AllocationComponents, Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal'>
 {
   readonly replicas: RepeatedAddComponents['replicas']
-  /** Without a ledger, as in a browser tab, allocation ignores sizes. */
+  /**
+   * Returns the ledger that tracks the peers' free space. Without one, as in a browser tab, allocation ignores the size
+   * of a pin.
+   */
   readonly space?: (() => SpaceLedger | undefined) | undefined
 }
 
@@ -78,7 +81,8 @@ export class PinPipeline {
     { delivery, onCommitted, keep, isPublished, ...abort }: AddedPinOptions = {}
   ): Promise<Pin> {
     this.#refuseFollower()
-    // The holders may take seconds to respond, so the pin is read afterwards.
+    // Query the holders before reading the existing pin. They may take seconds to respond, and the pin could change in
+    // that time.
     const intact = keep === undefined ? [] : await this.#repeated.intactHolders(requested, abort)
     const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
     const isRepeated = keep !== undefined && existing !== undefined
@@ -105,7 +109,10 @@ export class PinPipeline {
     return peerName === '' ? peer.toString() : `${peerName} (${peer.toString()})`
   }
 
-  /** Returns the peers that should receive the blocks of an upload: its allocations, or the live peers. */
+  /**
+   * Returns the peers that should receive the blocks of an upload: newly allocated peers, or the live peers if the
+   * content is pinned everywhere.
+   */
   allocateNew (options: Partial<PinOptions>, fitOf?: FitOf): readonly PeerId[] {
     this.#refuseFollower()
     const pin = this.#prepare(pinWith(unknownCid, options), undefined)
@@ -213,8 +220,8 @@ export class PinPipeline {
       if (options.lightPeer !== undefined) return [self]
       throw new NoDestinationsError(`${this.#nameOf(self)}: not ready, because its IPFS node has not responded`)
     }
-    // Skip peers that lack the space, because they would empty their bins for blocks that do not fit. A skipped peer
-    // decides whether to store the content when it receives the pin.
+    // Skip peers that lack the space. They would delete the removed content in their bins for an upload that still does
+    // not fit. A skipped peer decides whether to store the content when it receives the pin.
     const fitting = alive.filter((peer) => (fitOf?.(peer) ?? fit.free) < fit.short)
     return fitting.length < 2 ? alive : fitting
   }
@@ -269,8 +276,8 @@ export class PinPipeline {
 }
 
 /**
- * Keeps the higher replication factors and the holders of a shard that is already pinned. The shard may belong to
- * another root, so an upload never lowers its factors.
+ * Returns the pin to commit for a shard that may already be pinned. If the existing pin has higher replication factors,
+ * the result keeps those factors and the existing holders, because the shard may also belong to other content.
  */
 function sharing (pin: Pin, existing: Pin | undefined): Pin {
   if (pin.type !== 'shard-pin' || existing === undefined || !hasHigherFactor(existing, pin)) return pin

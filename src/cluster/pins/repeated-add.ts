@@ -1,7 +1,8 @@
 /**
- * Merges an upload into the pin that its content already has. The CID is known only after the upload, so the blocks may
- * have gone to other peers than the holders. These recipients become holders only if the pin is short of copies.
- * Otherwise their blocks are garbage once the holders have confirmed theirs.
+ * Handles an upload of content that is already pinned, by merging it into the existing pin. The CID is known only after
+ * the upload, so the blocks may have been sent to peers that are not holders. These recipients become holders only if
+ * the pin has too few copies. Otherwise, the blocks that they received become garbage once the holders have confirmed
+ * their own copies.
  */
 import type { PeerId } from '@libp2p/interface'
 import { forEachConcurrently } from '../../base/async/concurrently.ts'
@@ -23,7 +24,10 @@ export interface RepeatedAddComponents
   readonly replicas: Pick<Holders, 'confirm' | 'mayHold' | 'servers'>
 }
 
-/** The maximum age of a holder's evidence, in ms. The user may be adding the content because of recent damage. */
+/**
+ * The maximum age in ms of the check with which a holder confirms its copy. It is short, because the user may be adding
+ * the content again to fix recent damage.
+ */
 const evidenceAge = 1000
 const concurrentParts = 16
 
@@ -89,8 +93,9 @@ export class RepeatedAdd {
   }
 
   /**
-   * Gives the parts of sharded content the options of their root. Factors are never lowered, because a shard may also
-   * belong to other content. An upload without sharding lacks the shards' own blocks, so it cannot replace a lost shard.
+   * Copies the options of a root pin to its parts: the shards and the cluster DAG. Replication factors are never
+   * lowered, because a shard may also belong to other content. If the upload is not sharded (`isSharding` is false),
+   * rejects when a shard is lost, because such an upload does not contain the shard's own blocks.
    */
   async updateParts (root: Pin, isSharding: boolean, abort: AbortOptions): Promise<void> {
     const { consensus: { log }, clock, replicas } = this.#components
@@ -126,8 +131,8 @@ export class RepeatedAdd {
   }
 
   /**
-   * Has each holder hash its copy, and returns those that found no damage. A long check is not awaited: if it finds
-   * damage, the holder fetches the blocks from the recipients of the upload.
+   * Asks each holder to hash its copy, and returns the holders that have found no damage so far. Does not wait for a
+   * long check. If that check finds damage later, the holder fetches the blocks from the recipients of the upload.
    */
   async #check ({ cid, allocations }: Pin, abort: AbortOptions): Promise<readonly PeerId[]> {
     const { replicas, clock } = this.#components

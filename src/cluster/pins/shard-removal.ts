@@ -11,12 +11,15 @@ import { partsOf } from './shards.ts'
 
 type Components = Pick<PeerContext, 'connector' | 'consensus' | 'clock' | 'log'>
 
-/** How long a shard that is newer than all of its roots may belong to a running upload, in ms. */
+/**
+ * The time in ms for which an upload is assumed to be still running. A shard that was pinned again after its root may
+ * belong to such an upload, so it is kept for this long.
+ */
 const uploadTime = 7 * 86_400_000
 
 /**
- * Returns the parts of a root. If the list of shards is permanently lost, returns no parts, so that the root can still
- * be removed.
+ * Returns the CIDs of the shards and the cluster DAG of a root pin. If the list of shards is permanently lost, returns
+ * an empty array, so that the root can still be removed.
  */
 async function knownParts (components: Components, root: Pin, options: AbortOptions): Promise<readonly CID[]> {
   const { connector, consensus: { log: { pinset } } } = components
@@ -26,7 +29,10 @@ async function knownParts (components: Components, root: Pin, options: AbortOpti
   return isKnown ? await partsOf(components, root, options) : []
 }
 
-/** Returns the roots that list each shard or cluster DAG. Rejects if the list of a root cannot be read. */
+/**
+ * Maps the CID of each shard and cluster DAG to the root pins that use it. Rejects if a root's list of shards cannot be
+ * read.
+ */
 export async function rootsByPart (
   components: Components,
   options: AbortOptions
@@ -87,7 +93,7 @@ async function removeParts (components: Components, root: Pin, parts: readonly C
   }
 }
 
-/** Removes a shard or a cluster DAG that no root lists, and rejects otherwise. */
+/** Removes a shard or a cluster DAG. Rejects if a root pin still uses it. */
 export async function removePart (components: Components, part: Pin, options: ChangeOptions): Promise<void> {
   await components.consensus.log.settled()
   if ((await rootsByPart(components, { signal: options.signal })).has(part.cid.toString())) {

@@ -1,4 +1,4 @@
-/** Reads the parts of sharded content. */
+/** Looks up the parts of sharded content: its shards, and the cluster DAG block that lists them. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { within } from '../../base/async/signals.ts'

@@ -24,9 +24,15 @@ interface Reservation {
   readonly transfer: { readonly endsAt: number }
 }
 
-/** How long a reservation outlasts its transfer, in ms, so that a metric has reported the new content. */
+/**
+ * How long a reservation is kept after its transfer ends, in ms. The delay gives the `freespace` metric time to reflect
+ * the new content.
+ */
 const metricDelay = 30_000
-/** The assumed speed of a transfer whose end is not observed, in bytes per ms, and its longest duration in ms. */
+/**
+ * These two values estimate the end of a transfer that cannot be observed. `assumedSpeed` is in bytes per ms, and
+ * `longestTransfer` caps the estimated duration, in ms.
+ */
 const assumedSpeed = 10_000
 const longestTransfer = 3_600_000
 const sweepInterval = 1000
@@ -46,8 +52,8 @@ export class SpaceLedger {
   }
 
   /**
-   * Adds the online holders of `existing` to the allocations of an upload, up to the maximum. The upload may have
-   * skipped them because this very content takes up their space.
+   * Adds the online holders of `existing` to the allocations of an upload, up to the maximum replication factor. The
+   * upload may have skipped these holders as full, although they are full because they already store this content.
    */
   withHolders (pin: Pin, existing: Pin | undefined, allocation: Pick<PinAllocation, 'isEligible'>): readonly PeerId[] {
     const skipped = existing?.allocations.filter((peer) =>
@@ -75,7 +81,10 @@ export class SpaceLedger {
     return size === undefined ? undefined : await this.reserve(pin, size, choose)
   }
 
-  /** Calls `choose`, and reserves `size` bytes on the peers that it returns. `upload` aborts when the transfer ends. */
+  /**
+   * Calls `choose`, and reserves `size` bytes on the peers that it returns. The caller signals the end of the transfer
+   * by aborting `upload`.
+   */
   async reserve (
     pin: PinOptions,
     size: number,

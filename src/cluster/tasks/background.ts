@@ -19,7 +19,10 @@ import { waitForIpfs } from './readiness.ts'
  * one ping.
  */
 const connectPingDelay = 1_000
-/** In a cluster of up to this many peers, an allocation may need every peer, so the extra ping includes the metrics. */
+/**
+ * The largest cluster in which the ping after a new connection is followed by the metrics. In such a small cluster, an
+ * allocation may need every peer.
+ */
 const smallCluster = 10
 
 export interface BackgroundComponents {
@@ -243,7 +246,8 @@ export class Background implements Startable {
     this.tasks.repeat('ping', options.monitorPingInterval, async (abort) => await metrics.publishPing(abort), {
       now: true
     })
-    // Announce a repaired disk without waiting for the next ping, because no pin can move to this peer until then.
+    // When failed storage works again, announce it without waiting for the next ping. No pin can move to this peer
+    // until the other peers know.
     this.tasks.repeat('storage check', () => metrics.isIpfsUp ? options.monitorPingInterval : 1000, async (abort) => {
       if (await metrics.hasStorageAgain(abort)) await this.announce(abort)
     })

@@ -103,7 +103,8 @@ export class Maintenance {
   async syncState (options: AbortOptions = {}): Promise<void> {
     const { options: { followerMode }, consensus, clock, pipeline, members, acceptance, log } = this.#components
     this.#clocks.report()
-    // The whole run uses the time that is confirmed here, so a later jump of the clock expires nothing.
+    // Read the time once, when the clock is checked, and use it for the whole run. If the clock jumps forward later, no
+    // pin expires early.
     const now = clock.now()
     if (followerMode || !members.isClockReliable() || await acceptance.check() === 'refused') return
     await this.#exclusive(options, async () => {

@@ -49,7 +49,7 @@ export class MetricsPublisher {
   isReconciler = false
   /** Whether the ping announces that this peer checks its blocks on request. */
   verifies = false
-  /** Provides the position and the lag for the ping. Only peers with a replication service have one. */
+  /** Provides the log position and the lag that the ping reports. Set only on peers with a replication service. */
   lagWatch: LagSource | undefined
 
   constructor (components: Components) {

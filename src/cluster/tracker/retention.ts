@@ -14,14 +14,14 @@ import type { Pin } from '../../model/pin/pin.ts'
 import type { RetainedCopy } from './tracker.ts'
 
 /**
- * Returns the reason why this peer must keep its copy of a pin that it should not store, or undefined if it may unpin
- * the copy. `isSpare` is true if the cluster never relied on that copy.
+ * Decides whether this peer may unpin its copy of a pin that it is no longer meant to store. Returns the reason to keep
+ * the copy, or undefined if it may be unpinned. `isSpare` is true if the cluster never relied on that copy.
  */
 export type ReasonToRetain = (pin: Pin, options: AbortOptions, isSpare?: boolean) => Promise<string | undefined>
 
 export interface RetentionComponents {
   readonly connector: Pick<IpfsConnector, 'pinStatus'>
-  /** Without this function, no copies are retained. */
+  /** Decides whether a local copy must be kept for now. If omitted, no copies are retained. */
   readonly reasonToRetain?: ReasonToRetain | undefined
   /** The store that saves which local copies may not be unpinned yet, so that the list survives a restart. */
   readonly store?: Store | undefined

@@ -48,7 +48,10 @@ export interface StatelessTrackerComponents {
   readonly transport?: Pick<Transport, 'connectedPeers' | 'onConnect'> | undefined
   /** Returns the peers that are online with working storage. @default none */
   readonly onlinePeers?: (() => readonly PeerId[]) | undefined
-  /** Without this function, no copies are retained. */
+  /**
+   * Decides whether a local copy must be kept although this peer is no longer meant to store it. If omitted, no copies
+   * are retained.
+   */
   readonly reasonToRetain?: ReasonToRetain | undefined
   /**
    * Persists the list of retained copies and the list of pins that fit in the storage budget. If omitted, both lists
@@ -150,7 +153,7 @@ class StatelessTracker implements PinTracker {
       needed: (abort) => this.#needed(abort)
     })
     components.connector.onSpace((cids) => {
-      // The periodic recovery tries again after a failure.
+      // Retry these pins now that there is space. Ignore errors, because the periodic recovery tries again.
       forEachConcurrently(cids, 8, async (cid) => void await this.recover(cid)).catch(() => {})
     })
     this.#retention = new Retention({

@@ -40,7 +40,8 @@ export type SettingChanges =
   & { readonly [Name in Amount]?: number | string | undefined }
 
 /**
- * This codec does not validate names or values. `withSettings` does, and its errors state what each setting accepts.
+ * The JSON codec for `SettingChanges`. It leaves the validation of names and values to `withSettings`, whose errors
+ * state what each setting accepts.
  */
 export const settingChangesJson = codec<SettingChanges>(asObject).about({
   ...object({

@@ -14,9 +14,13 @@ export interface Delivery {
   readonly failed: ReadonlyArray<{ readonly peer: PeerId, readonly reason: string, readonly isAway: boolean }>
 }
 
-/** How an upload is merged into the pin that its content already has. */
+/** Options for merging an upload into the existing pin, if the content is already pinned. */
 export interface KeepOptions {
-  /** Use the given name only for a new pin, for example because it is derived from a file name. @default false */
+  /**
+   * If true, an existing pin keeps its name, and the given name applies only to a new pin. This is useful if the name
+   * is derived from a file name.
+   * @default false
+   */
   readonly keepName?: boolean | undefined
   /** Adjusts the merged pin before it is committed, or throws to refuse the change. */
   readonly restrict?: ((merged: Pin, existing: Pin) => Pin) | undefined
@@ -37,7 +41,11 @@ export interface AddedPinOptions extends AbortOptions {
   readonly keep?: KeepOptions | undefined
   /** The result of sending the blocks to the allocated peers. Undefined if no blocks were sent. */
   readonly delivery?: Delivery | undefined
-  /** True for a version that this server has just published. Only such a version may be shared. @internal */
+  /**
+   * True if the pin is a version of a name that this server has just published. Any other pin that becomes a version
+   * loses its share mark.
+   * @internal
+   */
   readonly isPublished?: boolean | undefined
   /** Called after the pin has been committed to the pinset. It is called even if too few peers received the blocks. */
   readonly onCommitted?: ((pin: Pin, replaced?: Pin) => void) | undefined
@@ -83,8 +91,10 @@ export interface AddEntries extends AsyncIterable<AddEntry> {
 export interface AddOptions extends AbortOptions, KeepOptions {
   readonly pin: PinOptions
   /**
-   * If the content is already pinned, keep its holders and the options that are not given, except for the mode. Of
-   * two expiries, the later one applies. Metadata is merged by key. If false, the pin is replaced, as in Go.
+   * Controls what happens if the content is already pinned. If false, the pin is replaced, as in Go. If true:
+   * - The pin keeps its holders, and every option that is not given, except for the mode.
+   * - The later of the two expiry times applies.
+   * - Metadata is merged by key.
    * @default true, but false in the REST API and its client
    */
   readonly keepOptions?: boolean | undefined

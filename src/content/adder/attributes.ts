@@ -1,4 +1,7 @@
-/** Encodes the mode and modification time of a UnixFS node as kubo does. `ipfs-unixfs` omits modes 0644 and 0755. */
+/**
+ * Encodes the mode and modification time of a UnixFS node as kubo does. `ipfs-unixfs` cannot be used for this, because
+ * it omits the modes 0644 and 0755.
+ */
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import type { AddEntry, AddOptions } from './adder.ts'
 

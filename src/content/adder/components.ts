@@ -19,8 +19,8 @@ export interface AdderComponents {
    */
   readonly allocate: (options: PinOptions, fitOf?: FitOf) => readonly PeerId[] | Promise<readonly PeerId[]>
   /**
-   * Calls `choose` with a ranking of the peers by their space, and reserves `size` bytes on the peers that it returns.
-   * `upload` aborts when the blocks have been sent.
+   * Calls `choose` with a function that ranks peers by their free space, and reserves `size` bytes on the chosen peers.
+   * The caller aborts `upload` to signal that the blocks have been sent.
    */
   readonly reserve?:
     | ((options: PinOptions, size: number, choose: ChoosePeers, upload?: AbortSignal) => Promise<readonly PeerId[]>)

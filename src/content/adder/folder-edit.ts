@@ -20,13 +20,16 @@ export interface BaseFolder extends Linked, AbortOptions {
 }
 
 export class FolderEdit {
-  /** A virtual parent that contains the edited folder under the empty name, so that it opens like any subfolder. */
+  /**
+   * A virtual parent folder. Its only entry is the edited folder, under the empty name, so that `#open` can treat the
+   * edited folder like any subfolder.
+   */
   readonly #top: Folder
   readonly #base: BaseFolder | undefined
   /** The files that this edit has added. Their blocks may not be readable yet. */
   readonly #added = new Set<Linked>()
 
-  /** Without `base`, the folder starts empty. */
+  /** Starts an edit of `base`, or of an empty folder if `base` is omitted. */
   constructor (base?: BaseFolder) {
     this.#top = new Map([['', base === undefined ? new Map() : { cid: base.cid, size: base.size }]])
     this.#base = base
@@ -69,7 +72,7 @@ export class FolderEdit {
     return result as Linked
   }
 
-  /** Yields the path of each entry that the result takes over from the base without a change. */
+  /** Yields each entry of the base folder that this edit leaves unchanged, with its path. */
   *untouched (folder = this.#top, parent = ''): Generator<readonly [path: string, entry: Linked]> {
     for (const [name, entry] of folder) {
       const path = parent === '' ? name : `${parent}/${name}`

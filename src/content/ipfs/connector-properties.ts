@@ -1,4 +1,7 @@
-/** The facts about an IPFS node that its methods do not reveal. Only the built-in connectors can state them. */
+/**
+ * Properties of an IPFS node that cannot be inferred from its connector's methods. Only the built-in connectors declare
+ * them.
+ */
 
 export interface StatedProperties {
   readonly kind: 'embedded' | 'kubo' | 'custom'
@@ -15,10 +18,13 @@ export interface StatedProperties {
   readonly hasCheapReads: boolean
 }
 
-/** The key under which a built-in connector states its properties. Subclasses and `replacing` wrappers inherit them. */
+/**
+ * The key under which a built-in connector declares its properties. Subclasses inherit them, and so do wrappers that
+ * are created with `replacing`.
+ */
 export const statedProperties = Symbol.for('pinswarm.connector.properties')
 
-/** The properties of a connector that states none. */
+/** The conservative defaults for a connector that declares no properties. */
 export const cautiousProperties: StatedProperties = {
   kind: 'custom',
   hashesOnFetch: false,

@@ -12,8 +12,8 @@ import { checkDag, hashingReader } from './dag/check-dag.ts'
 import type { IncompletePinSource } from './embedded/pins/pin-check.ts'
 
 /**
- * The properties that a connector states, plus the properties that follow from the optional methods it implements, as
- * documented in `IpfsConnector`.
+ * The properties that a connector declares, plus those that are inferred from which optional methods it implements.
+ * `IpfsConnector` documents these methods.
  * @internal
  */
 export interface ConnectorProperties extends StatedProperties {
@@ -21,11 +21,16 @@ export interface ConnectorProperties extends StatedProperties {
   readonly freesSpace: boolean
   readonly hasBin: boolean
   readonly canErase: boolean
-  /** Other IPFS nodes find the content only after `feed`. */
+  /** Other IPFS nodes can fetch this node's content only after they have been passed to `feed`. */
   readonly needsFeed: boolean
   /** The method that pins several CIDs in one call. */
   readonly batchMethod: 'pinLocal' | 'pinSingleBlocks' | 'none'
-  /** The effect of `reportDamage`: the node fetches the pin again, or `pin` rejects until the content is intact. */
+  /**
+   * The effect of `reportDamage`:
+   * - `refetch`: the node fetches the pin again.
+   * - `reject`: `pin` rejects until the content is intact.
+   * - `none`: the report is ignored.
+   */
   readonly damageEffect: 'refetch' | 'reject' | 'none'
 }
 
@@ -39,15 +44,16 @@ interface BuiltInMethods {
   readonly findBlocks: (options: AbortOptions) => Promise<void>
   readonly unclaimedBytes: () => number
   readonly unclaimed: (options: AbortOptions) => AsyncIterable<UnclaimedRoot>
-  /** Turns the unclaimed blocks into garbage. */
+  /** Stops protecting the unclaimed blocks (see docs/storage.md), so that garbage collection can delete them. */
   readonly releaseUnclaimed: (options: AbortOptions) => Promise<void>
-  /** Accepts the loss of those blocks of a pin that no peer has, and returns the affected paths. */
+  /** Gives up on the blocks of a pin that no peer has, and returns the paths that they belong to. */
   readonly acceptLoss: (root: CID, options: AbortOptions) => Promise<readonly string[]>
 }
 
 type Method<Name extends keyof IpfsConnector> = NonNullable<IpfsConnector[Name]>
 
-// The published types have only this declaration, so programs see a plain `IpfsConnector`.
+// The second declaration below is internal and is left out of the published types. Users of the package see only this
+// one, which is a plain `IpfsConnector`.
 export interface PeerConnector extends IpfsConnector {}
 /** The connector of a running peer. @internal */
 export interface PeerConnector extends BuiltInMethods {
@@ -152,7 +158,8 @@ export function peerConnector (ipfs: Candidate): PeerConnector {
     releaseUnclaimed: async (options) => await builtIn.releaseUnclaimed?.(options),
     acceptLoss: async (...args) => await (builtIn.acceptLoss?.(...args) ?? unsupported('keep a part of a pin')),
 
-    // Keep these public methods, because programs receive this object as an `IpfsConnector` in `PeerContext`.
+    // Forward these two methods although `reportDamage` covers them, because user code receives this object as an
+    // `IpfsConnector` in `PeerContext`.
     markLost: ipfs.markLost?.bind(ipfs),
     markDamaged: ipfs.markDamaged?.bind(ipfs)
   }

@@ -40,8 +40,8 @@ export class ProgressWatch {
   }
 
   /**
-   * Records that bytes of a block arrived. `isQueued` means that the block is waiting in a queue that advances, which
-   * does not count against `maxExtensions`.
+   * Records that bytes of a block arrived, which extends the timeout. `isQueued` means that the block is still waiting
+   * in a queue, but that the queue is advancing. Extensions for such waiting do not count against `maxExtensions`.
    */
   moved (isQueued?: boolean): void {
     this.#hasMoved = true

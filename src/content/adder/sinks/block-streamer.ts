@@ -53,8 +53,8 @@ interface Destination {
   isDone: boolean
   allowance: number
   /**
-   * The number of parts sent to this destination. Each part counts as progress, because under a bandwidth limit a large
-   * block can take longer than `stallTimeout`.
+   * The number of pieces of data sent to this destination. A block can be sent in several pieces. Each piece counts as
+   * progress, because under a bandwidth limit a large block can take longer than `stallTimeout`.
    */
   parts: number
 }

@@ -64,7 +64,7 @@ export class ShardSink implements BlockSink {
   readonly #ownParts: PendingParts = new Map()
   #current: Shard | undefined
   #totalSize = 0
-  /** True once a part or the root has turned out to be pinned already. */
+  /** True once this add operation has found that a shard, the cluster DAG or the root was already pinned. */
   #isRepeated = false
   #copiesError: Error | undefined
 

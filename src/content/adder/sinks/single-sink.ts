@@ -47,7 +47,7 @@ export class SingleSink implements BlockSink {
     await streamer.put({ ...block, uploadSize: Math.ceil(this.#options.size ?? 0) || undefined }, size)
   }
 
-  /** Waits until the peers have stored all blocks, without pinning. No block may follow. */
+  /** Waits until the peers have stored all blocks, but pins nothing. `put` must not be called afterwards. */
   async flush (): Promise<Delivery | undefined> {
     const streamer = (await this.#opening)?.streamer
     await streamer?.finish()

@@ -10,20 +10,25 @@ export interface BlockSource {
   /** Returns a block. Requesting the latest block again is normally free. */
   (cid: CID): Promise<Uint8Array>
   /**
-   * Returns a value that is derived from a block. Prefer this for large blocks: a promise that has waited long is in
-   * V8's old generation, from which it would keep its block alive until a full garbage collection.
+   * Calls `derive` with a block, and returns the result. For large blocks, prefer this method to requesting the block
+   * itself. A long-pending promise moves to V8's old generation, so a block that it resolves with stays in memory until
+   * a full garbage collection.
    */
   readonly map: <T>(cid: CID, derive: (block: Uint8Array) => T) => Promise<T>
   /** Announces that a block will be requested soon. */
   readonly prefetch: (cid: CID) => void
-  /** Returns as much of the start of `bytes` as the consumer may receive at once. */
+  /** Returns the first chunk of `bytes`, limited to the size that the consumer may receive at once. */
   readonly chunk: (bytes: Uint8Array) => Uint8Array
 }
 
-/** Returns `blockGet` if it is a source, and otherwise a source that prefetches every announced block. */
+/**
+ * Returns `blockGet` if it is already a `BlockSource`. Otherwise, wraps it in a source that starts to fetch a block as
+ * soon as `prefetch` is called.
+ */
 export function sourceOf (blockGet: BlockGet | BlockSource, options: AbortOptions): BlockSource {
   if ('prefetch' in blockGet) return blockGet
-  // The map is weak, because a reader skips an announced block if it turns out to be a duplicate.
+  // The prefetched blocks. The map is weak, because a reader never requests a prefetched block that turns out to be a
+  // duplicate.
   const ahead = new WeakMap<CID, { block: Promise<Uint8Array> | undefined }>()
   let latestCid: CID | undefined
   let latest: Promise<Uint8Array>

@@ -18,7 +18,7 @@ export const carHeader = (roots: readonly CID[]): Uint8Array => concat(section(d
 /** Encodes the section of one block. */
 export const carBlock = ({ cid, bytes }: Block): Uint8Array => concat(section(cid.bytes, bytes))
 
-/** Encodes the start of the section of a block that has `length` bytes. */
+/** Encodes the bytes that precede a block of `length` bytes: the section length and the CID. */
 export const carBlockHeader = (cid: CID, length: number): Uint8Array =>
   concat([varintBytes(cid.bytes.length + length), cid.bytes])
 

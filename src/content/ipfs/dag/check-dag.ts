@@ -29,9 +29,12 @@ export interface Damage {
 }
 
 export interface CheckOptions extends Pick<WalkOptions, 'signal' | 'concurrency' | 'onVisit' | 'onBlock' | 'stack'> {
-  /** Called after each bad block. The check continues if it returns true. @default the check ends at the first */
+  /**
+   * Called after each bad block. The check continues only if it returns true.
+   * @default the check stops at the first bad block
+   */
   readonly onDamage?: ((damage: Damage) => boolean | Promise<boolean>) | undefined
-  /** Rejects if the links of a block cannot be followed. @default false */
+  /** If true, the check rejects when the links of a block cannot be followed. @default false */
   readonly isStrict?: boolean | undefined
 }
 

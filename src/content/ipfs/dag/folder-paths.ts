@@ -11,7 +11,10 @@ export interface StoredPath {
   readonly cid: CID
 }
 
-/** Returns the links of a folder's block with their paths. A link to another shard has the path of the folder. */
+/**
+ * Returns the path and CID of each link in a directory node, or undefined for any other node. In a sharded directory, a
+ * link to another shard gets the path `folder` itself.
+ */
 export function linkedPaths (node: UnixFsNode, folder: string): readonly StoredPath[] | undefined {
   if (node.kind !== 'directory' && node.kind !== 'shard') return undefined
   return node.links.map(({ name, cid }) => ({

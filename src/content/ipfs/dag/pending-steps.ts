@@ -1,8 +1,8 @@
-/** The steps that a depth-first reader has yet to take, in a form that needs little memory. */
+/** A memory-efficient stack of the blocks that a depth-first reader has yet to visit. Each visit is a "step". */
 import { CID } from 'multiformats/cid'
 import { concat } from '../../../base/encoding/bytes.ts'
 
-/** Number of upcoming blocks that a reader announces to its source. */
+/** Number of upcoming blocks that a reader asks its block source to prefetch. */
 const readAhead = 8
 
 function* unpack (bytes: Uint8Array): Generator<CID, undefined> {
@@ -21,7 +21,10 @@ export const packed = (cids: readonly CID[]): Generator<CID, undefined> =>
   unpack(concat(cids.map(({ bytes }) => bytes)))
 
 export class PendingSteps<Step> {
-  /** The remaining children of each node on the current path. Only the first few are taken from their iterator. */
+  /**
+   * One entry for each node on the current path, with its unvisited children. `next` buffers the first few, and `rest`
+   * yields the remainder on demand.
+   */
   readonly #levels: Array<{ readonly next: Step[], readonly rest: Iterator<Step> }> = []
 
   /** Adds steps that come before all others. */

@@ -19,7 +19,8 @@ import type { BlockReader } from '../dag/check-dag.ts'
 export type DamageHandler = (remove: () => Promise<void>) => Promise<void>
 
 /**
- * How long damage that may be temporary blocks the garbage collection of content without a pin record, in ms.
+ * How long garbage collection waits for a damaged block to become readable again, in ms. The wait applies to content
+ * that has no pin record.
  * @internal
  */
 export const damageWait = 600_000
@@ -61,7 +62,7 @@ export interface BlockStorage {
    * syncing it. A storage whose every `put` is durable can omit this method.
    */
   readonly reuse?: ((cid: CID) => Promise<void>) | undefined
-  /** Rejects if the disk is missing, has been replaced, or cannot be read. This method is optional. */
+  /** Checks the disk, and rejects if it is missing, has been replaced, or cannot be read. This method is optional. */
   readonly check?: (() => Promise<void>) | undefined
   /**
    * Returns the size of a block and whether it is a leaf, or undefined if the block is missing or unreadable. Without
@@ -84,9 +85,15 @@ export interface BlockStorage {
    * optional.
    */
   readonly audit?: ((options: AbortOptions) => Promise<void>) | undefined
-  /** Returns most of the space of deleted blocks to the disk. It is not needed if `delete` does that. */
+  /**
+   * Releases most of the disk space that deleted blocks occupy. A storage can omit this method if `delete` already
+   * releases the space.
+   */
   readonly compact?: ((options: AbortOptions) => Promise<void>) | undefined
-  /** Removes the bytes of deleted blocks from the storage's files. It is not needed if `delete` does that. */
+  /**
+   * Erases the bytes of deleted blocks from the storage's files. A storage can omit this method if `delete` already
+   * erases them.
+   */
   readonly purge?: (() => Promise<void>) | undefined
   /** Like `purge`, but only for the given blocks. The bytes of other deleted blocks may remain. @internal */
   readonly purgeOnly?: ((blocks: readonly ErasedBlock[]) => Promise<void>) | undefined
@@ -165,7 +172,10 @@ export const existenceReader = (storage: Pick<BlockStorage, 'get' | 'has'>): Blo
   has: async (cid) => await storage.has(cid)
 })
 
-/** Returns a view of a storage in which DAG-PB leaves are empty. An empty block is a valid node without links. */
+/**
+ * Returns a view of a storage for following links. It returns DAG-PB leaves as empty blocks instead of reading them. An
+ * empty block is a valid DAG-PB node without links.
+ */
 export const linksOnly = (storage: BlockStorage): BlockStorage =>
   replacing(storage, {
     get: async (cid) =>

@@ -242,7 +242,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     await this.pinner.pin(pin, options)
   }
 
-  /** Called when a pin record protects all blocks of a root. @internal */
+  /** Called once a root has a pin record, which protects all of its blocks from garbage collection. @internal */
   protected pinned (cid: CID): void {
     this.pending.pinned(cid)
   }

@@ -142,7 +142,7 @@ export class DamagedPins {
     const reader = hashingReader({ blockGetLocal: this.#components.read })
     const damage = await checkDag({ cid: mark.block, maxDepth: 0 }, reader, { signal })
       ?? await checkDag({ cid: root, maxDepth }, reader, { signal, onBlock: (blocks) => onProgress?.(blocks) })
-    // A repair may have removed the mark in the meantime.
+    // Stop if a repair has removed the pin's damage mark while the blocks were being checked.
     if (!this.has(root)) return
     // Remember the block that is bad now, so that the next check does not have to walk the DAG again.
     if (isCurrent() && damage?.block.equals(mark.block) !== true) this.#set(root, damage?.block)

@@ -329,7 +329,7 @@ class Deadline {
     return this.signal.aborted ? this.signal.reason : undefined
   }
 
-  /** Has no effect if the request is already aborted. */
+  /** Aborts the request with `reason`, unless it is already aborted. */
   abort (reason: Error): void {
     this.#controller.abort(reason)
   }

@@ -41,7 +41,10 @@ export interface WithMembersOptions {
 
 /** The longest delay in ms before a DAG whose blocks were all present is walked again. */
 const longestWalkDelay = 30_000
-/** Minimum time in ms between two requests that ask kubo whether the root of a missing block is pinned. */
+/**
+ * When a read finds a block missing, kubo is asked whether the root of its DAG is pinned. This is the minimum time in
+ * ms between two such requests for the same root.
+ */
 const missInterval = 60_000
 
 /** Wraps a connector so that pins and reads also fetch blocks from cluster peers. */
@@ -66,7 +69,7 @@ class Feeder {
   readonly #log: Logger
   readonly #readErrors: Logger
   readonly #options: WithMembersOptions
-  /** The time at which a read last found a block missing, keyed by the root of the DAG. */
+  /** The time at which `noteMissing` last asked kubo about a pin, keyed by the root of the DAG. */
   readonly #missedAt = new LruMap<string, number>(1024)
 
   constructor (
@@ -98,7 +101,8 @@ class Feeder {
         try {
           return await this.#connector.pin(pin, { ...options, onProgress })
         } catch (error) {
-          // Retry after a timeout if blocks are queued behind a slow link or a bandwidth limit, which kubo cannot see.
+          // Retry after a timeout if cluster peers have queued blocks for this pin, behind a slow link or a bandwidth
+          // limit. kubo cannot see that queue, so the pin looks stalled to it.
           if (!(error instanceof PinTimeoutError && isFed)) throw error
         }
       }
@@ -114,7 +118,8 @@ class Feeder {
    */
   async #feed (pin: Pin, progressAt: () => number, onQueued: () => void, signal: AbortSignal): Promise<void> {
     const { initialDelay = 200, retryInterval = 2000 } = this.#options
-    // The blocks that no peer had. Requests for them do not count as progress, or the pin would never time out.
+    // The blocks that no peer had. While there are any, queued requests do not count as progress. Otherwise, the
+    // repeated requests for these blocks would keep the pin from ever timing out.
     const missing = new Set<string>()
     const get = async (cid: CID): Promise<Uint8Array> => {
       const onBytes = (isQueued?: boolean): void => {
@@ -227,8 +232,8 @@ class Feeder {
   }
 
   /**
-   * Marks the pin of `root` as damaged, but only if kubo has pinned `root`. For content that kubo does not have, every
-   * block is missing.
+   * Handles a block that a read found missing, by marking the pin of `root` as damaged. Does nothing unless kubo has
+   * pinned `root`, because missing blocks are normal for other content.
    */
   async noteMissing (root: CID, block: CID, options: AbortOptions): Promise<void> {
     const key = root.toString()

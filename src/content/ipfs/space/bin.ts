@@ -27,7 +27,7 @@ const saveInterval = 600_000
 
 const keyAt = (time: number): string => prefix + String(Math.max(0, time)).padStart(15, '0')
 
-/** Returns undefined for a damaged key. */
+/** Parses the store key of a removed pin. Returns undefined if the key is damaged. */
 export function decodeBinKey (key: string): BinEntry | undefined {
   const [, time, depth, cid = ''] = /^bin\/removed\/(\d{15})\/(-?\d{1,9})\/(\w{1,1000})$/.exec(key) ?? []
   try {
@@ -48,8 +48,8 @@ const putTime = (time: number): StoreOperation => ({
 })
 
 /**
- * Decodes the stored running time, or returns undefined if the value is damaged. Up to 0.4.0, the value had no
- * checksum, and could be older than a removal.
+ * Decodes the stored running time, or returns undefined if the value is damaged. `isChecked` is false for a value from
+ * 0.4.0 or earlier, which has no checksum and can be older than the latest removal.
  */
 export function decodeBinTime (text: string): { readonly time: number, readonly isChecked: boolean } | undefined {
   const time = Number(/^\d{1,14}/.exec(text)?.[0])
@@ -83,7 +83,8 @@ export class Bin {
     for await (const entry of this.entries()) {
       this.#lastRemoval = isChecked ? Math.min(entry.time, saved) : entry.time
       if (this.#lastRemoval === entry.time) break
-      // A removal later than the saved time has a damaged key. Reset its time, or all other removals would expire.
+      // No removal can be later than the saved time, so this entry's key is damaged. Reset its time. Otherwise, the
+      // running time would jump ahead to it, and all other removals would expire.
       repairs.push({ type: 'del', key: entryKey(entry) }, putEntry({ ...entry, time: saved }))
     }
     if (repairs.length > 0) this.#lastRemoval = saved
@@ -94,7 +95,7 @@ export class Bin {
     await this.#store.batch(repairs).catch(() => {})
   }
 
-  /** Saves the running time, if that is due. */
+  /** Saves the running time if at least `saveInterval` has passed since the last save. */
   async saveTime (): Promise<void> {
     if (this.now - this.#savedAt >= saveInterval) await this.#store.batch([putTime(this.#savedAt = this.now)])
   }

@@ -1,4 +1,7 @@
-/** Measures and deletes the blocks that no pin needs: first garbage, then the oldest removals in the bin. */
+/**
+ * Measures and deletes the blocks that no pin needs. Garbage is deleted first. It is followed by the content of removed
+ * pins ("removals") that the bin still keeps, oldest first.
+ */
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../../base/async/concurrently.ts'
 import { FingerprintSet } from '../../../base/collections/fingerprint-set.ts'
@@ -34,18 +37,21 @@ export interface Goal {
   readonly isAllOrNothing?: boolean | undefined
 }
 
-/** The reclaimable bytes that remain after a collection, and the amount that the collection deleted. */
+/**
+ * The result of a collection. `garbage` and `bin` are the reclaimable bytes that remain, and `freed` is the number of
+ * bytes deleted.
+ */
 export interface Outcome {
   readonly garbage: number
   readonly bin: number
   readonly freed: number
-  /** The number of removed pins that lost content. */
+  /** The number of removed pins whose content was deleted from the bin to meet the goal. */
   readonly evicted: number
   /** Set if a block could not be deleted. */
   readonly failure: Error | undefined
 }
 
-/** A removal, with the bytes that no pin and no later removal shares. */
+/** A removed pin in the bin. `bytes` counts only the blocks that it shares with no current pin and no later removal. */
 interface Removal {
   readonly time: number
   readonly bytes: number
@@ -94,7 +100,10 @@ export async function collect (
       failure ??= new Error(`failed to delete a block: ${errorText(cause)}`, { cause })
       return false
     }
-    /** Returns the bytes of the blocks that are neither kept nor spared. With a goal, deletes them. */
+    /**
+     * Returns the total size of the blocks that are neither marked as in use nor in `spared`. If there is a goal, also
+     * deletes these blocks.
+     */
     const sweepAll = async (spared?: FingerprintSet): Promise<number> => {
       let total = 0
       await forEachConcurrently(storage.all(), concurrency, async (cid) => {
@@ -117,7 +126,7 @@ export async function collect (
       await forEachConcurrently(bin.entries(since), concurrency, keep)
       freed += await sweepAll()
     }
-    // Ignore a failure on a full disk. The records that are left behind protect no blocks.
+    // Ignore errors, which can occur on a full disk. Leftover bin entries are harmless, because they protect no blocks.
     await bin.forget(since).catch(() => {})
     return { garbage: goal === undefined ? garbage : 0, bin: bytesOf(removals.slice(evicted)), freed, evicted, failure }
   })
@@ -125,7 +134,10 @@ export async function collect (
 
 const bytesOf = (removals: readonly Removal[]): number => removals.reduce((sum, { bytes }) => sum + bytes, 0)
 
-/** Returns the removals that have blocks of their own, oldest first, and the keys of those blocks. */
+/**
+ * Returns the removals whose deletion would free space, oldest first, and the keys of the blocks that only the bin
+ * keeps.
+ */
 async function measureBin (
   components: CollectionComponents,
   sweep: Sweep,
@@ -162,7 +174,7 @@ function countEvictions (removals: readonly Removal[], goal: Goal, freed: number
   return count
 }
 
-/** Deletes the blocks that only these roots use, and takes the roots out of the bin. Call it after an audit. */
+/** Deletes the blocks that only these roots use, and removes the roots from the bin. Call `storage.audit` first. */
 export async function erase (
   components: CollectionComponents,
   roots: readonly Root[],
@@ -179,7 +191,7 @@ export async function erase (
     for (const root of roots) dags.push(await erasableOf(storage, root, options))
     for (const { root, blocks } of dags) {
       let [deleted, shared] = [0, 0]
-      // Parents go last, so that another attempt still finds the rest after a crash.
+      // Delete children before their parents, so that a retry after a crash can still reach the remaining blocks.
       for (const { cid } of blocks.toReversed()) {
         options.signal?.throwIfAborted()
         if (await remove(cid)) deleted++
@@ -187,7 +199,7 @@ export async function erase (
       }
       results.push({ deleted, shared, isStored: await storage.has(root.cid) })
     }
-    // Delete all garbage if a block is lost, because its descendants cannot be distinguished from other garbage.
+    // If a block of these DAGs is lost, its descendants cannot be told apart from other garbage, so delete all garbage.
     if (dags.some(({ hidesBlocks }) => hidesBlocks)) { for await (const cid of storage.all()) await remove(cid) }
     await bin.forget(bin.now, isErased)
     const erased = dags.flatMap(({ blocks }) => blocks).filter(({ cid }) => !sweep.has(blockKey(cid)))

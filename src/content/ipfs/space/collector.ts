@@ -1,4 +1,7 @@
-/** Decides when the embedded store measures what it can reclaim, and when it collects. See docs/storage.md. */
+/**
+ * Schedules the garbage collection of the embedded store. Each run, or "pass", measures the reclaimable space and may
+ * also free some of it. See docs/storage.md.
+ */
 import { Mutex } from '../../../base/async/mutex.ts'
 import { raceSignal, withAnySignal } from '../../../base/async/signals.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
@@ -12,11 +15,11 @@ import { day } from './bin.ts'
 import { collect, type CollectionComponents, type Goal } from './collection.ts'
 
 export interface CollectorComponents extends CollectionComponents {
-  /** Ends the protections that are no longer needed. Runs before each pass. */
+  /** Stops protecting content that no longer needs protection from garbage collection. Runs before each pass. */
   readonly prepare: (options: AbortOptions) => Promise<void>
   /** Returns true while uploads or restores protect content for a limited time. */
   readonly hasProtections: () => boolean
-  /** Called after each pass, and every few seconds. */
+  /** Receives the current storage statistics after each pass, and every few seconds. */
   readonly onStat: (stat: RepoStat) => void
   readonly clock: Clock
   readonly log: Logger
@@ -25,7 +28,10 @@ export interface CollectorComponents extends CollectionComponents {
 
 /** The fraction of the capacity above which the store collects in the background. */
 const highWaterMark = 0.9
-/** The fraction of the capacity that a waiting write may free, so that a long upload causes few collections. */
+/**
+ * The fraction of the capacity that a pass may free when a write does not fit. Freeing more than the write needs lets a
+ * long upload cause few collections.
+ */
 export const writeSlack = 0.05
 /**
  * The maximum disk space, in bytes, that is kept free by deleting reclaimable blocks in advance. The reserve is needed
@@ -37,10 +43,12 @@ const maxDiskReserve = 64 * 2 ** 20
  * large store spends on passes.
  */
 const delays = { urgent: 1, soon: 10, later: 600, idle: 36_000 } as const
-/** A pass that takes less time counts as taking this long. This duration and the following ones are in ms. */
+/**
+ * The minimum duration that is assumed for a pass when `delays` is applied. This constant and the next three are in ms.
+ */
 const minDuration = 100
 const pollInterval = 10_000
-/** How long a write that does not fit waits for a removal that is still on its way to this peer. */
+/** How long a write to a full store waits for a pin to be removed. The removal may still be on its way to this peer. */
 const removalWait = 2000
 /** The longest delay before the first scheduled collection, so that a peer that restarts daily also collects. */
 const firstCollection = 3_600_000
@@ -98,7 +106,7 @@ export class Collector {
     void this.#tasks.singleFlight('poll', async () => await this.#run())
   }
 
-  /** Resolves when all work has ended, after `stopped` has aborted. */
+  /** Resolves when all work has ended. Call it after the `stopped` signal has aborted. */
   async idle (): Promise<void> {
     await this.#tasks.idle()
     await this.#mutex.run(async () => {})
@@ -146,8 +154,9 @@ export class Collector {
   }
 
   /**
-   * Cancels and suspends the background passes, until the returned function is called. Each pass needs as much memory as
-   * a collection. A write that lacks space still gets its pass.
+   * Cancels and suspends the background passes until the returned function is called. This saves memory while another
+   * garbage collection runs, because a pass needs as much memory as a collection. A write to a full store still
+   * triggers a pass.
    */
   pause (): () => void {
     this.#pauses++
@@ -168,7 +177,7 @@ export class Collector {
     )
   }
 
-  /** Runs `write`, which stores `bytes`. If the store is full, frees space and runs it again. */
+  /** Runs `write`, which stores `bytes` bytes. If the store is full, frees space and calls `write` again. */
   async write (bytes: number, write: () => Promise<void>): Promise<void> {
     if ((this.#unchecked -= bytes) < 0) {
       await this.#tasks.singleFlight('reserve', async () => await this.#keepDiskReserve())

@@ -1,4 +1,4 @@
-/** The errors of a full store on a server, where a command can raise the limit. */
+/** Errors for a full store on a server. Their messages include a remedy, such as the command that raises the limit. */
 import { formatBytes } from '../../../base/encoding/format-number.ts'
 import type { RepoStat } from '../../../model/blocks/connector.ts'
 import { StorageFullError } from '../../../model/blocks/errors.ts'
@@ -31,7 +31,7 @@ export class PinTooLargeError extends StorageFullError {
   }
 }
 
-/** Returns the text of the alert `unclaimed`, or undefined if there is no such content. */
+/** Returns the text of the `unclaimed` alert for `bytes` of unclaimed content, or undefined if `bytes` is 0. */
 export const unclaimedProblem = (machine: string, bytes: number): string | undefined =>
   bytes === 0
     ? undefined
@@ -43,7 +43,10 @@ export const unclaimedProblem = (machine: string, bytes: number): string | undef
 
 const noted = new WeakSet<Error>()
 
-/** Appends a note to the message only once, because the writes of one batch share their error. */
+/**
+ * Appends a note to an error's message, unless it already has one. The writes of one batch share the same error object,
+ * so the note would otherwise be repeated.
+ */
 export function addNote (error: StorageFullError, note: string): void {
   if (!noted.has(error)) error.message += `. Note: ${note}`
   noted.add(error)

@@ -30,8 +30,8 @@ export async function fetchRemote (
   signal?.throwIfAborted()
   const now = await members?.fetchNow(cid, { signal, from, onBytes })
   if (now !== undefined) return now
-  // Drop the `isQueued` flag for retries. Each retry is queued again, so waiting behind other transfers would otherwise
-  // keep a missing block from timing out.
+  // Report the progress of retries without the `isQueued` flag, which extends the caller's timeout. Each retry is
+  // queued again behind other transfers, so with the flag, the fetch of a missing block might never time out.
   const onRetryBytes = from && ((): void => onBytes?.())
   const either = new AbortController()
   const detach = abortWith(either, signal)

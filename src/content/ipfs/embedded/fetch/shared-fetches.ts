@@ -1,4 +1,4 @@
-/** Lets versions of a name that are pinned at the same time download each of their common blocks only once. */
+/** Avoids duplicate downloads when several versions of a name are pinned at the same time and have blocks in common. */
 import type { CID } from 'multiformats/cid'
 import { raceSignal } from '../../../../base/async/signals.ts'
 import { blockKey } from '../../../../model/blocks/block.ts'
@@ -11,11 +11,14 @@ type Fetch = (options: RemoteFetchOptions) => Promise<Uint8Array>
 export class SharedFetches {
   readonly #running = new Map<string, { readonly ended: Promise<unknown>, readonly users: Set<RemoteFetchOptions> }>()
 
-  /** Calls `fetch`, which must look in the store first, once no other version is fetching the block. */
+  /**
+   * Waits until no other version is fetching the block, and then calls `fetch`. `fetch` must look in the local store
+   * first, because another version may have stored the block by then.
+   */
   run (pin: Pin, cid: CID, options: RemoteFetchOptions, fetch: Fetch): Promise<Uint8Array> {
     if (!belongsToName(pin)) return fetch(options)
-    // The key includes the holders. A version with different holders must not wait, because its holders may be the only
-    // source of the block.
+    // Include the holders in the key, so that a version waits only for versions with the same holders. Its own holders
+    // may be the only source of the block.
     return this.#inTurn(`${blockKey(cid)} ${pin.allocations.map(String).sort().join()}`, options, fetch)
   }
 

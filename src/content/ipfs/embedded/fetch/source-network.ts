@@ -36,8 +36,8 @@ const dialTimeout = 10_000
 /** Delay before a peer is dialed again after a failure, in ms. */
 const dialBackoff = 30_000
 /**
- * Replaces `dialBackoff` while a fetch has no other source. go-libp2p accepts about one connection per address in this
- * time.
+ * The shorter delay, in ms, that replaces `dialBackoff` while a fetch has no other source. It matches the rate limit of
+ * go-libp2p, which accepts about one connection per address in this time.
  */
 const lastSourceBackoff = 5_000
 /** Interval between checks for new addresses while a fetch is pending, in ms. */

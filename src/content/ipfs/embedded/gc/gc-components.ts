@@ -16,9 +16,12 @@ export interface GcComponents {
   readonly uploads: () => Iterable<FingerprintSet | CID>
   /** Returns the roots that are waiting to be pinned. */
   readonly awaited: () => Iterable<CID>
-  /** Yields the needed pins that have no record. After a start, the tracker may not have queued them yet. */
+  /**
+   * Yields the pins that this peer should store, but that have no pin record yet. `awaited` may omit them, because the
+   * tracker may not have queued them yet after a start.
+   */
   readonly unrecorded?: ((options: AbortOptions) => AsyncIterable<Root>) | undefined
-  /** Returns the depth of a pin that is waiting. */
+  /** Returns the maximum depth of a root that is waiting to be pinned. */
   readonly depthOf: (cid: CID, options: AbortOptions) => Promise<number>
   /**
    * Fetches a block that is missing from a pinned DAG, without storing it. Storing it could deadlock, because the write
@@ -26,7 +29,7 @@ export interface GcComponents {
    */
   readonly fetch: (cid: CID, options: AbortOptions) => Promise<Uint8Array>
   readonly markIncomplete: (cid: CID, reason: string) => Promise<unknown>
-  /** Handles damaged and unclaimed blocks. It is set only on a server. */
+  /** Handles damaged blocks and unclaimed blocks (see docs/storage.md). It is set only on a server. */
   readonly recovery?: GcRecovery | undefined
 }
 
@@ -35,12 +38,14 @@ export interface GcRecovery {
   /** Returns true if the owner has accepted the loss of this block of a pin. */
   readonly isAccepted: (root: CID, block: CID) => boolean
   /**
-   * Returns true while a damaged block that belongs to no pin should block garbage collection, because its next read
-   * may succeed.
+   * Returns true while garbage collection should wait for a damaged block of unpinned content, because the next read of
+   * that block may succeed.
    */
   readonly isAwaited: (block: CID) => boolean
   readonly hasUnclaimed: () => Promise<boolean>
-  /** Keeps the unclaimed blocks, apart from those that pin records have `claimed`. */
+  /**
+   * Protects the unclaimed blocks from the sweep. Skips the blocks in `claimed`, which are known to belong to a pin.
+   */
   readonly keepUnclaimed: (sweep: Sweep, claimed: FingerprintSet, options: AbortOptions) => Promise<void>
 }
 

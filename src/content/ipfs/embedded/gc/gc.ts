@@ -88,8 +88,8 @@ export async function mark (components: GcComponents, sweep: Sweep, options: Abo
   const markOne = async (owner: PinOwner, pin: Root): Promise<void> => {
     const error = await markPin(components, owner, pin, { ...options, isRefused: refusal !== undefined })
     refusal ??= error
-    // If unclaimed blocks exist, delay the error until the remaining pins have claimed their blocks. Otherwise, those
-    // blocks would be reported as unclaimed.
+    // If the store has unclaimed blocks, throw only after all pins have been marked. Otherwise, the blocks of the
+    // remaining pins would be missing from `claimed`, and would be reported as unclaimed.
     if (refusal !== undefined && claimed === undefined) throw refusal
   }
   const has = async (cid: CID): Promise<boolean> => (await records.get(cid)).maxDepth !== undefined

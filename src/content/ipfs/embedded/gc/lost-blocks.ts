@@ -52,7 +52,7 @@ function placesIn (cid: CID, bytes: Uint8Array, path: string): ReadonlyArray<rea
       })
     }
   } catch {
-    // The links of a malformed UnixFS node have no names.
+    // The block is not a valid UnixFS node, so its links have no names. Its children get the block's own path below.
   }
   return links.map((link) => [link, { path, isLeaf: false }])
 }
@@ -92,7 +92,7 @@ export async function findLosses (
 export const pathsOf = (blocks: readonly LostBlock[]): readonly string[] =>
   [...new Set(blocks.map(({ path }) => path))].sort()
 
-/** The number of paths that an error names. */
+/** The maximum number of paths that an error message lists. */
 const shownPaths = 5
 
 /** Lists the paths of lost blocks for an error message. */

@@ -16,7 +16,7 @@ export interface PinOwner extends Partial<Pick<GcComponents, 'markIncomplete'>> 
 }
 
 interface MarkOptions extends AbortOptions {
-  /** True if the collection is already refused, so that nothing needs to be fetched. */
+  /** True if another damaged pin has already made the collection fail. Lost blocks are then not fetched. */
   readonly isRefused: boolean
 }
 

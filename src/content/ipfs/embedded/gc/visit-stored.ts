@@ -29,9 +29,9 @@ export async function visitStored (
 }
 
 /**
- * Returns a view of the storage that does not mistake a failed read for a missing block, for a walk below `root`.
- * Damaged leaves count as stored. Reading any other damaged block rejects if the block cannot be fetched, because its
- * descendants would look like garbage.
+ * Wraps the storage for a walk of the DAG of `root`, so that a damaged block is not mistaken for a missing one. A
+ * damaged leaf counts as stored. Any other damaged block is fetched when it is read. If that fetch fails, the read
+ * rejects, because the block's descendants would otherwise look like garbage.
  */
 function withDamaged (
   { storage, recovery, fetch }: GcComponents,
@@ -45,7 +45,7 @@ function withDamaged (
     const damaged = await storage.peekDamaged?.(cid)
     if (damaged === undefined) {
       if (!await storage.has(cid)) return undefined
-      // Another read has found the block intact meanwhile.
+      // A concurrent read has found the block intact in the meantime, so read it again.
       if (attempts > 1) return await get(cid, attempts - 1)
     } else if (damaged.isLeaf && cid.code === dagPb.code) return new Uint8Array()
     else if (!isPin && !recovery.isAwaited(cid)) return undefined
@@ -62,7 +62,10 @@ function withDamaged (
   return replacing(storage, { get, has })
 }
 
-/** Returns the clause that names the paths of a damaged block, unless the block has become readable meanwhile. */
+/**
+ * Returns the text `, which affects <paths>` for the error message about a damaged block. Returns an empty string if
+ * the block has become readable in the meantime.
+ */
 async function pathsBelow (storage: BlockStorage, root: CID, block: CID, { signal }: AbortOptions): Promise<string> {
   const lost = await findLosses(storage, { cid: root, maxDepth: -1 }, { signal, replace: async () => undefined })
   const found = lost.filter(({ cid }) => blockKey(cid) === blockKey(block))
@@ -72,7 +75,10 @@ async function pathsBelow (storage: BlockStorage, root: CID, block: CID, { signa
 export const lossRemedy = (root: CID): string =>
   `add its content again, start a peer that has it, or give up those paths with "pinswarm pin accept-loss ${root}"`
 
-/** Like `visitStored`, for content that is kept without a pin record. `isPin` is true if the pinset lists it. */
+/**
+ * Like `visitStored`, but does not mistake damaged blocks for missing ones. Used for content that garbage collection
+ * keeps although it has no pin record. `isPin` is true if the content is in the pinset.
+ */
 export async function visitKept (
   components: GcComponents,
   root: Root & { readonly isPin?: boolean },
@@ -83,8 +89,9 @@ export async function visitKept (
 }
 
 /**
- * Marks the blocks of a finished upload, which may be the only copy of its content. All of its blocks were once stored,
- * so a block that appears missing may be in a part of the storage that was read incorrectly.
+ * Marks the blocks of a finished upload to be kept, because they may be the only copy of the content. Rejects if a
+ * block that may have links appears missing while the storage `isInDoubt`. The upload stored all of its blocks, so that
+ * block may be in a part of the storage that was read incorrectly.
  */
 export async function markUpload (
   components: GcComponents,

@@ -4,7 +4,8 @@
  *
  * The search first checks that every root exists. It then slowly reads back whole pins, resuming where the previous run
  * stopped. A pin with a missing block is marked as incomplete, so that its status is accurate and `onLost` can pin it
- * again. The search never removes a pin: a pinset that lacks it may itself have been evicted.
+ * again. The search never removes a pin, even one that is not in the pinset, because the browser may have evicted the
+ * pinset too.
  */
 import type { CID } from 'multiformats/cid'
 import { TaskGroup } from '../../../../base/async/task-group.ts'
@@ -50,7 +51,7 @@ const cursorKey = 'audit/after'
 const rootBatchSize = 64
 const readConcurrency = 4
 
-/** Creates a background search for pins with missing blocks. Call `start` only when `onLost` can be served. */
+/** Creates a background search for pins with missing blocks. Call `start` only once `onLost` is ready to be called. */
 export function lostPinSearch (
   { storage, store, onLost, logger, clock = systemClock }: LostPinSearchComponents,
   { rate = 20 * 1024 * 1024, delay = 30_000 }: LostPinSearchOptions = {}
@@ -61,7 +62,7 @@ export function lostPinSearch (
   const pass = pinPass({ store, records, log, signal }, cursorKey)
   let lost = 0
 
-  /** Marks the pin as incomplete, unless the block is stored by now or the pin has been removed. */
+  /** Marks the pin `cid` as incomplete if `block` is missing from the storage, unless the pin has been removed. */
   const requireBlock = async (cid: CID, block: CID): Promise<void> => {
     if (await storage.has(block) || (await records.get(cid)).maxDepth === undefined) return
     log.warn('pin %s is incomplete: block %s is missing', cid, block)
@@ -97,7 +98,7 @@ export function lostPinSearch (
   }
 
   const search = async (): Promise<void> => {
-    // The check of the roots is quick, so it saves no position.
+    // Check all roots from the beginning. This step is quick, so its position is not saved.
     for await (const _position of pass.run('', rootBatchSize, checkRoot));
     await clock.sleep(delay, { signal })
     await readBack()

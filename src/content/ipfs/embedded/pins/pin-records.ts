@@ -34,7 +34,10 @@ function cidOf (key: string): CID | undefined {
   }
 }
 
-/** Returns the operations that add the checksum to the record of an earlier release, or restore a damaged key. */
+/**
+ * Returns the store operations that fix a pin record. They add the checksum to a record from an earlier release, or
+ * correct a damaged key.
+ */
 function repairOf (key: string, value: PinValue): readonly StoreOperation[] {
   if (value.state === 'misplaced') return [{ type: 'del', key }, putPin(value.cid, value.maxDepth)]
   if (value.state === 'intact') return []
@@ -59,7 +62,7 @@ export interface PinState {
   readonly maxDepth: number | undefined
   /** The reason why the pin is incomplete, if it is. */
   readonly fault: string | undefined
-  /** See `PinRecord`. */
+  /** True if the pin record is damaged. See `PinRecord.isDamaged`. */
   readonly isDamaged?: true
 }
 
@@ -148,7 +151,10 @@ export class PinRecords {
     return true
   }
 
-  /** Makes the deletions so far survive a power loss. One sync for each of them would make mass removals slow. */
+  /**
+   * Syncs all earlier deletions to disk, so that they survive a power loss. `delete` does not sync, because that would
+   * make mass removals slow.
+   */
   async syncDeletions (): Promise<void> {
     const { count, synced } = this.#deletions
     if (count === synced) return

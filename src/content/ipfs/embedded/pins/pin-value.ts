@@ -1,6 +1,7 @@
 /**
- * The value of a pin record: the depth in decimal, a space, the binary CID, and a checksum of the key and these bytes.
- * The second copy of the CID restores a damaged key. Up to 0.4.0, the value was only the depth.
+ * Encodes the value of a pin record. It consists of the depth in decimal, a space, the binary CID, and a checksum that
+ * covers the record's key and the preceding bytes. The key also contains the CID, so a damaged key can be restored from
+ * the value. Up to 0.4.0, the value was only the depth.
  */
 import { CID } from 'multiformats/cid'
 import { checksum } from '../../../../base/encoding/checksum.ts'

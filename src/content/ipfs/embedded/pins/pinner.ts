@@ -22,7 +22,7 @@ export interface PinnerComponents {
   readonly check: PinCheck
   readonly fetcher: BlockFetcher
   readonly uploads: Uploads
-  /** Called when a pin record protects all blocks of a root. */
+  /** Called once a root has a pin record, which protects all of its blocks from garbage collection. */
   readonly onPinned: (cid: CID) => void
   readonly measures: Measures
   readonly put: (block: Block) => Promise<void>
@@ -31,7 +31,7 @@ export interface PinnerComponents {
   readonly concurrency: number | undefined
 }
 
-/** The points at which a server checks that a pin fits. */
+/** Callbacks that let a server check, while it fetches a pin, that the pin fits in the store. */
 export interface FetchHooks {
   /** Called before the links of the root are followed. `keep` protects a block from garbage collection. */
   readonly onRoot?: (bytes: Uint8Array, keep: (key: string) => void) => Promise<void>

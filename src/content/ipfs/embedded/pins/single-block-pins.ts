@@ -23,10 +23,16 @@ export interface SingleBlockComponents {
   readonly clock: Clock
 }
 
-/** How long the fetches of one call may go without progress, in ms. The tracker cannot tell whether a batch stalls. */
+/**
+ * How long the fetches of one batch may go without progress, in ms. The batch needs its own timeout, because the
+ * tracker cannot detect that it has stalled.
+ */
 const timeLimit = 10_000
 
-/** Implements `IpfsConnector.pinSingleBlocks`. */
+/**
+ * Fetches and pins the pins that consist of a single block, and returns for each pin whether it was pinned. Implements
+ * `IpfsConnector.pinSingleBlocks`.
+ */
 export async function pinSingleBlocks (
   components: SingleBlockComponents,
   pins: readonly Pin[],

@@ -1,7 +1,7 @@
 /**
- * Keeps the blocks of finished add operations until their pins arrive, which takes long with batching or a partition.
- * The block stream does not name its root, so an upload is known by each CID that may be its root. These CIDs are
- * stored, so that a restart does not end the protection.
+ * Protects the blocks of a finished upload from garbage collection until its pin arrives. That can take a long time if
+ * pinset changes are batched or the network is partitioned. The block stream does not name its root, so an upload is
+ * indexed by every CID that may be its root. These CIDs are persisted, so that the protection survives a restart.
  */
 import { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../../../base/async/concurrently.ts'
@@ -23,8 +23,8 @@ const prefix = 'upload/'
 const hour = 3_600_000
 const lifetime = 24 * hour
 /**
- * How long after its end an upload stays protected if its root is unpinned, in ms. The delay is needed because the
- * unpin may be older than the upload.
+ * If the root of an upload is unpinned, the upload stays protected until this many ms after it ended. The protection
+ * does not end at once, because the unpin may have been requested before the upload.
  */
 const removalGrace = 60_000
 
@@ -70,7 +70,10 @@ export class PendingUploads {
     for (const upload of this.#of(root)) this.#drop(upload)
   }
 
-  /** Ends the protection of the last upload of a root. Other uploads of the same content stay protected. */
+  /**
+   * Ends the protection of the latest upload of a root, because no pin will follow it. Other uploads of the same
+   * content stay protected.
+   */
   expectNoPin (root: CID): void {
     const upload = this.#of(root).at(-1)
     if (upload !== undefined) this.#drop(upload)
@@ -92,7 +95,10 @@ export class PendingUploads {
     })
   }
 
-  /** Returns the block keys of each upload since the store started, and the possible roots of each earlier upload. */
+  /**
+   * Returns the content that garbage collection must keep: the block keys of each upload. For an upload from before the
+   * last restart, the keys are unknown, so its possible roots are returned instead.
+   */
   content (): ReadonlyArray<FingerprintSet | CID> {
     return [...this.#all()].flatMap<FingerprintSet | CID>(({ keys, roots }) => keys ?? cidsOf(roots))
   }

@@ -14,7 +14,7 @@ import { nodeOf } from '../../dag/dag-walk.ts'
 
 /** Time in ms for which the blocks of a finished upload count as recently stored. */
 const putGrace = 60_000
-/** Limits for the remembered leaves: their number, and their age in ms. */
+/** Limits for the cache of recently uploaded leaf blocks: the number of entries, and their age in ms. */
 const leafLimits = { count: 32_768, age: 600_000 }
 
 const isLeaf = ({ cid, bytes }: Block): boolean => !mayHaveLinks(cid) || (cid.code === dagPb.code && isPbLeaf(bytes))
@@ -72,7 +72,7 @@ export class Uploads {
     })
   }
 
-  /** Ends the grace period of the uploads of a root. */
+  /** Stops counting the finished uploads of `root` as recent, before their grace period is over. */
   forget (root: CID): void {
     for (const keys of this.#byRoot.get(root.toString()) ?? []) this.#recent.delete(keys)
   }

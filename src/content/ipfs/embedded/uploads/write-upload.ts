@@ -31,7 +31,7 @@ const syncBatch = 256 * 1024 * 1024
 /** The pause in ms between the syncs of a running upload. A fast disk would otherwise sync after every few blocks. */
 const syncPause = 250
 
-/** Yields the CID of each block once it is synced. */
+/** Stores the blocks of an upload, and yields the CID of each block once it is synced to disk. */
 export async function* writeUpload (
   { storage, uploads, measures, clock, write, awaitPin, onFull }: UploadComponents,
   blocks: AsyncIterable<Block>,
