@@ -6,12 +6,15 @@ export const headersFile = '_headers'
 /** The maximum number of characters to keep from a line that continues in the next chunk. */
 const maxLineStart = 1024
 
-/** Yields the content of the file, and throws if it asks for a password, which the gateway would not check. */
+/**
+ * Passes the content of a `_headers` file through. Throws if it has a `Basic-Auth` line, because the gateway would not
+ * check the password.
+ */
 export async function* withoutPassword (content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const decoder = new TextDecoder()
   let lineStart = ''
   for await (const chunk of content) {
-    // Without its NUL bytes, the ASCII text of a UTF-16 file is valid UTF-8.
+    // Remove NUL bytes, so that ASCII text is also recognized in a UTF-16 file.
     const lines = (lineStart + decoder.decode(chunk).replaceAll('\0', '')).split(/[\r\n]/)
     if (lines.some((line) => /^\s*basic-auth\s*:/i.test(line))) {
       throw new PinRefusedError(

@@ -11,7 +11,7 @@ const isExternal = (to: string): boolean => /^(?:https?|ipfs|ipns):\/\//.test(to
 export const isRedirect = (status: number): boolean => status >= 300 && status < 400
 
 export interface Redirect {
-  /** A path or URL. In a rule, it may contain the placeholders of `from`, and `:splat` for the rest. */
+  /** The target path or URL. In a rule, it may use the placeholders of `from`, and `:splat` for the match of `*`. */
   readonly to: string
   /** A 3xx status redirects the client. With any other status, the file at `to` is served. */
   readonly status: number
@@ -20,7 +20,7 @@ export interface Redirect {
 export interface RedirectRule extends Redirect {
   /** The segments to match. `:name` matches any one segment, and a final `*` matches the rest. */
   readonly from: readonly string[]
-  /** The only host to which the rule applies, if it was written with a URL. */
+  /** The only host to which the rule applies. Undefined unless the source of the rule is a full URL. */
   readonly host: string | undefined
   /** True if the rule also applies to a path that exists. */
   readonly isForced: boolean
@@ -32,7 +32,10 @@ interface Requested {
   readonly segments: readonly string[]
 }
 
-/** Splits an HTTP URL or a path. The scheme and the port are dropped, because a proxy may have changed them. */
+/**
+ * Splits an HTTP URL or a plain path into host and path. The scheme and the port are dropped, because a proxy may have
+ * changed them.
+ */
 function splitHost (url: string): { readonly host: string | undefined, readonly path: string } {
   const [, host, path] = /^https?:\/\/([^/:?#]+)(?::\d+)?(.*)$/i.exec(url) ?? []
   return { host: host?.toLowerCase(), path: path === undefined ? url : path || '/' }
@@ -70,8 +73,8 @@ function parseRule (line: string, number: number): RedirectRule {
 }
 
 /**
- * Parses a `_redirects` file. Throws DecodeError if the file is too large, or at the first invalid line. Pass up to
- * `maxRedirectsSize + 1` bytes.
+ * Parses a `_redirects` file. Throws DecodeError if the file is too large, or at the first invalid line. The caller
+ * needs to read only `maxRedirectsSize + 1` bytes, which is enough to detect an oversized file.
  */
 export function parseRedirects (bytes: Uint8Array): readonly RedirectRule[] {
   if (bytes.length > maxRedirectsSize) {

@@ -1,4 +1,4 @@
-/** Follows the symbolic links of a website. The gateway and the warnings of `publish` both use this. */
+/** Follows the symbolic links of a website. Used by the gateway, and by `publish` for its warnings. */
 
 /** An entry of a site. `link` is the target if it is a symbolic link. */
 export interface SiteEntry<T> {
@@ -6,19 +6,19 @@ export interface SiteEntry<T> {
   readonly link?: string | undefined
 }
 
-/** The maximum number of segments in all link targets of one path. The limit also ends loops. */
+/** The maximum total number of link target segments to follow for one path. The limit also ends link loops. */
 const maxSteps = 128
 
 /**
- * Resolves all symbolic links in `path`. Returns undefined if it does not exist or leaves the site.
- * `lookUp` finds a name in a folder.
+ * Resolves all symbolic links in `path`. Returns undefined if the path does not exist or leads outside the site.
+ * `lookUp` returns the entry with a given name in a folder.
  */
 export async function followLinks<T> (
   root: T,
   path: readonly string[],
   lookUp: (folder: T, name: string) => Promise<SiteEntry<T> | undefined> | SiteEntry<T> | undefined
 ): Promise<readonly string[] | undefined> {
-  // Only a link may refer to a parent folder.
+  // `..` is allowed only in the target of a link, and not in the requested path.
   if (path.includes('..')) return undefined
   const [pending, found] = [path.toReversed(), [] as Array<{ readonly name: string, readonly node: T }>]
   for (let name = pending.pop(), steps = 0; name !== undefined; name = pending.pop()) {

@@ -11,7 +11,7 @@ import { unixFsNode } from '../ipfs/dag/unixfs-node.ts'
 
 export interface Change {
   readonly change: 'added' | 'changed' | 'removed'
-  /** Empty for the content as a whole. */
+  /** The path of the changed entry. It is empty for the root of the content. */
   readonly path: string
   readonly isFolder: boolean
   /** False for a folder whose entries follow as changes of their own. Only leaves are shown and counted. */
@@ -82,7 +82,7 @@ export async function* changesBetween (before: Tree | undefined, after: Tree): A
   }
 }
 
-/** Counts the changes that users are shown, and passes each of them to `onChange`. */
+/** Counts the leaf changes, which are the ones shown to users, and passes each of them to `onChange`. */
 export async function countChanges (
   changes: AsyncIterable<Change> | Iterable<Change>,
   onChange?: (change: Change) => Promise<void> | void

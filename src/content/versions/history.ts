@@ -17,7 +17,7 @@ function highest (entries: ReadonlyArray<readonly [author: string, number: numbe
   return Object.fromEntries(numbers)
 }
 
-/** Returns the state of a name with these versions, in any order. Returns undefined if there are none. */
+/** Builds the state of a name from its versions, which may be in any order. Returns undefined if there are none. */
 export function stateOf (unordered: readonly NameVersion[]): NameState | undefined {
   const versions = unordered.toSorted(newestFirst)
   const seen = highest(versions.flatMap((version) => Object.entries(version.seen)))
@@ -36,9 +36,10 @@ export function settingsOf (state: NameHeads | undefined): NameSettings {
 }
 
 /**
- * Returns the fields with which a new version replaces all known ones. `lastNumber` is the last number that its author
- * gave to a version of this name. An author's numbers must grow even if that version was removed and the clock was set
- * back. Otherwise, an older version could appear to replace the new one.
+ * Returns the fields that make a new version replace all versions in `state`.
+ *
+ * `lastNumber` is the last version number that the author used for this name. An author's numbers must grow even if
+ * that version was removed and the clock was set back. Otherwise, an older version could appear to replace the new one.
  */
 export function successorOf (
   state: NameState | undefined,

@@ -1,11 +1,11 @@
-/** The interface of names. A name is a stable address for changing content, and each publish creates a version of it. */
+/** The API for names. A name is a stable address for changing content, and each publish creates a new version. */
 import type { AbortOptions } from '../../base/component.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import type { AddEntry } from '../adder/adder.ts'
 
-/** The settings of a name. Each version inherits those that its request omits. */
+/** The settings of a name. A new version inherits any setting that the publish request omits. */
 export interface NameSettings {
-  /** The number of distinct contents to keep. @default 10 */
+  /** The number of versions to keep. Versions with the same content count as one. @default 10 */
   readonly keep: number
   /** How long to keep a version after it was replaced, in ms, even if that exceeds `keep`. @default 0 */
   readonly keepFor: number
@@ -22,7 +22,7 @@ export interface VersionRecord extends NameSettings {
   readonly size: number
   /** The ID of the server that wrote the version. */
   readonly author: string
-  /** Orders the versions. It is the Unix time in ms, unless an earlier version already has a higher number. */
+  /** The sort key of the version: the Unix time in ms, raised if necessary to exceed the earlier versions' numbers. */
   readonly number: number
   /** The Unix time in ms according to the author. It is omitted if it equals `number`. */
   readonly time?: number | undefined
@@ -35,7 +35,7 @@ export interface VersionRecord extends NameSettings {
 export interface NameVersion extends VersionRecord {
   /** Identifies the version. It is the CID of its pin. */
   readonly cid: string
-  /** True if the version has the share mark. Its content is public only while it is also the current version. */
+  /** True if the version's pin is marked as shared. Its content is public only while it is the current version. */
   readonly shared: boolean
 }
 
@@ -83,11 +83,15 @@ export interface PublishOptions extends AbortOptions {
    * `HeadsChangedError`.
    */
   readonly replaces?: readonly string[] | undefined
-  /** A random ID. If a version already has it, that version is returned, so a retry is harmless. @default a new ID */
+  /**
+   * A random ID for the request. If a version with this ID already exists, that version is returned, so a retry is
+   * harmless.
+   * @default a new ID
+   */
   readonly request?: string | undefined
   /**
-   * The number of this attempt of `request`, starting at 1. Requests that set this option take turns. After one of them
-   * fails with `HeadsChangedError`, the other requests wait a few seconds for its next attempt.
+   * The number of this attempt at `request`, starting at 1. Requests that set this option run one at a time for each
+   * name. If one fails with `HeadsChangedError`, the other requests wait a few seconds for its next attempt.
    * @default the request does not wait for others
    */
   readonly attempt?: number | undefined
@@ -114,7 +118,7 @@ export const minVersionBytes = 65_536
 export interface PublishRestrictions {
   /** Additional metadata for the pin. */
   readonly metadata?: Readonly<Record<string, string>> | undefined
-  /** Called if the request lowers `keep` or `keepFor`. It throws to refuse that. */
+  /** Called if the request lowers `keep` or `keepFor`. Throw from this callback to refuse the request. */
   readonly onLowerRetention?: (() => void) | undefined
   /** Limits the total size of the versions of all names with this prefix, and the uploads per day. */
   readonly quota?: { readonly prefix: string, readonly maxBytes: number } | undefined
@@ -127,7 +131,7 @@ export interface PublishResult {
 }
 
 export interface RemoveNameOptions extends AbortOptions {
-  /** The CID of the only version to remove. @default all versions */
+  /** The CID of a single version to remove. @default all versions */
   readonly version?: string | undefined
 }
 

@@ -11,19 +11,22 @@ type Pinset = Pick<PinsetReader, 'listed'>
 
 export type ListedPin = VersionPin & { readonly max_depth: number }
 
-/** Returns the state of a name as `readName` does, given all pins that have its pin name. */
+/** Returns the state of a name, given all pins whose pin name refers to it. The result is as in `readName`. */
 export function stateOfPins (pins: Iterable<ListedPin>): NameState | 'unknown' | undefined {
   const versions: NameVersion[] = []
   for (const pin of pins) {
     const version = versionOf(pin)
     if (version === undefined && hasUnknownFormat(pin)) return 'unknown'
-    // A direct pin does not keep the content.
+    // Ignore a direct pin, because it does not keep the version's content.
     if (version !== undefined && pin.max_depth < 0) versions.push(version)
   }
   return stateOf(versions)
 }
 
-/** Returns the state of a name, or undefined if it has no version. Returns `unknown` if a later release wrote it. */
+/**
+ * Returns the state of a name, or undefined if it has no version. Returns `unknown` if a later release of pinswarm
+ * wrote one of its versions in a newer format.
+ */
 export async function readName (
   pinset: Pinset,
   name: string,
@@ -35,9 +38,10 @@ export async function readName (
 }
 
 /**
- * Yields the state of each name in alphabetical order, except for the names that a later release wrote. The pinset
- * lists pins by CID, so all pins are collected first. To bound memory, at most `maxHeld` pins are kept, and the names
- * of the remaining pins are read again.
+ * Yields the state of each name in alphabetical order. Skips names that a later release of pinswarm wrote.
+ *
+ * The pinset lists pins by CID, so all pins must be collected before they can be sorted. To bound memory use, at most
+ * `maxHeld` pins are kept. A name with pins beyond that limit is read from the pinset a second time.
  */
 export async function* readNames (
   pinset: Pinset,
@@ -55,7 +59,7 @@ export async function* readNames (
     }
   }
   for (const [index, name] of [...names.keys()].sort().entries()) {
-    // Checking the records takes CPU time without any I/O, so other work must be given a turn.
+    // Yield to the event loop regularly, because validating the records takes CPU time without any I/O.
     if (index % 200 === 199) await systemClock.sleep(0, { signal })
     const held = names.get(name)
     const state = held === undefined ? await readName(pinset, name, { signal }) : stateOfPins(held)

@@ -13,12 +13,15 @@ import { isValidName, recordKey, versionPrefix } from './syntax.ts'
 const format = 1
 /** The maximum length of an encoded record, in characters. This is enough for about 900 authors. */
 const maxRecordLength = 65_536
-/** The last time that a `Date` can represent. */
+/**
+ * The exclusive upper limit for the numeric fields of a record. It is the largest timestamp, in ms, that a `Date` can
+ * represent.
+ */
 const maxNumber = 8.64e15
 const sha256Code = 0x12
 const unixFsDirectory = Uint8Array.of(0x08, 1)
 
-/** The fields that identify a version. A pin, its status and the JSON of either all have them. */
+/** The fields of a pin from which a version is read. Pins, pin statuses and their JSON forms all have these fields. */
 export interface VersionPin {
   readonly cid: Identifier
   readonly name: string
@@ -61,15 +64,18 @@ function fieldsOf ({ name, metadata }: VersionPin): Readonly<Record<string, unkn
   }
 }
 
-/** Returns true if the pin has a record from a later release. Its name must be neither served, changed nor pruned. */
+/**
+ * Returns true if the pin has a record in the format of a later release. The name to which such a pin belongs must not
+ * be served, changed or pruned.
+ */
 export function hasUnknownFormat (pin: VersionPin): boolean {
   const found = fieldsOf(pin)?.['format']
   return isCount(found) && found > format
 }
 
 /**
- * Returns the version that a pin stores, or undefined for any other pin. The record is valid only if the CID and the
- * pin name derived from it match the pin, because `pin update` on a Go peer copies the metadata to another CID.
+ * Returns the version that a pin stores, or undefined for any other pin. The CID and the pin name are recomputed from
+ * the record and must match the pin, because `pin update` on a Go peer copies the metadata to another CID.
  */
 export function versionOf (pin: VersionPin): NameVersion | undefined {
   const fields = fieldsOf(pin)
@@ -80,7 +86,7 @@ export function versionOf (pin: VersionPin): NameVersion | undefined {
     && isCount(size) && isCount(number) && (time === undefined || isCount(time)) && isCount(keep) && keep > 0
     && isCount(keepFor)
     && Array.isArray(hidden) && hidden.every(isText)
-    // A version can replace only lower numbers, so the current version is always a head.
+    // Require `seen` to hold only lower numbers, so that the version with the highest number is always a head.
     && typeof seen === 'object' && seen !== null && Object.values(seen).every((each) => isCount(each, number))
   if (!isValid) return undefined
   const record = { name, content, size, author, number, time, seen: { ...seen }, request, keep, keepFor, hidden }

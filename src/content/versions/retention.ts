@@ -1,13 +1,16 @@
-/** Decides which versions of a name may be removed. The caller must first confirm the copies that they rely on. */
+/**
+ * Decides which versions of a name may be removed. Before removing any, the caller must confirm that the versions that
+ * replace them are stored.
+ */
 import { headsOf, replaces, settingsOf } from './history.ts'
 import type { NameState, NameVersion } from './names.ts'
 
 export interface RetentionTimes {
   /** The Unix time in ms, or -Infinity if the clock cannot be relied on. */
   readonly now: number
-  /** Returns how long this server has seen a version as replaced, in ms. */
+  /** Returns the time in ms since this server first saw that a version was replaced. */
   readonly replacedFor: (version: NameVersion) => number
-  /** How long a version must have been seen as replaced, in ms. */
+  /** The minimum value of `replacedFor` before a version may be removed, in ms. */
   readonly delay: number
 }
 
@@ -24,15 +27,17 @@ export function expendableVersions (
 ): readonly Expendable[] {
   const { keep, keepFor } = settingsOf(state)
   const heads = new Set(headsOf(state))
-  // If the time of a version differs from its number, some clock was wrong, and neither value tells its age.
+  // Find the versions that are at least `keepFor` old. Skip a version whose time differs from its number: some clock
+  // was wrong, so neither value gives its age.
   const oldEnough = state.versions.filter(({ number, time }) => time === undefined && number + keepFor <= now)
-  // The time for which this server has seen the version as replaced also counts. Otherwise, a version number in the
-  // future would keep old versions from ever being removed.
+  // `keepFor` has passed if one of these old versions replaces the version, or if this server has seen it as replaced
+  // for that long. Without the second condition, a version number in the future would keep old versions from ever being
+  // removed.
   const isDue = (version: NameVersion): boolean =>
     replacedFor(version) >= delay
     && (replacedFor(version) >= keepFor || oldEnough.some((newer) => replaces(newer, version)))
 
-  /** The newest version of each of the `keep` newest contents. */
+  /** Maps each of the `keep` newest content CIDs to the newest version with that content. */
   const kept = new Map<string, NameVersion>()
   const expendable: Expendable[] = []
   for (const version of state.versions) {

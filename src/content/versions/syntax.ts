@@ -1,11 +1,11 @@
-/** The syntax of names, and the names of their pins. */
+/** Validates and normalizes names, and defines how their pins are labeled. */
 import { InvalidValueError } from '../../base/errors.ts'
 
 export { versionPrefix } from '../../model/pin/versions.ts'
 
 /** The name of a website is this prefix, followed by its host. */
 export const sitePrefix = 'site:'
-/** The metadata entry that repeats the record of a version. */
+/** The key of the pin metadata entry that holds a copy of the version's record. */
 export const recordKey = 'pinswarm.record'
 
 export const isValidName = (name: string): boolean =>

@@ -1,4 +1,4 @@
-/** Keeps the pin routes from changing or sharing the version of a name. */
+/** Prevents ordinary pin requests from changing or sharing a pin that stores a version of a name. */
 import { PinRefusedError } from '../../base/errors.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { isShared, shareKey, unshared } from '../../model/pin/sharing.ts'
@@ -10,9 +10,11 @@ export const versionRefusal = (): Error =>
   )
 
 /**
- * Returns the pin to write in place of `existing`. A pin that becomes a version, as in an import, loses its share mark.
- * If `existing` is a version, throws unless the pin only changes the replication factors or the holders, or removes the
- * share mark.
+ * Returns the pin to write in place of `existing`.
+ *
+ * - If `pin` is a version and `existing` is not, as in an import, the result is no longer marked as shared.
+ * - If `existing` is a version, only its replication factors and holders may change, and it may be unshared. Any other
+ *   change throws.
  */
 export function guardVersion (pin: Pin, existing: Pin | undefined): Pin {
   if (existing === undefined || !isVersion(existing)) {

@@ -1,4 +1,7 @@
-/** Tracks which peers are allocated the versions of names. Versions share blocks only on the same peer. */
+/**
+ * Tracks which peers hold the versions of each name. Versions can share blocks only if they are stored on the same
+ * peer.
+ */
 import type { AbortOptions } from '../../base/component.ts'
 import type { Identifier } from '../../model/pin/pin.ts'
 import { belongsToName } from '../../model/pin/versions.ts'

@@ -1,4 +1,4 @@
-/** The short IDs of versions. An ID is the end of the version's CID, and is also the tag in `NAME@TAG`. */
+/** The short IDs of versions. An ID is the last characters of the version's CID, and is used as TAG in `NAME@TAG`. */
 import type { NameVersion } from './names.ts'
 
 export const tagLength = 6

@@ -1,6 +1,7 @@
 /**
- * Holds back the changes of other peers while this peer may have missed a revocation: after it has started, slept, or
- * lost its last connection to a server. One accepted change of a revoked peer would spread to the whole cluster.
+ * Delays the pinset changes of other peers while this peer may have missed a revocation. Such a delay, called a hold,
+ * begins when this peer starts, wakes from sleep, or loses its last connection to a server. Without it, one accepted
+ * change from a revoked peer would spread to the whole cluster.
  */
 import type { PeerId } from '@libp2p/interface'
 import { onAbort } from '../../base/async/signals.ts'
@@ -15,23 +16,23 @@ import type { MemberList } from './member-list.ts'
 const step = 5000
 const maxSteps = 6
 /**
- * If more than this time in ms passes between two timers, the process has slept. A hidden tab still runs a timer each
- * minute.
+ * The gap between two timer runs, in ms, from which the process is assumed to have slept. It exceeds a minute, because
+ * a hidden browser tab still runs a timer once a minute.
  */
 const sleepTime = 90_000
 
 export interface HoldComponents {
   /** Returns true if a listed peer is known to be a browser tab. */
   readonly isTab: (id: string) => boolean
-  /** Called while the hold waits. It must try to get a current member list. */
+  /** Called while a hold is in effect. The callback must try to get a current member list. */
   readonly onWaiting: () => void
   readonly onReleased: () => void
 }
 
 interface Hold {
-  /** The tabs that were accepted before the hold began. */
+  /** The IDs of the tabs that were accepted before the hold began. Their changes are not delayed. */
   readonly exempt: ReadonlySet<string>
-  /** The listed peers whose records have arrived. */
+  /** The IDs of the listed peers that have sent their copy of the member list during this hold. */
   readonly heard: Set<string>
   isTimed?: boolean
 }
@@ -73,7 +74,10 @@ export class ChangeHold implements Startable {
     return true
   }
 
-  /** Records that this peer has all records of a peer, which may be itself. */
+  /**
+   * Notes that the local member list includes all records that `peer` has, which may end the hold. `peer` may be this
+   * peer itself.
+   */
   exchanged (peer: PeerId): void {
     const role = this.#list.roleOf(peer.toString())
     if (this.#hold === undefined || role === undefined || role === 'revoked') return
@@ -83,8 +87,9 @@ export class ChangeHold implements Startable {
   }
 
   /**
-   * Ends the hold when enough peers have sent their records, or when its time is up. The records of two listed peers
-   * suffice only after the first step, so that two outdated peers cannot end the hold before a current peer responds.
+   * Ends the hold when enough peers have sent their member lists, or after `maxSteps` intervals. Lists from two listed
+   * peers suffice only after the first interval, so that two outdated peers cannot end the hold before an up-to-date
+   * peer responds.
    */
   async #limit (hold: Hold): Promise<void> {
     hold.isTimed = true
@@ -114,9 +119,9 @@ export class ChangeHold implements Startable {
   }
 
   /**
-   * Returns true if this peer is the only manager. It has then signed every record itself, and can lack a record only
-   * if its folder was restored. It therefore holds back changes only after a start. That hold waits for all servers,
-   * because the first server to respond may be the revoked one.
+   * Returns true if this peer is the only manager. A sole manager has signed every record itself, and can lack a record
+   * only if its folder was restored, so it begins a hold only at startup. That hold waits for all servers, because the
+   * first server to respond may be the revoked one.
    */
   #isOnlyManager (): boolean {
     const managers = this.#list.managers()

@@ -1,4 +1,7 @@
-/** Detects that a reader has changes that the members lack, such as changes that it made before it lost its rights. */
+/**
+ * Detects that this peer is a reader with pinset changes that no member has, for example changes that it made before it
+ * lost write access.
+ */
 import { onAbort } from '../../base/async/signals.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
 import type { Startable } from '../../base/component.ts'
@@ -29,7 +32,7 @@ export class DivergenceWatch implements Startable {
   async start (): Promise<void> {
     const { transport, consensus } = this.#context
     if (!isCrdt(consensus)) return
-    // The validator of the consensus passes only the valid announcements of trusted peers.
+    // Any announcement that arrives here comes from a trusted peer, because the consensus validates this topic.
     const unsubscribe = transport.pubsub.subscribe(consensus.topic, ({ data }) => {
       if (this.#unannounced.size === 0) return
       for (const cid of decodeBroadcast(data)) this.#unannounced.delete(multihashKey(cid))
@@ -45,7 +48,8 @@ export class DivergenceWatch implements Startable {
   #check (consensus: CrdtConsensus): void {
     const { self, transport, monitor, log } = this.#context
     const isReader = consensus.trust.policy?.isMember(self) === false
-    // While blocks are missing, a head may be the ancestor of an announced one.
+    // Judge only while a trusted peer is connected and no blocks are missing. While blocks are missing, a local head
+    // may turn out to be an ancestor of an announced head.
     const canTell = transport.connectedPeers().some(consensus.trust.isTrusted) && consensus.progress().wanted === 0
     if (isReader && !canTell) return
     const heads = isReader ? consensus.stats().heads.map(({ cid }) => multihashKey(cid)) : []

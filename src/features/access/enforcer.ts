@@ -1,4 +1,4 @@
-/** Applies the member list to the trust and the connections of a peer, in servers and in browser tabs. */
+/** Enforces the member list: decides which peers are trusted and which may connect. Runs in servers and in tabs. */
 import type { PeerId } from '@libp2p/interface'
 import { onAbort, within } from '../../base/async/signals.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
@@ -17,11 +17,14 @@ import type { MemberList } from './member-list.ts'
 const noticeTime = 2000
 const holdPollInterval = 100
 
-/** Hides refused peers at once. Their last metrics would otherwise bring them new allocations until they expire. */
+/**
+ * Returns a monitor that hides refused peers immediately. Otherwise they would be allocated new pins until their last
+ * metrics expire.
+ */
 export const withoutRefused = (monitor: Monitor, list: MemberList, self: PeerId): Monitor =>
   peersetMonitor(monitor, { has: (peer) => !list.refuses(peer.toString()) || peer.equals(self) })
 
-/** Must be one of the peer's `services`, so that it applies from the first connection on. */
+/** Enforces the member list. Register it among the peer's `services`, so that it applies from the first connection. */
 export class ListEnforcer implements Startable, TrustPolicy {
   readonly sync: ListSync
   readonly #context: PeerContext
@@ -109,7 +112,10 @@ export class ListEnforcer implements Startable, TrustPolicy {
     }
   }
 
-  /** A manager first sends the list to the refused peers, so that they stop taking changes that would be lost. */
+  /**
+   * Closes the connections to refused peers. A manager first sends them the list, so that they stop accepting changes
+   * that would be lost.
+   */
   async #close (): Promise<void> {
     const { self, transport, clock } = this.#context
     if (this.#list.roleOf(self.toString()) === 'manager') {

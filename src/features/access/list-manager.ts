@@ -24,12 +24,12 @@ export interface ListManagerComponents {
   readonly peer: ClusterPeer<Replication>
   readonly signer: ListSigner
   readonly enforcer: ListEnforcer
-  /** Requests the heads of a peer that is not trusted. */
+  /** Requests the CRDT heads of a peer that is not trusted. */
   readonly headsOf: (peer: PeerId) => Promise<readonly CID[] | undefined>
   readonly hasPublicInvitation: () => boolean
   /** Returns true if this peer has no list, may save one, and has no address of another server. */
   readonly mayCreateList?: () => Promise<boolean>
-  /** Returns the peer ID of the creator of each private link that works, or undefined where it is unknown. */
+  /** Returns the creator's peer ID for each working private link. An entry is undefined if the creator is unknown. */
   readonly linkCreators?: () => ReadonlyArray<string | undefined>
   /** Called before this peer signs a revocation. Must not reject. */
   readonly beforeRevoking?: (peer: string) => Promise<void>
@@ -45,7 +45,7 @@ interface Plan {
   readonly result: ChangeResult
 }
 
-/** How long a command waits for other peers to confirm it, in ms. */
+/** How long a command waits for other peers to confirm a change of the list, in ms. */
 const confirmationTime = 10_000
 const maxCalls = 32
 
@@ -82,9 +82,11 @@ export class ListManager implements Startable {
   async status (): Promise<
     { key: string | undefined, mode: Mode, isManager: boolean, isNew: boolean, peers: readonly PeerStanding[] }
   > {
-    // The key may have been copied here since the last periodic check, which also logs any failure.
+    // Check for the manager key now, because it may have been copied here since the last periodic check. Ignore a
+    // failure, which that check logs.
     await this.#listSelf().catch(() => {})
-    // A damaged key is logged, and must not hide the list from the user who wants to replace that key.
+    // Treat a damaged key as missing, so that a user who wants to replace it can still see the list. The periodic check
+    // logs the damage.
     const isManager = await this.#components.signer.isManager().catch(() => false)
     const peers = this.#standings()
     return { key: this.#list.key, mode: this.#list.mode, isManager, isNew: await this.#isNew(peers), peers }
@@ -95,7 +97,7 @@ export class ListManager implements Startable {
     await this.#commands.run(async () => await this.#components.signer.replaceKey(this.#self()))
   }
 
-  /** Creates the list of a server that has never met another, and otherwise does nothing. */
+  /** Creates a member list if this server has none and has never met another server. */
   async createIfNew (): Promise<void> {
     await this.#commands.run(async () => {
       if (await this.#isNew(this.#standings())) await this.#components.signer.replaceKey(this.#self())
@@ -103,9 +105,9 @@ export class ListManager implements Startable {
   }
 
   /**
-   * Adds a peer that has used an invitation to the list. The peer becomes a reader instead of a member if it may have
-   * changes that this peer lacks. Earlier releases send no heads, so such a peer passes this check only if it was never
-   * in the cluster.
+   * Adds a peer to the list after it has used an invitation. The peer becomes a reader instead of a member if its CRDT
+   * `heads` show that it may have changes that this peer lacks. A peer of an earlier release sends no heads, and can
+   * become a member only if it was never in the cluster.
    */
   async listInvited (peer: PeerId, { name, heads }: Introduction, role: 'member' | 'reader'): Promise<void> {
     const { peer: { context: { consensus: { trust }, log } }, signer } = this.#components
@@ -137,7 +139,10 @@ export class ListManager implements Startable {
     })
   }
 
-  /** The signal cancels only the checks. Once the record is signed, all other steps follow. */
+  /**
+   * Revokes a peer's access. The signal cancels only the initial checks: once the revocation is signed, all remaining
+   * steps run.
+   */
   async revoke (peer: PeerId, decisions: Decisions = {}, options: AbortOptions = {}): Promise<ChangeResult> {
     const { peer: { context, replication }, rewards, hasPublicInvitation, beforeRevoking, linkCreators } =
       this.#components
@@ -151,7 +156,7 @@ export class ListManager implements Startable {
       const before = this.#standings()
       const result = await this.#commit(plan, decisions)
       if (decisions.dryRun === true) return result
-      // Stopping the rewards starts a drain, so the removal must be recorded afterwards.
+      // Stop the rewards before recording the removal, because stopping them starts a drain of the peer.
       const warnings = [
         ...await failureOf('rewards', rewards?.remove(id, this.#tasks)),
         ...await failureOf('repair waits for the grace period', replication?.drains.recordRemoval(peer))
@@ -213,7 +218,7 @@ export class ListManager implements Startable {
     }))
   }
 
-  /** Lists the records that a command needs, and checks them. */
+  /** Works out which changes of the list a command requires, and throws if one of them is not allowed. */
   async #plan (mode: Mode, decisions: Decisions, target?: readonly [string, ListChange['value']]): Promise<Plan> {
     const { members = [], readers = [], unlisted = [], force = false, dryRun = false } = decisions
     const previousMode = this.#list.mode
@@ -306,7 +311,7 @@ export class ListManager implements Startable {
         if (!signal.aborted) await enforcer.sync.with(peerIdFromText(id))
       })
     })
-    // After a timeout, the result names the peers that have not confirmed the change.
+    // Ignore a timeout, because the result lists the peers that have not confirmed the change.
     await Promise.allSettled([sending, enforcer.closed()])
     return { ...result, unconfirmed: unconfirmed() }
   }

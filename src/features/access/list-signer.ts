@@ -25,7 +25,7 @@ export interface ListSignerComponents {
 
 export const publicKeyOf = (key: PrivateKey): string => peerIdFromPrivateKey(key).toString()
 
-/** Signs all records of a list with the same number, and stores them as the whole list of that key. */
+/** Signs each change with `key`, and stores the records as that key's entire list. Every record gets `number`. */
 export async function writeList (
   storage: ListStorage,
   key: PrivateKey,
@@ -63,16 +63,16 @@ export class ListSigner {
   }
 
   /**
-   * Adds a peer that has used an invitation to the list, and resolves once the record is stored. The record has the
-   * number 0, so it never overrides the record of a command. In open mode, any server can invite, but only a manager
-   * adds the peer to the list.
+   * Adds a peer to the list after it has used an invitation, and resolves once the record is stored. The record gets
+   * the lowest number, 0, so it never overrides a role that was set by a command. In open mode, any server can invite,
+   * but only a manager adds the peer to the list.
    */
   async listInvited (id: string, name: string, role: 'member' | 'reader'): Promise<void> {
     if (this.list.mode === 'open' && !await this.isManager()) return
     await this.#sign([{ id, name, value: role }], () => 0)
   }
 
-  /** Applies the changes of a command together. They override all records that this peer knows. */
+  /** Signs and applies several changes at once. Each one overrides any record that this peer has for the same ID. */
   async set (changes: readonly ListChange[]): Promise<void> {
     const now = Math.floor(this.#components.clock.now())
     await this.#sign(changes, (id) => Math.max(now, (this.list.get(id)?.number ?? 0) + 1))
@@ -89,7 +89,8 @@ export class ListSigner {
         { ...self, value: 'manager' },
         { id: modeId, name: '', value: list.mode }
       ]
-      // The numbers start again, because the thief of a key may have used the highest possible one.
+      // Number the records from the current time instead of continuing the old numbers, because someone who stole the
+      // old key may have used the highest possible number.
       await writeList(storage, key, changes, Math.floor(clock.now()))
       await saveKey(key)
       await list.load(publicKeyOf(key))
@@ -104,8 +105,8 @@ export class ListSigner {
   async #sign (changes: readonly ListChange[], numberOf: (id: string) => number): Promise<void> {
     await this.#lock.run(async () => {
       const key = await this.requireKey()
-      // The limit applies only to signing. With a limit on merging, the order of delivery would decide which records a
-      // peer keeps.
+      // Limit the size of the list here, and not when merging. With a limit on merging, the order of delivery would
+      // decide which records a peer keeps.
       const added = changes.filter(({ id }) => id !== modeId && this.list.get(id) === undefined)
       const limit = added.every(({ value }) => value === 'revoked') ? maxRecords / 2 : maxListed
       if (added.length > 0 && this.list.peers().length + added.length > limit) {

@@ -21,10 +21,10 @@ export class ListSync implements Startable {
   readonly #list: MemberList
   readonly #onExchanged: (peer: PeerId) => void
   readonly #tasks: TaskGroup
-  /** The version that each connected peer had after its last exchange. */
+  /** The list version that each connected peer reported at the end of its last exchange, by peer ID. */
   readonly #versions = new Map<string, string>()
 
-  /** `onExchanged` is called when this peer has all records of another peer with the same key. */
+  /** `onExchanged` is called after each successful exchange with a peer whose list has the same key. */
   constructor (context: PeerContext, list: MemberList, onExchanged: (peer: PeerId) => void) {
     this.#context = context
     this.#list = list
@@ -63,8 +63,8 @@ export class ListSync implements Startable {
   }
 
   /**
-   * Exchanges lists with the connected peers. Also dials the managers and a few members, because the next periodic dial
-   * may come after a hold has ended.
+   * Looks for a newer list by exchanging lists with the connected peers. Also dials the managers and a few members,
+   * because `ChangeHold` may stop waiting for the list before the next periodic dial.
    */
   search (): void {
     const { self, random } = this.#context
@@ -89,7 +89,10 @@ export class ListSync implements Startable {
     })
   }
 
-  /** Failures are normal, because Go peers and earlier releases lack the protocol. */
+  /**
+   * Runs one exchange with a peer. Failures are logged only at debug level, because Go peers and earlier releases lack
+   * the protocol.
+   */
   async #exchange (peer: PeerId, inbound?: ByteStream): Promise<void> {
     const { transport, clock, log } = this.#context
     try {

@@ -6,7 +6,10 @@ import type { Store } from '../../base/store/store.ts'
 import type { MemberRecord, Mode, Role } from './records.ts'
 import { decodeRecords, modeId, supersedes, verifyRecord } from './records.ts'
 
-/** Keeps one list for each key, so that a change of the key never leaves a peer with the list of another key. */
+/**
+ * Stores a separate list for each public key, so that changing the key never leaves a peer with a list that was signed
+ * with another key.
+ */
 export interface ListStorage {
   readonly read: (key: string) => Promise<string | undefined>
   readonly write: (key: string, text: string) => Promise<void>
@@ -46,8 +49,8 @@ export class MemberList {
     return this.#key
   }
   /**
-   * The key and the hash of the records. It ends with `?` until the records are stored, so that unstored records do not
-   * count as confirmed.
+   * The version of the list, as `<public key> <hash of the records>`. A `?` is appended until the records are saved, so
+   * that an unsaved list never matches a saved one.
    */
   get version (): string | undefined {
     return this.#key && `${this.#key} ${this.#hash}${this.#isSaved ? '' : '?'}`
@@ -56,7 +59,7 @@ export class MemberList {
     return this.#records.get(modeId)?.value as Mode | undefined ?? 'open'
   }
 
-  /** Returns true if another peer's `version` has the key of this list. */
+  /** Returns true if another peer's list `version` names the same public key as this list. */
   sharesKeyWith (version: string | undefined): boolean {
     return this.#key !== undefined && version?.startsWith(`${this.#key} `) === true
   }

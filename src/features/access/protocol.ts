@@ -10,7 +10,10 @@ const maxFrame = 8 * 1024 * 1024
 /** The maximum number of digests to read. It exceeds the number of groups into which a list divides its records. */
 const maxDigests = 64
 
-/** Returns the version that the remote peer has afterwards. Records are sent only if both peers have the same key. */
+/**
+ * Merges member lists with the remote peer, and returns that peer's list version afterwards. Records are sent only if
+ * both lists have the same key.
+ */
 export async function exchangeLists (list: MemberList, stream: ByteStream, options: AbortOptions): Promise<string> {
   const close = (): void => stream.abort(new Error('the exchange of member lists has ended'))
   const unsubscribe = onAbort(options.signal, close)

@@ -4,7 +4,7 @@ import { base64 } from 'multiformats/bases/base64'
 import { peerIdFromText } from '../../base/encoding/peer-ids.ts'
 import { DecodeError } from '../../base/errors.ts'
 
-/** Both lists go from the least to the most restrictive value. */
+/** The roles and the modes, each ordered from the least to the most restrictive. */
 export const roles = ['manager', 'member', 'reader', 'revoked'] as const
 export const modes = ['open', 'restricted', 'closed'] as const
 export type Role = typeof roles[number]
@@ -49,7 +49,7 @@ export async function signRecord (key: PrivateKey, record: UnsignedRecord): Prom
   return { ...fitted, signature: base64.baseEncode(await key.sign(signedBytes(fitted))) }
 }
 
-/** Throws DecodeError unless the record is well formed and was signed with `key`, a public key in peer ID form. */
+/** Throws DecodeError unless the record was signed by `key`, a public key in peer ID form. */
 export async function verifyRecord (key: string, record: MemberRecord): Promise<void> {
   const signature = base64.baseDecode(record.signature)
   if (await peerIdFromText(key).publicKey?.verify(signedBytes(record), signature) !== true) {

@@ -1,4 +1,4 @@
-/** Describes the rights of the known and the listed peers, and whether they enforce the member list. */
+/** Describes the access of each peer that is known or on the member list, and whether that peer enforces the list. */
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromText } from '../../base/encoding/peer-ids.ts'
 import type { PeerContext } from '../../cluster/components.ts'
@@ -19,7 +19,7 @@ export function standingsOf (
   sync: ListSync
 ): readonly PeerStanding[] {
   const known = new Map(members.map((member) => [member.id.toString(), member]))
-  // A peer that has just joined has a ping before it is among the members.
+  // Include every peer that sends pings, because a peer that has just joined is not in `members` yet.
   const pinging = new Set(onlinePeers(monitor).map(String))
   return Array.from(new Set([...known.keys(), ...pinging, ...list.peers().map(({ id }) => id)]), (id) => {
     const member = known.get(id)
@@ -51,13 +51,14 @@ export function remainingAccess (
 ): Omit<RemainingAccess, 'links' | 'linksWithoutCreator'> {
   const admitted = standings.filter(({ access }) => access !== 'none')
   const inside = admitted.filter((peer) => peer.list === 'none')
-  // A server that is refused, and that lacks the member list, still stores files and accepts the revoked peer.
+  // Find the servers that are refused but lack the member list. They still store files and accept the revoked peer.
   const outside = before.filter(({ id, kind, list: state }) =>
     list.refuses(id) && list.roleOf(id) === undefined
     && (state === 'none' || (state === 'unknown' && kind === 'server'))
   )
   const peers = [...inside, ...outside.map((peer) => ({ ...peer, access: 'none' as const }))]
-  // The ping of a private embedded store has no IPFS addresses.
+  // Check whether any peer has an IPFS node that is not private. Only a private embedded store omits the IPFS addresses
+  // from its pings.
   const kubo = !connector.properties.restrictsReaders || admitted.some(({ id }) => {
     const ping = monitor.latestPing(peerIdFromText(id))
     return ping !== undefined && (profileOfPing(ping).kind === 'go' || ping.ipfsAddresses.length > 0)

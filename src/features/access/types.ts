@@ -15,7 +15,8 @@ export interface PeerStanding {
 }
 
 /**
- * The options of a command. The lists of peer IDs set the roles of unlisted peers, and apply only if the mode changes.
+ * The options of a command that changes the member list. `members`, `readers` and `unlisted` are peer IDs. They decide
+ * which role each peer gets, or that it stays unlisted, and apply only if the mode changes.
  */
 export interface Decisions {
   readonly members?: readonly string[] | undefined

@@ -7,7 +7,7 @@ export const machineName = (id: { readonly toString: () => string }, name = ''):
 /** Returns true if a typical file no longer fits: at most 100 MB are free, or 5% of a small capacity. */
 export const lacksSpace = (free: number, capacity = Infinity): boolean => free <= Math.min(100e6, capacity / 20)
 
-/** Returns true if it is time to warn: at most 15% of the capacity is free. */
+/** Returns true if a low-space warning is due: at most 15% of the capacity is free. */
 export const isLowOnSpace = (free: number, capacity: number): boolean => free <= capacity * 0.15
 
 /**
@@ -16,7 +16,10 @@ export const isLowOnSpace = (free: number, capacity: number): boolean => free <=
  */
 export const hasAmpleSpace = (free: number, capacity: number): boolean => free > capacity * 0.2
 
-/** Returns the remedy for a machine that lacks space. Without a bin, a store frees space only on request. */
+/**
+ * Returns the remedy for a machine that lacks space. `hasBin` is true if its store has a bin for removed files. Any
+ * other store frees their space only on request.
+ */
 export function spaceAdvice ({ isHere, hasBin }: { readonly isHere: boolean, readonly hasBin: boolean }): string {
   const advice = `Raise its storage limit${isHere ? '' : ' on that machine'}, free disk space, or remove files.`
   return hasBin ? advice : `${advice} Removed files take up space until you run “pinswarm ipfs gc --local” on it.`

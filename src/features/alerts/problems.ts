@@ -53,8 +53,8 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
 }
 
 /**
- * Returns the remedy for a lack of space. An alert has no button, so the text also explains how to raise the limit.
- * `hasBin` is false only for kubo and older releases.
+ * Returns the remedy for a lack of space. Unlike the dashboard, an alert has no button to raise the limit, so the text
+ * explains how to do that. `hasBin` is false only for kubo and older releases.
  */
 function spaceRemedy (hasBin: boolean): string {
   const limit = hasBin
@@ -168,8 +168,8 @@ export class ProblemFinder {
   }
 
   /**
-   * Returns the servers whose `freespace` metric shows that they are not full. Every survey queries the storage of the
-   * remaining servers directly.
+   * Returns the announced free space of the servers whose `freespace` metric shows that they are not full. Servers that
+   * are left out are queried directly in every survey.
    */
   #announcedSpace (servers: ReadonlyMap<string, Member>): ReadonlyMap<string, AnnouncedSpace> {
     return new Map(

@@ -1,6 +1,6 @@
 /**
- * Caches the storage reports of the servers that announce free space. The `freespace` metric lacks the capacity, so
- * each server is queried once, and again when its metric has changed.
+ * Caches the `RepoStat` of each server that announces its free space. The `freespace` metric does not include the
+ * capacity, so each server is queried once, and again when its metric has changed.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Clock } from '../../base/component.ts'
@@ -66,8 +66,8 @@ export class StorageReadings {
   #isOutdated ({ result, free, at }: Reading, announced: number): boolean {
     const age = timeSince(this.#clock, at)
     if (typeof result === 'string') return age >= maxAge[result]
-    // A reading of a full server is always outdated, because the server may have filled up just before the request, and
-    // then freed less space than the tolerance.
+    // Always renew a reading that shows a full server. The server may have filled up just before the request, and then
+    // freed too little space for its metric to change by more than `tolerance`.
     if (lacksSpace(Number(freeSpaceOf(result)), Number(result.storageMax))) return true
     return age >= maxAge.stat || Math.abs(announced - free) > Number(result.storageMax) * tolerance
   }

@@ -68,7 +68,7 @@ export const historyEntryJson = object({
 })
 export type HistoryEntry = Infer<typeof historyEntryJson>
 
-/** The last measurement of a day. */
+/** The storage use on one day, as last measured on that day. */
 export const storageDayJson = object({
   date: text.about({ description: 'in UTC', format: 'date' }),
   used: integer.about('in bytes, without the bin and garbage'),

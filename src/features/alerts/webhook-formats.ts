@@ -36,7 +36,7 @@ const forGoogleChat = (line: string): string => line.replaceAll('<', '‹').repl
 
 /**
  * Identifies the receiving service. Google Chat and Discord, which reject the default format, are recognized by host
- * name. Other services may be self-hosted, so the URL fragment must name them.
+ * name. Other services may be self-hosted, so the URL fragment must name them, as in `#ntfy`.
  */
 function serviceOf ({ hostname, pathname, hash }: URL): string {
   if (hostname === 'chat.googleapis.com') return 'google-chat'
@@ -51,12 +51,12 @@ export function webhookBody (url: URL, { lines, details }: WebhookMessage): Webh
     case 'discord':
       return json({ content: fitted(lines.map(forDiscord), 2000), allowed_mentions: { parse: [] } })
     case 'google-chat':
-      // Google Chat rejects unknown fields.
+      // Omit `details`, because Google Chat rejects unknown fields.
       return json({ text: fitted(lines.map(forGoogleChat), 4000) })
     case 'gotify':
       return json({ message: lines.join('\n') })
     case 'ntfy':
-      // ntfy turns a message of 4,096 bytes into an attachment.
+      // Stay below 4,096 bytes, the size at which ntfy turns a message into an attachment.
       return { type: 'text/plain; charset=utf-8', body: fitted(lines, 4000) }
     default:
       return json({ text: lines.map(forSlack).join('\n'), ...details })

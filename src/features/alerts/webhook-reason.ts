@@ -33,8 +33,9 @@ const percentDecoded = (text: string): string =>
 const wordsOf = (text: string): readonly string[] => percentDecoded(text).toLowerCase().match(word) ?? []
 
 /**
- * Returns one short line, which may be empty, without any word of the URL or the `Authorization` header. Comparing
- * words also finds a secret that the receiver has escaped or cut off.
+ * Returns the reason in an error response as one short line, which may be empty. Words that occur in the URL or the
+ * `Authorization` header are masked. Comparing single words also finds a secret that the receiver has escaped or cut
+ * off.
  */
 export function webhookReason (body: string, url: URL, authorization = ''): string {
   const secrets = [

@@ -154,7 +154,7 @@ export class Webhook {
       failure = `responded with HTTP status ${status}${reason === '' ? '' : ` (${reason})`}`
     } catch (error) {
       options.signal?.throwIfAborted()
-      // The error's message and cause may contain the URL.
+      // Report only the error code, because the error's message and cause may contain the secret URL.
       failure = `is unreachable (${codeOf(error)})`
     }
     throw new Error(`the webhook ${failure}`)

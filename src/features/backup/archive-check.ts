@@ -1,4 +1,4 @@
-/** Finds the paths that an archive lacks. Only the blocks with links are read, and each of them once. */
+/** Finds the paths that cannot be restored from an archive. Reads only the blocks that have links, once each. */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../base/collections/bounded-map.ts'
@@ -12,7 +12,7 @@ import { inlineBlock, isSupportedCodec, linksOf } from '../../model/blocks/block
 import type { BackupFile, BlockArchive } from './archive.ts'
 
 export interface Loss {
-  /** The first files and folders that cannot be read. The empty path is the content as a whole. */
+  /** Up to `maxPaths` of the files and folders that cannot be read. The empty path stands for the whole content. */
   readonly paths: readonly string[]
   /** The total number of unreadable paths. */
   readonly count: number
@@ -56,8 +56,8 @@ export class ArchiveCheck {
     }
     const { paths, count } = await this.#below(pin.cid, pin.maxDepth)
     if (count === 0) return undefined
-    // The paths of a version are reported relative to `content`, as users know them. A missing block outside `content`
-    // belongs to the version record, without which the whole version is lost.
+    // For a version, strip the `content/` prefix, so that the paths appear as users know them. A missing block outside
+    // `content/` belongs to the version's record, without which the whole version is lost.
     return { count, paths: isVersion(pin) ? paths.map((path) => /^content\/(.*)/s.exec(path)?.[1] ?? '') : paths }
   }
 

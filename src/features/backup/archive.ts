@@ -1,4 +1,4 @@
-/** What a backup consists of: a list of files, and an archive of their blocks. */
+/** The data model of a backup: a list of files, and an archive of their blocks. */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
 import { asList, asObject, encodeJson, parseJson } from '../../base/encoding/go/json.ts'
@@ -22,7 +22,7 @@ export interface BlockArchive {
   readonly stat: (cid: CID) => { readonly size: number, readonly hasLinks: boolean } | undefined
   /** Returns the verified bytes, or undefined if the block is missing or damaged. */
   readonly get: (cid: CID) => Promise<Uint8Array | undefined>
-  /** Stores a verified block, unless `stat` finds it. */
+  /** Stores a block that the caller has verified. Does nothing if `stat` already finds the block. */
   readonly put: (block: Block) => Promise<void>
 }
 
@@ -55,7 +55,7 @@ export function decodeFile (line: string): BackupFile {
   return { pin: pinFromJson(pin), parts: asList(parts, 'parts').map((part) => pinFromJson(part)) }
 }
 
-/** Returns the pins that have the blocks of a file. */
+/** Returns the pins that cover the blocks of a file: its parts if it is sharded, and otherwise its own pin. */
 export function contentPins ({ pin, parts }: BackupFile): readonly Pin[] {
   if (pin.type !== 'meta-pin') return [pin]
   if (parts.length === 0) throw new IncompleteFileError('its list of shards could not be read from the cluster')
@@ -63,8 +63,8 @@ export function contentPins ({ pin, parts }: BackupFile): readonly Pin[] {
 }
 
 /**
- * Walks a pin through the archive, reading only the blocks with links, and returns the size of the blocks that it
- * found. `onMissing` supplies any other block, or skips it by returning undefined.
+ * Walks the DAG of a pin in the archive, and returns the total size of the archived blocks. Only blocks with links are
+ * read. `onMissing` is called for each block that the archive lacks, and returns its bytes, or undefined to skip it.
  */
 export async function walkArchived (
   { cid: root, maxDepth }: Pin,

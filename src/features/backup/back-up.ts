@@ -40,7 +40,10 @@ export async function backupFileOf (pin: Pin, source: BackupSource): Promise<Bac
   }
 }
 
-/** Copies the blocks that the archive lacks. If a few are unavailable, copies the others before it rejects. */
+/**
+ * Copies the blocks of a file that the archive lacks. If fewer than `maxMissing` blocks are unavailable, it copies all
+ * remaining blocks before it rejects.
+ */
 export async function backUpFile (
   file: BackupFile,
   source: BackupSource,

@@ -1,4 +1,7 @@
-/** Restores the versions of a published name, without changing a name that the cluster has. */
+/**
+ * Restores the versions of a published name. If the cluster already has the name, its current version and its conflicts
+ * are never replaced.
+ */
 import { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
 import { headsOf, newestFirst, stateOf } from '../../content/versions/history.ts'
@@ -54,7 +57,10 @@ function displaces (before: NameState, after: NameState): boolean {
     || [...removedEventually(after)].some((version) => before.versions.includes(version) && !doomed.has(version))
 }
 
-/** A version whose content was restored as an ordinary file, because the version would have changed its name. */
+/**
+ * A version whose content was restored as an ordinary file, because restoring it as a version would have changed the
+ * existing name in the cluster.
+ */
 export interface SeparateFile {
   readonly version: NameVersion
   /** True if the name is shared in the cluster. Publishing the file to that name then needs `--share`. */
@@ -63,7 +69,7 @@ export interface SeparateFile {
 
 /** The results of restoring a name that must be reported to the user. */
 export interface RestoredName {
-  /** The versions that were not restored, because they would have changed the name. */
+  /** The versions that were not restored, because they would have displaced or conflicted with existing versions. */
   readonly skipped: readonly Pin[]
   /** The versions that the user requested, but that could be restored only as ordinary files. */
   readonly separate: readonly SeparateFile[]
@@ -71,7 +77,7 @@ export interface RestoredName {
   readonly returned: readonly NameVersion[]
   /** The restored versions that are conflicts. */
   readonly conflicts: readonly NameVersion[]
-  /** The restored versions that retention will remove again. */
+  /** The restored versions that the name's retention settings will soon remove again. */
   readonly expiring: readonly NameVersion[]
   /** True if the name is new, and was shared in the snapshot. */
   readonly wasShared: boolean
@@ -87,7 +93,7 @@ export class NameRestore {
   #existing: { readonly pins: readonly Pin[], readonly versions: readonly NameVersion[] } | undefined
   #hasFailed = false
 
-  /** `saved` lists all versions that the snapshot has of the name. */
+  /** `saved` lists all versions of the name in the backup snapshot. */
   constructor (saved: readonly BackupFile[], archive: BlockArchive, target: NameTarget) {
     this.#saved = stateOf(versionsIn(saved.map(({ pin }) => pin)))
     this.#archive = archive
@@ -149,7 +155,7 @@ export class NameRestore {
     return stateOf([...this.#existing?.versions ?? [], ...this.#restored, ...more])
   }
 
-  /** Returns true if a version can be restored without changing the name. */
+  /** Returns true if a version can be restored without displacing a version or adding an unwanted conflict. */
   #fits (version: NameVersion | undefined, isRequested: boolean): boolean {
     const pins = this.#existing?.pins ?? []
     // A record from a later release cannot be decoded, so it is never combined with other versions.
@@ -157,8 +163,8 @@ export class NameRestore {
     const [before, after] = [this.#state(), this.#state(version)]
     if (before === undefined || after === undefined) return true
     if (displaces(before, after)) return false
-    // A withdrawn version would return as a conflict. Unless the user requested it, a conflict is restored only if the
-    // snapshot has it as a conflict of the same current version.
+    // A version that was removed on purpose could come back as a conflict. Therefore, restore a conflict only if the
+    // user requested it, or if the snapshot has it as a conflict of the same current version.
     const isSavedConflict = this.#saved?.current.cid === before.current.cid
       && this.#saved.conflicts.some(({ cid }) => cid === version.cid)
     return !after.conflicts.includes(version) || isRequested || isSavedConflict

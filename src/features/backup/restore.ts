@@ -18,8 +18,12 @@ export interface RestoreTarget extends BackupSource {
 }
 
 /**
- * The result of restoring a file. `repaired` means that the pin existed, but the cluster had no copy of its content.
- * `too_few_copies` means that the file was restored with fewer copies than its minimum.
+ * The result of restoring a file:
+ *
+ * - `restored`: the pin was added.
+ * - `too_few_copies`: the pin was added with fewer copies than its minimum.
+ * - `repaired`: the pin existed, but the cluster had no copy of its content.
+ * - `exists`: the cluster already had the pin and its content.
  */
 export type RestoreOutcome = 'restored' | 'too_few_copies' | 'repaired' | 'exists'
 

@@ -18,13 +18,17 @@ export type Target = readonly DagRoot[]
 
 type State = 'erased' | 'absent' | 'pinned' | 'shared' | 'kubo'
 
-/** A request waits up to 10 s for removals to arrive and for the tracker to apply them. */
+/**
+ * The polling interval in ms. With `maxPolls`, a request waits up to 10 s for the removals to arrive and for the
+ * tracker to apply them.
+ */
 const pollInterval = 100
 const maxPolls = 100
 const concurrency = 16
 
 /**
- * Returns the root and the parts of a target according to this peer's removal log. Without a record, returns `given`.
+ * Looks up the root and the parts of a target in this peer's removal log. Returns `given` if the log has no record of
+ * the root.
  */
 export async function targetOf (
   { connector, removals }: EraseComponents,
@@ -36,7 +40,7 @@ export async function targetOf (
   if (pin === undefined) return given
   const { cid, type, reference, maxDepth } = pin
   if (type !== 'meta-pin' || reference === undefined) return [{ cid, maxDepth }, ...known]
-  // Never fetch the list of shards: the other peers are erasing it.
+  // Read the list of shards only locally. It must not be fetched, because the other peers are erasing it.
   const list = await connector.blockGetLocal(reference, abort)
   const shards = list === undefined ? [] : await shardsOf({ blockGet: async () => list }, reference, abort)
   const parts = new Map(known.map((part) => [part.cid.toString(), part]))
@@ -66,8 +70,8 @@ async function untilUnpinned ({ tracker, clock }: EraseComponents, roots: Target
 }
 
 /**
- * Erases all roots in one call, so that they do not protect each other's blocks. With kubo, it only checks whether the
- * roots are still stored.
+ * Erases all roots in one call, so that blocks that they share with each other are deleted too. With kubo, which cannot
+ * erase, it only checks whether the roots are still stored.
  */
 async function eraseRoots (
   components: EraseComponents,
@@ -86,7 +90,7 @@ async function eraseRoots (
   return new Map(roots.map(({ cid }, at) => [cid.toString(), erased[at]]))
 }
 
-/** Returns one state per target. Never touches a CID that is in the local pinset. */
+/** Erases the targets on this peer, and returns the state of each. Never erases a CID that is in the local pinset. */
 export async function eraseHere (
   components: EraseComponents,
   given: readonly Target[],
@@ -94,7 +98,8 @@ export async function eraseHere (
 ): Promise<readonly State[]> {
   const { self, connector, consensus: { log }, removals } = components
   const abort = { signal }
-  // This peer may have the blocks although it has not received the pin yet, let alone its removal.
+  // Catch up with the pinset first. This peer may have the blocks although it has received neither the pin nor its
+  // removal yet.
   await log.confirm?.(abort)
   if (!caller.equals(self)) await hasChangesOf(components, caller, abort)
   await untilUnpinned(components, given.flat(), abort)
@@ -114,7 +119,8 @@ export async function eraseHere (
     if (remains || plan.hasPinnedParts) return 'shared'
     return found.some(({ deleted }) => deleted > 0) ? 'erased' : 'absent'
   })
-  // While kubo has the content, the next request needs the records to find its parts.
+  // Delete the removal records, unless kubo still has the content. In that case, the next erase request needs the
+  // records to find the parts.
   await removals.forget(
     plans.flatMap((plan, at) => states[at] === 'kubo' ? [] : plan?.removed ?? []).map(({ cid }) => cid)
   )

@@ -16,7 +16,10 @@ import { timedCall } from '../../network/rpc/timed-call.ts'
 import { type EraseComponents, removedOf, type Target, targetOf } from './erase-here.ts'
 
 const concurrency = 64
-/** A peer must walk all of its pins to find the blocks that they share with the erased content. */
+/**
+ * The time limit in ms for erasing on one peer. It is long, because the peer must walk all of its pins to find the
+ * blocks that they share with the erased content.
+ */
 const eraseTimeout = 3_600_000
 
 const messages: Readonly<Record<RemainingCopy['reason'], string>> = {
@@ -37,7 +40,7 @@ interface Holder {
   readonly isTab: boolean
 }
 
-/** The state of each target on a peer, or one reason for all of them. */
+/** A peer's reply to an erase request: the state of each target, or the reason why the whole request failed. */
 type Reply = readonly string[] | { readonly reason: RemainingCopy['reason'], readonly cause?: string }
 
 /**
@@ -66,7 +69,7 @@ async function eraseOn (
   const { rpc, clock } = components
   let isOnline = false
   try {
-    // Only a peer that responds gets the long timeout.
+    // Make a quick call first, so that an offline peer does not cost the long `eraseTimeout`.
     await timedCall(components, id, 'Cluster.Version', {}, abort)
     isOnline = true
     return await within(
@@ -106,7 +109,7 @@ export async function* erasePins (
 ): AsyncGenerator<EraseResult> {
   const abort = { signal }
   await catchUp(components, abort)
-  // Another peer may just have removed a pin, or pinned it again.
+  // Wait for the changes of the other peers, because one of them may just have removed a pin, or pinned it again.
   await hasAllChanges(components, abort)
   await components.removals.flush()
   const cids = distinct(given)

@@ -35,8 +35,8 @@ export class HolderChoice {
   }
 
   /**
-   * Reads the holders of the other versions of these pins, so that `allocations` keeps all versions of a name on the
-   * same peers.
+   * Loads the holders of all versions of the names to which these pins belong, so that `allocations` can keep the
+   * versions of a name on the same peers.
    */
   async loadVersions (pins: readonly Pin[], options: AbortOptions): Promise<void> {
     await this.#versions.load(this.#components.consensus.log.pinset, pins, options)
@@ -74,8 +74,9 @@ export class HolderChoice {
   }
 
   /**
-   * Waits until a remaining holder has checked its blocks, if the edit takes a copy from a Go peer or an earlier
-   * release. Such a peer would not request that check itself. Rejects if no remaining holder has all blocks.
+   * Waits until one of the remaining holders has verified its blocks, and rejects if none has all blocks. This applies
+   * only if the edit removes a copy from a Go peer or a peer of an earlier release, because such a peer does not
+   * request the verification itself before it unpins.
    */
   async protect (
     { before, after }: { readonly before: Pin, readonly after: Pin },

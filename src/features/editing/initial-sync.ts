@@ -27,7 +27,10 @@ export class InitialSync {
     this.#components = components
   }
 
-  /** Must be called right after the consensus has started. A peer without any history begins an initial sync. */
+  /**
+   * Begins an initial sync if this peer has no history, and otherwise loads the state of an unfinished one. Must be
+   * called right after the consensus has started.
+   */
   async load (): Promise<void> {
     const { store, consensus, clock } = this.#components
     if (consensus.log.pinset.count() === 0 && (consensus.name === 'raft' || consensus.progress().height === 0)) {

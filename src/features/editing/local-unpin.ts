@@ -1,4 +1,7 @@
-/** Unpins locally without a notification from the pinset. The CID may be pinned again at any moment. */
+/**
+ * Unpins content on this peer directly, instead of in response to a pinset change. These functions allow for the CID
+ * being pinned again at any moment.
+ */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
 import type { PeerContext } from '../../cluster/components.ts'
@@ -11,7 +14,10 @@ export async function trackAgain ({ consensus, tracker }: Components, cid: CID):
   if (pin !== undefined) tracker.track(pin)
 }
 
-/** Moves a pin to the bin, ahead of the tracker's queue. Returns false, and keeps the pin, if it is in the pinset. */
+/**
+ * Unpins a CID immediately, bypassing the tracker's queue, and moves its content to the bin. Returns false without
+ * unpinning if the CID is in the pinset.
+ */
 export async function unpinNow (components: Components, cid: CID, { signal }: AbortOptions): Promise<boolean> {
   if (await components.consensus.log.pinset.has(cid, { signal })) return false
   await components.connector.unpin(cid, { isRemoved: true })

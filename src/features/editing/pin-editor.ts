@@ -24,7 +24,10 @@ import { unpinJournal } from './unpin-journal.ts'
 const expiryInterval = 3_600_000
 
 export interface PinEditorOptions extends RemovalLogOptions {
-  /** Returns true for the CID of a version of a name that retention must keep. @default keeps no further versions */
+  /**
+   * Receives the CID of a version, and returns true to exempt that version from removal by the retention settings.
+   * @default no version is exempt
+   */
   readonly keepsVersion?: ((cid: string) => boolean) | undefined
 }
 

@@ -1,4 +1,4 @@
-/** Adds a pin from a backup. Its blocks travel like those of an upload, which protects them from garbage collection. */
+/** Adds a pin from a backup. Its blocks are sent as an upload, so the holders protect them from garbage collection. */
 import type { PeerId } from '@libp2p/interface'
 import { abortWith } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
@@ -28,11 +28,11 @@ export async function importPin (
   const { consensus, options, clock, requireTrust } = components
   if (options.followerMode) throw new FollowerModeError()
   await requireTrust?.(abort)
-  // A pin that this peer has yet to receive could otherwise be overwritten.
+  // Require a synced pinset, so that the import cannot overwrite a pin that this peer has not received yet.
   await requireSynced(components, abort)
   const given = withoutExternalEntry(request.pin)
   const wanted: Pin = { ...given, external: false, metadata: unshared(given.metadata), allocations: [] }
-  // Validating the pin as its own replacement also checks the fields of its type.
+  // Pass the pin as the existing pin too, so that `preparePin` also validates the fields specific to its type.
   const pin = preparePin(wanted, wanted, options, clock.now())
   const existing = await consensus.log.pinset.get(pin.cid, abort)
   if (pin.type === 'meta-pin') {
@@ -45,7 +45,7 @@ export async function importPin (
   if (existing === undefined) {
     await consensus.log.put({ ...pin, allocations: isEverywhere(pin) ? [] : holders }, { ...abort, unlessExists: true })
   } else {
-    // A holder that misses this request retries the pin by itself later.
+    // Ask the holders to retry the pin now. Ignore failures, because a holder also retries by itself later.
     await Promise.allSettled(
       holders.map(async (peer) => await timedCall(components, peer, 'PinTracker.Recover', pin.cid, abort))
     )
@@ -63,7 +63,8 @@ async function requireParts (components: Components, root: Pin, abort: AbortOpti
 }
 
 /**
- * Allocates a new pin. If there are too few peers, it uses the available ones, because one copy is better than none.
+ * Returns a function that selects the holders of a pin. If too few peers are available for the minimum number of
+ * copies, it settles for fewer, because one copy is better than none.
  */
 const chooser = (allocate: AllocatePin, pin: Pin): ChoosePeers => (fitOf) => {
   try {
@@ -97,8 +98,8 @@ async function deliver (
         if (count++ === 0) root = block
         await streamer.put({ ...block, uploadSize: size || undefined })
       }
-      // Until the pin arrives, a holder identifies an upload by its first block if that is a DAG-PB node with links,
-      // and otherwise by its last block. Any other root is therefore sent again at the end.
+      // Until the pin arrives, a holder must infer the root of an upload. It takes the first block if that is a DAG-PB
+      // node with links, and otherwise the last block. So send any other kind of root again as the last block.
       if (root !== undefined && count > 1 && !hasPbLinks(root)) await streamer.put(root)
       await streamer.finish()
       return streamer.delivery.delivered

@@ -52,7 +52,10 @@ class EditRequest {
   readonly #edit: PinEdit
   readonly #options: EditOptions
   readonly #holders: HolderChoice
-  /** For each shard, the root with the highest replication factor that lists the shard and is not being edited. */
+  /**
+   * Keeps an edit from lowering the replication factors of a shard that another file needs. Maps each shard's CID to
+   * the root pin with the highest factor among the roots that list the shard and are not being edited.
+   */
   readonly #floors = new Map<string, Pin>()
 
   constructor (components: PinEditorComponents, edit: PinEdit, options: EditOptions) {

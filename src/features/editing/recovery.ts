@@ -1,4 +1,4 @@
-/** The decisions that only the owner may make after damage: deleting unclaimed content, and accepting a loss. */
+/** The recovery actions that require the owner's decision: deleting unclaimed content, and accepting lost blocks. */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { within } from '../../base/async/signals.ts'
@@ -10,13 +10,19 @@ import type { AcceptedLoss, ForceOptions, Recovery } from '../../model/pin/editi
 import { isAllocatedTo } from '../../model/pin/pin.ts'
 import { doubtOf } from './orphans.ts'
 
-/** A server must read the pin, and ask the other peers for each lost block. */
+/**
+ * The time limit in ms for accepting a loss on one server. It is long, because the server must read the pin's blocks,
+ * and ask the other peers for each lost block.
+ */
 const acceptTimeout = 3_600_000
 
 interface Server {
   readonly id: PeerId
   readonly name: string
-  /** True for this peer, and for the servers that should store the pin. Other servers rarely have a copy. */
+  /**
+   * True for this peer, and for the servers that should store the pin. Only their errors are reported, because other
+   * servers rarely have a copy.
+   */
   readonly isHolder: boolean
 }
 

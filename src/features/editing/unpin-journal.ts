@@ -1,10 +1,12 @@
 /**
- * Keeps pending unpins across restarts. An entry is written in the batch that changes the pinset, so a crash cannot
- * separate the two. It is deleted as soon as the unpin is done, and together with a pinset that is reset or rebuilt, so
- * it never applies to a later pin of the CID. The records of the removal log have neither property.
+ * Keeps pending unpins across restarts. The journal differs from the removal log in two ways:
+ *
+ * - An entry is written in the same batch as the pinset change, so a crash cannot separate the two.
+ * - An entry is deleted as soon as the unpin is done, or when the pinset is reset or rebuilt, so it never applies to a
+ *   later pin of the CID.
  *
  * <ns>/x/u/<sequence number><key>  the record for the removal log; empty if the pin moved to other peers
- * <ns>/x/u<key>                    empty; a removal that a tab of 0.4.0 has recorded
+ * <ns>/x/u<key>                    empty; a removal recorded by a tab of release 0.4.0
  */
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../base/async/concurrently.ts'
@@ -28,7 +30,7 @@ import { trackAgain } from './local-unpin.ts'
 import { decodeRemoval, encodeRemoval, type RemovalLog } from './removal-log.ts'
 
 export interface UnpinJournalComponents extends PeerContext {
-  /** The log of removed pins, which the journal completes after a crash. Tabs have none. */
+  /** The log of removed pins. After a crash, the journal adds the removals that it lacks. Undefined in a tab. */
   readonly removals?: RemovalLog | undefined
   /** Recognizes the old removals that a new peer replays, which must not be logged. */
   readonly initialSync?: InitialSync | undefined
@@ -41,23 +43,23 @@ interface Components extends UnpinJournalComponents {
 interface Entry {
   readonly name: string
   readonly cid: CID
-  /** Undefined if the pin moved to other peers. */
+  /** The removed pin and the time of its removal. Undefined if the pin only moved to other peers. */
   readonly removed: RemovedPin | undefined
 }
 
 type State = 'done' | 'queued' | 'failed' | 'moving'
 
-/** Time in ms between sweeps. It doubles while nothing happens. */
+/** The initial delay in ms between sweeps, which delete the entries of finished unpins. It doubles while idle. */
 const firstDelay = 100
 const longestDelay = 720_000
-/** The longest delay while the tracker has queued unpins. */
+/** The longest delay in ms between sweeps while the tracker has queued unpins. */
 const busyDelay = 1000
 const concurrency = 32
 const batchSize = 250
 
 /**
- * Creates the journal. Call this before the consensus starts, and start the result after it. A custom consensus has no
- * journal, because the batches of its pinset are not accessible.
+ * Creates the journal. Call this before the consensus starts, and start the returned service afterwards. With a custom
+ * consensus, the service does nothing, because the journal cannot add entries to that pinset's write batches.
  */
 export function unpinJournal (components: UnpinJournalComponents): Startable {
   const { pinset } = components.consensus.log
@@ -113,7 +115,7 @@ class UnpinJournal {
     const { self, clock, connector, initialSync, removals } = this.#components
     const before = removed ?? replaced
     if (before === undefined || initialSync?.isReplayed(before) === true) return
-    // Without a removal log, only stored content needs an entry.
+    // Without a removal log to complete, an entry is needed only if this peer may store the content.
     if (removals === undefined && !connector.mayHold(before.cid)) return
     if (item !== undefined && (!isAllocatedTo(before, self) || isAllocatedTo(item, self))) return
     const removedAt = Math.floor(clock.now())
@@ -121,7 +123,7 @@ class UnpinJournal {
     const name = this.#prefix + String(this.#sequence).padStart(17, '0') + key
     const value = item === undefined ? encodeRemoval({ pin: before, removedAt }) : new Uint8Array(0)
     batch.push({ type: 'put', key: name, value })
-    // The clock has been set back since the previous run.
+    // Rewind the cursor if the new entry sorts before it, which happens if the clock was set back since the last run.
     if (name <= this.#cursor) this.#cursor = this.#prefix
     if (this.#delay > 2 * firstDelay) this.#sleeper.wake()
     this.#delay = firstDelay / 2
@@ -142,7 +144,7 @@ class UnpinJournal {
     }
   }
 
-  /** Queues all entries, oldest first. */
+  /** Passes all entries to the tracker again, oldest first, and adds any missing removals to the removal log. */
   async #replay (abort: AbortOptions): Promise<void> {
     const { removals } = this.#components
     for await (const entries of this.#entries(abort)) {
@@ -181,7 +183,7 @@ class UnpinJournal {
       if (isRetry && failed !== undefined) await this.#queue(failed, abort)
       this.#delay = Math.min(this.#delay, done === undefined ? busyDelay : firstDelay)
       if (queued !== undefined) return
-      // A retry leaves the cursor before the unpins that it has queued again, so that the next sweep sees their result.
+      // Do not advance the cursor during a retry, so that the next sweep sees the results of the requeued unpins.
       if (!isRetry) this.#cursor = entries.at(-1)?.name ?? this.#cursor
     }
   }
@@ -194,10 +196,11 @@ class UnpinJournal {
       if (status === 'unpin_error') return 'failed'
       if (status === 'unpin_queued' || status === 'unpinning') return 'queued'
     }
-    // A later removal has its own entry.
+    // The pin moved to other peers or was pinned again. If it has been removed since, that removal has its own entry,
+    // so this one is done.
     const pin = await consensus.log.pinset.get(cid, abort)
     if (pin === undefined || pin.type === 'meta-pin' || isAllocatedTo(pin, self)) return 'done'
-    // The tracker retries this unpin until the new holders have the content.
+    // The pin moved to other peers. The tracker retries the unpin until the new holders have the content.
     return await connector.pinStatus(pin, abort).catch(() => undefined) === 'unpinned' ? 'done' : 'moving'
   }
 }

@@ -10,7 +10,10 @@ import { onlinePeers } from '../../cluster/members/peer-profile.ts'
 import { isAllocatedTo, type Pin } from '../../model/pin/pin.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 
-/** How long to wait for a holder that is still pinning, in ms. Proxies close a request that is idle for a minute. */
+/**
+ * How long to wait for a holder that is still pinning, in ms. It is well below a minute, after which proxies close an
+ * idle request.
+ */
 const maxWait = 30_000
 /** In ms. */
 const connectTimeout = 10_000
@@ -26,7 +29,7 @@ export async function isHeld (components: PeerContext, pin: Pin, { signal }: Abo
     for (let attempt = 1; monotonicTime(clock) < deadline; attempt++) {
       const { status } = await timedCall(components, peer, 'PinTracker.Status', pin.cid, { signal: found.signal })
       if (status === 'pinned') return found.abort(null)
-      // A holder reports `unpinned` until the pin has reached it.
+      // Keep polling on `unpinned` too, because a holder reports that status until the pin has reached it.
       if (!['pinning', 'pin_queued', 'unpinned'].includes(status)) return
       await clock.sleep(backoffTime(attempt, 20, 1000), { signal: found.signal })
     }

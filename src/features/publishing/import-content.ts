@@ -1,4 +1,4 @@
-/** Turns the entries of a version into blocks. A client does the same to find out which files have changed. */
+/** Turns the files and folders of a version into blocks. Clients do the same to find out which files have changed. */
 import { InvalidValueError } from '../../base/errors.ts'
 import type { AddEntry, AddOptions } from '../../content/adder/adder.ts'
 import { encodeAttributes } from '../../content/adder/attributes.ts'
@@ -32,7 +32,9 @@ export async function importSingleFile (
   return file
 }
 
-/** Adds the entries to a folder, and returns the result. The blocks of the folders go to `putFolder`. */
+/**
+ * Adds the entries to a folder, and returns its new root. File blocks go to `put`, and folder blocks to `putFolder`.
+ */
 export async function importFolder (
   folder: FolderEdit,
   entries: AsyncIterable<AddEntry>,

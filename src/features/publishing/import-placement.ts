@@ -12,7 +12,10 @@ export type AllocatePin = (pin: Pin, fitOf?: FitOf) => readonly PeerId[] | Promi
 
 export class ImportPlacement {
   readonly #components: PinEditorComponents
-  /** The peers that were last chosen for each pin name. The pinset may not have a recently imported version yet. */
+  /**
+   * The peers that were last chosen for each pin name. They are remembered here, because a recently imported version
+   * may not be in the pinset yet.
+   */
   readonly #lastChoice = new LruMap<string, readonly PeerId[]>(1000)
 
   constructor (components: PinEditorComponents) {

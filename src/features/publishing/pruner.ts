@@ -1,4 +1,7 @@
-/** Unpins the versions that retention no longer protects, once the holders have confirmed the versions that stay. */
+/**
+ * Unpins the versions that the retention settings no longer protect, once the holders have confirmed that they store
+ * the versions that replace them.
+ */
 import { CID } from 'multiformats/cid'
 import { type AbortOptions, errorText, monotonicTime } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
@@ -16,7 +19,7 @@ export class VersionPruner {
   readonly #components: PinEditorComponents
   readonly #holders: Holders
   readonly #keeps: (cid: string) => boolean
-  /** The monotonic time since which this server has seen each version as replaced, by CID. */
+  /** The monotonic time at which this server first saw that each version was replaced, by CID. */
   readonly #replacedAt = new Map<string, number>()
 
   constructor (components: PinEditorComponents, keeps: (cid: string) => boolean = () => false) {
@@ -48,7 +51,7 @@ export class VersionPruner {
     }
   }
 
-  /** Records which versions are replaced now, and returns those that may be removed. */
+  /** Updates `#replacedAt` for the versions of a name, and returns the versions that may be removed. */
   #expendable (state: NameState): readonly Expendable[] {
     const { clock, options, isClockReliable } = this.#components
     const [time, heads] = [monotonicTime(clock), new Set(headsOf(state))]
@@ -63,7 +66,7 @@ export class VersionPruner {
     }).filter(({ version }) => !this.#keeps(version.cid))
   }
 
-  /** Returns the versions to remove, each with the versions whose copies must be confirmed first. */
+  /** Returns the versions to remove. `needs` lists the versions whose copies must be confirmed before each removal. */
   async #plan (name: string, abort: AbortOptions): Promise<ReadonlyArray<{ cid: string, needs: readonly string[] }>> {
     await catchUp(this.#components, abort)
     await requireSynced(this.#components, abort)
@@ -81,10 +84,11 @@ export class VersionPruner {
     const confirmed = new Set<string>()
     for (const cid of new Set(planned.flatMap(({ needs }) => needs))) {
       if (await this.#isConfirmed(CID.parse(cid), abort)) confirmed.add(cid)
-      // The current version comes first, and every removal depends on it.
+      // Stop if the first check fails: it is for the current version, on which every removal depends.
       else if (confirmed.size === 0) return
     }
-    // The checks can take long. The confirmed versions must still exist, and the settings must still allow the removal.
+    // Plan again, because the checks can take a long time. The confirmed versions must still exist, and the settings
+    // must still allow each removal.
     const stillDue = new Set((await this.#plan(name, abort)).map(({ cid }) => cid))
     for (const cid of confirmed) if (!await pinLog.pinset.has(CID.parse(cid), abort)) return
     const removed = planned.filter(({ cid, needs }) => stillDue.has(cid) && needs.every((each) => confirmed.has(each)))
@@ -92,7 +96,10 @@ export class VersionPruner {
     if (removed.length > 0) log.info(`removed ${plural(removed.length, 'old version')} of ${JSON.stringify(name)}`)
   }
 
-  /** Waits until the minimum number of holders have checked their copies of a version, or until too few can. */
+  /**
+   * Waits until the minimum number of holders have verified their copies of a version. Returns false if too few holders
+   * can do so.
+   */
   async #isConfirmed (cid: CID, { signal }: AbortOptions): Promise<boolean> {
     const { consensus: { log: { pinset } }, clock, log, minimumOfAll } = this.#components
     const pin = await pinset.get(cid, { signal })

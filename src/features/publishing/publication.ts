@@ -40,7 +40,7 @@ export interface PublicationRequest extends PublishOptions, PublishRestrictions 
   readonly name: string
   readonly request: string
   readonly signal: AbortSignal
-  /** Receives the size of each block of the content before it is stored. It throws to refuse the block. */
+  /** Called with the size of each content block before it is stored. Throw from this callback to refuse the block. */
   readonly onBlock?: ((bytes: number) => void) | undefined
 }
 
@@ -50,7 +50,7 @@ export interface Base {
   readonly pin: Pin
 }
 
-/** The store key of the last number that this server gave to a version of the name. */
+/** Returns the store key that holds the last version number that this server used for a name. */
 const lastNumberKey = (name: string): string => `/names/last/${encodeURIComponent(name)}`
 
 export class Publication {
@@ -82,7 +82,7 @@ export class Publication {
     this.#base = base
     this.#check = request.share === true ? new SharedContentCheck(name, hidden) : undefined
     this.#pinOptions = { ...given, ...base && keptOptions(given, base.pin) }
-    // Versions share blocks only on the same peer, so the current holders are preferred while they have space.
+    // Prefer the current holders while they have space, because versions can share blocks only on the same peer.
     const allocate: AdderComponents['allocate'] = (options, spaceOf) => {
       const fitOf: FitOf = (peer) => this.#unreachable.has(peer.toString()) ? fit.tooSmall : spaceOf?.(peer) ?? fit.free
       const userAllocations =
@@ -127,7 +127,8 @@ export class Publication {
     const [base, request] = [this.#base, this.#request]
     const { signal } = request
     const { cid, blockGet } = await openPath(this.#components, path, request)
-    // Only the current version is safe from retention, so the blocks of any other version are sent again.
+    // Skip the transfer only if the content is that of the current version. Retention may remove any other version, so
+    // its blocks are sent again.
     this.#reliesOnBase = base?.state.current.content === cid.toString()
       && await isHeld(this.#components, base.pin, { signal })
     const content = base !== undefined && this.#reliesOnBase
@@ -181,7 +182,8 @@ export class Publication {
     if (holders.length === 0) {
       throw new PinRefusedError('no holder of the current version stored the content. Try again')
     }
-    // A holder that had lost blocks can now complete its copy. If it misses this request, it retries by itself later.
+    // Ask the holders to retry the pin, because one that had lost blocks can now complete its copy. Ignore failures,
+    // because a holder also retries by itself later.
     await Promise.allSettled(
       holders.map(async (peer) => await timedCall(this.#components, peer, 'PinTracker.Recover', pin.cid, { signal }))
     )
@@ -196,8 +198,8 @@ export class Publication {
   ): Promise<NameVersion> {
     const { self, store, clock } = this.#components
     const { name, request, signal } = this.#request
-    // `keepFor` is measured from the version number, which is based on the time. If this peer's clock is wrong, the
-    // time is corrected to match the other peers.
+    // If this peer's clock is wrong, correct the time to match the other peers. The version number is based on this
+    // time, and `keepFor` is measured from that number.
     const now = clock.now() - (wrongClocks(this.#components).find(({ peer }) => peer.equals(self))?.ahead ?? 0)
     const lastNumber = Number(new TextDecoder().decode(await store.get(lastNumberKey(name)))) || 0
     const record = { ...wanted, ...successorOf(state, now, lastNumber), name, request, author: self.toString() }
@@ -220,7 +222,10 @@ export class Publication {
     return version
   }
 
-  /** Ends the transfer. The root must come last, because holders protect an upload until its last block is pinned. */
+  /**
+   * Sends the version's record and root, and ends the transfer. The root must come last, because holders protect an
+   * upload from garbage collection until its last block is pinned.
+   */
   async #finishWith ({ record, root }: ReturnType<typeof versionBlocks>): Promise<AddedPinOptions['delivery']> {
     await this.#sink.put(record)
     await this.#sink.put(root)

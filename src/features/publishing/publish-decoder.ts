@@ -75,7 +75,8 @@ export async function readPublish (
     if (part.done === true) throw new DecodeError('the upload was interrupted, so nothing was published')
     return part.value
   }
-  // Unknown options are refused, because ignoring a condition of a later release could replace the wrong version.
+  // Refuse unknown options. One may be a precondition from a later release, and ignoring it could replace the wrong
+  // version.
   const { source: { kind, path = '', remove }, ...request } = requestJson
     .decode(parseJson((await next()).json), 'request', true)
   const entries = entriesOf(next)

@@ -1,4 +1,4 @@
-/** Encodes a publish as the arguments of the RPC method `Names.Publish`. */
+/** Encodes a publish request as the arguments of the RPC method `Names.Publish`. */
 import type { NameSource, PublishOptions } from '../../content/versions/names.ts'
 import type { PublishPart } from '../../network/rpc/methods.ts'
 
@@ -6,7 +6,7 @@ const maxData = 262_144
 
 const described = (value: object): PublishPart => ({ json: JSON.stringify(value), data: new Uint8Array(0) })
 
-/** The last part. Without it, the server could mistake an interrupted upload for a smaller folder. */
+/** Marks the end of a request. Without it, the server could mistake an interrupted upload for a smaller folder. */
 export const endPart: PublishPart = described({ kind: 'end' })
 
 /** Yields the request, and then each entry followed by its content. The caller must send `endPart` after them. */

@@ -12,7 +12,8 @@ const isBetween = (value: number, min: number, max: number): boolean =>
   Number.isInteger(value) && value >= min && value <= max
 
 export function validateOptions ({ keep = 1, keepFor = 0, hidden = [], request = 'none' }: PublishOptions): void {
-  // `keep` must stay below `maxVersions`. Otherwise a name at the limit could never gain or lose a version.
+  // `keep` must stay below `maxVersions`. Otherwise a name at the limit would be stuck: no version could be added, and
+  // retention would remove none.
   if (!isBetween(keep, 1, maxVersions - 1)) throw invalidRequest('keep', `must be from 1 to ${maxVersions - 1}`)
   if (!isBetween(keepFor, 0, century)) throw invalidRequest('keep-for', 'must be whole milliseconds, up to 100 years')
   if (hidden.length > maxHidden || !hidden.every((name) => /^\.[^/\p{Cc}\p{Cs}]{1,254}$/u.test(name))) {
@@ -47,7 +48,7 @@ export function settingsFor (
   return { keep, keepFor, hidden: [...new Set([...defaultSettings.hidden, ...hidden])].sort() }
 }
 
-/** Returns true if the only head already has this content, these settings and this sharing. */
+/** Returns true if the name has no conflicts, and its current version has the wanted content, settings and sharing. */
 export const isUnchanged = (
   { current, conflicts }: NameState,
   wanted: NameSettings & { readonly content: string, readonly shared: boolean }
@@ -55,7 +56,7 @@ export const isUnchanged = (
   conflicts.length === 0 && sameItems(current.hidden, wanted.hidden)
   && (['content', 'shared', 'keep', 'keepFor'] as const).every((key) => current[key] === wanted[key])
 
-/** Throws if the name cannot take a new version of this size. */
+/** Throws if the name has reached `maxVersions`, or if `refuseShrink` is set and `size` is too small. */
 export function checkLimits ({ name, current, versions }: NameState, size: number, options: PublishOptions): void {
   if (options.refuseShrink === true && size * 2 < current.size) {
     throw new CodedError(

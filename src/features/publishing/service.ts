@@ -1,4 +1,4 @@
-/** The names of a server: publishes, removes and unshares versions, with one change of each name at a time. */
+/** Implements `Names` on a server: publishes, removes and unshares versions. Changes to one name run one at a time. */
 import { CID } from 'multiformats/cid'
 import { KeyedLock } from '../../base/async/keyed-lock.ts'
 import { abortWith, startTimer } from '../../base/async/signals.ts'
@@ -36,7 +36,10 @@ export function nameService (components: PublicationComponents): Names {
   const quotas = new UploadQuotas(components)
   const turns = new UpdateTurns(components.clock, components.self.toString())
 
-  /** Runs `change` with the latest state of the name. The lock is held until its writes are visible in the pinset. */
+  /**
+   * Locks a name, and runs `change` with its latest state. The lock is held until the writes of `change` are visible in
+   * the pinset.
+   */
   async function locked<T> (
     name: string,
     abort: AbortOptions,
@@ -117,7 +120,7 @@ export function nameService (components: PublicationComponents): Names {
         if (state === undefined) throw nameNotFound(name)
         const removed = state.versions.filter(({ cid }) => version === undefined || cid === version).reverse()
         if (removed.length === 0) throw nameNotFound(name, version)
-        // The oldest goes first, so that an interrupted removal does not make an old version current.
+        // Remove the oldest version first, so that an interrupted removal does not make an old version current.
         for (const { cid } of removed) await log.delete(CID.parse(cid), { signal })
         return removed
       }),

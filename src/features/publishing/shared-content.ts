@@ -1,6 +1,6 @@
 /**
- * Checks the content of a shared version: it must have no unexpected dotfiles, must not be the folder of a peer, and
- * must not ask for a password. A site must also have valid redirects.
+ * Checks the content of a shared version. It must have no unexpected dotfiles, no `identity.json` with the private key
+ * of a peer, and no `_headers` file that asks for a password. A site must also have valid redirects.
  */
 import type { CID } from 'multiformats/cid'
 import { type AbortOptions, errorText } from '../../base/component.ts'
@@ -50,7 +50,7 @@ type FileCheck = (content: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Arra
 export class SharedContentCheck {
   /** The names of the dotfiles and dot folders that the content may have. */
   readonly allowed: readonly string[]
-  /** The checks of single files, by path. */
+  /** The content checks for specific files, by path. */
   readonly files = new Map<string, FileCheck>([[headersFile, withoutPassword], ['identity.json', withoutPrivateKey]])
 
   constructor (name: string, allowed: readonly string[]) {
@@ -70,7 +70,7 @@ export class SharedContentCheck {
     }
   }
 
-  /** Checks content that the cluster already stores, and that the version has at `path`. */
+  /** Checks content that the cluster already stores. `path` is the location of that content in the new version. */
   async stored (path: string, cid: CID, blockGet: BlockGet, options: AbortOptions): Promise<void> {
     for await (const entry of pathsBelow({ path, cid }, blockGet, options)) {
       this.#checkPath(entry.path)

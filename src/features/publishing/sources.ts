@@ -18,7 +18,7 @@ import { UnsupportedCodecError } from '../../model/blocks/errors.ts'
 type Components = Pick<PeerContext, 'connector' | 'clock' | 'isExternal'>
 type Entries = AsyncIterable<AddEntry>
 
-/** How long to search for a block without receiving any of it, in ms. */
+/** How long to wait for a block while no bytes of it arrive, in ms. */
 const blockTimeout = 30_000
 
 export const invalidRequest = (field: string, reason: string): Error =>
@@ -95,7 +95,7 @@ export async function copyDag (
   return { cid: root, size: dagSize(root, first) ?? counted }
 }
 
-/** Applies `wrap` to everything that waits for the client: the entries of an upload, and the content of each file. */
+/** Applies `wrap` to every stream that the client supplies: the list of entries, and the content of each file. */
 async function* wrapStreams (
   entries: Entries | Iterable<AddEntry>,
   wrap: <T>(stream: AsyncIterable<T>) => AsyncIterable<T>
@@ -109,7 +109,10 @@ async function* wrapStreams (
 export const abortableEntries = (entries: Entries | Iterable<AddEntry>, signal: AbortSignal): Entries =>
   wrapStreams(entries, (stream) => interruptible(stream, signal))
 
-/** Yields the items of `source`, and calls `watch` around each wait for one. */
+/**
+ * Yields the items of `source`. Calls `watch` before waiting for each item, and the function that `watch` returns when
+ * the wait ends.
+ */
 async function* watched<T> (source: AsyncIterable<T>, watch: () => () => void): AsyncGenerator<T> {
   let stop = watch()
   try {

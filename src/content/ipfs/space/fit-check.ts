@@ -1,4 +1,4 @@
-/** Keeps the embedded store from fetching pins that cannot fit, and reports when they can. */
+/** Keeps the embedded store from fetching pins that do not fit, and reports which refused pins may fit later. */
 import { CID } from 'multiformats/cid'
 import { backoffTime } from '../../../base/async/backoff.ts'
 import { raceSignal } from '../../../base/async/signals.ts'
@@ -37,7 +37,7 @@ interface Refusal {
   /** `at` is the monotonic time of the refusal. `leastFree` is the lowest number of free bytes since then. */
   readonly at: number
   leastFree: number
-  /** True while the tracker has been told to try again. */
+  /** True from when `takeFitting` offers the pin to the tracker for a retry until that retry begins. */
   isOffered: boolean
 }
 
@@ -60,8 +60,8 @@ export class FitCheck {
   readonly #components: FitCheckComponents
   readonly #refusals = new Map<string, Refusal>()
   /**
-   * Maps each pin that was larger than its DAG declares to its `Refusal.needed`. The map is persisted, so that these
-   * pins are not fetched again after a restart.
+   * The free bytes that each pin needs (`Refusal.needed`), for pins that turned out larger than their DAG declares. The
+   * map is persisted, so that these pins are not fetched again after a restart.
    */
   readonly #undeclared: RootValues
   readonly #admitted = new Set<Attempt>()
@@ -86,7 +86,7 @@ export class FitCheck {
     this.#undeclared.delete(cid)
   }
 
-  /** Returns refused pins that together may fit in `free` bytes. Each refusal is returned once. */
+  /** Returns refused pins that together may fit in `free` bytes. A pin is returned only once for each refusal. */
   takeFitting (free: number): readonly CID[] {
     const cids: CID[] = []
     let left = free
@@ -116,14 +116,15 @@ export class FitCheck {
     } catch (error) {
       const overflows = refusal?.overflows ?? 0
       if (error instanceof PinTooLargeError) {
-        // The stored blocks of a refused pin count as free space, so the pin needs more free space than its missing
-        // bytes.
+        // Once the pin is refused, its stored blocks are reclaimable and count as free space. Add them to its missing
+        // bytes to get the free space at which a retry may succeed.
         this.#refuse(pin.cid, error.needed + Math.max(0, freeBefore - error.free), overflows)
         collector.measureSoon()
       } else if (isStorageFull(error)) {
         const { expected, fetched, lastBlock } = attempt
         if (this.#admitted.has(attempt) && fetched > expected) this.#undeclared.set(pin.cid, fetched)
-        // A pin record keeps the fetched blocks. Without one, they are garbage.
+        // If the pin has a record in the pin database, its fetched blocks are kept, and a retry needs space for at
+        // least the last block. Otherwise they are garbage, and a retry needs space for all of them.
         this.#refuse(pin.cid, await isRecorded(pin.cid) ? lastBlock : Math.max(expected, fetched), overflows + 1)
         if (this.#admitted.has(attempt)) collector.released()
       }
@@ -144,14 +145,14 @@ export class FitCheck {
     return free >= refusal.needed && monotonicTime(this.#components.clock) - refusal.at >= backoffOf(refusal)
   }
 
-  /** Throws unless a refused pin deserves another attempt. Returns the free bytes. */
+  /** Checks whether a refused pin should be tried again. Returns the free bytes if so, and throws otherwise. */
   async #requireGrowth (pin: Pin, refusal: Refusal, { signal }: AbortOptions): Promise<number> {
     const { storage, collector, clock } = this.#components
     refusal.isOffered = false
     const stat = await collector.stat()
     const free = Number(freeSpaceOf(stat))
-    // Other pins may have fetched some of this pin's blocks. Measuring again is cheap if the sizes that its links
-    // declare can be trusted.
+    // Reconsider an old refusal if the free space has grown, because other pins may have fetched some of this pin's
+    // blocks. Measuring the pin again is cheap if the sizes that its links declare can be trusted.
     const isOutdated = free > refusal.leastFree && monotonicTime(clock) - refusal.at >= day
       && this.#undeclared.get(pin.cid) === undefined
     if (this.#mayFit(refusal, free) || isOutdated) return free
@@ -198,8 +199,8 @@ export class FitCheck {
     const missing = await missingBytes(storage, pin, {
       fetch: async (cid, abort) => await fetch(pin, cid, abort),
       trustsLinks,
-      // With this limit, the free space must double before the pin is measured again. That bounds the total cost of the
-      // measurements.
+      // Count up to at least twice the free space. If the pin exceeds the limit, the free space must then double before
+      // the pin is measured again, which bounds the total cost of the measurements.
       limit: 2 * Number(freeSpaceOf(stat)) + (trustsLinks ? 2 ** 30 : 0),
       signal,
       onVisit: (key) => {
@@ -208,11 +209,13 @@ export class FitCheck {
       }
     })
     if (missing === 0) return 0
-    // Measure the store again, because the stored blocks of this pin may have been counted as reclaimable.
+    // If the pin fits only after space is reclaimed, measure the store again, because the reclaimable bytes may include
+    // the stored blocks of this very pin.
     const needsReclaiming = missing > stat.storageMax - stat.repoSize && missing <= freeSpaceOf(stat)
     await raceSignal(collector.measure(needsReclaiming), signal)
     stat = await collector.stat()
-    // A nearly full disk counts as full, but may still take the block that repairs a pin.
+    // Let a recorded pin that lacks at most one block's worth of bytes proceed even without free space. A nearly full
+    // disk is reported as full, but may still have space for the block that repairs the pin.
     if (missing <= freeSpaceOf(stat) || (missing <= maxBlockSize && await isRecorded(pin.cid))) return missing
     throw new PinTooLargeError(missing, stat, storage.storageMax)
   }

@@ -1,5 +1,5 @@
 /**
- * Decides which lost blocks no longer stop garbage collection.
+ * Decides when garbage collection may proceed despite a lost block. Each loss that the owner accepts is stored as:
  *
  * lost/<key of the root>/<block key>   a block of a pin that the owner has given up
  */
@@ -19,7 +19,7 @@ export class Losses {
   readonly #store: Store
   readonly #now: () => number
   readonly #keys = new Set<string>()
-  /** The time at which a collection first met each damaged block of unpinned content. */
+  /** For each damaged block of unpinned content, the time at which garbage collection first encountered it. */
   readonly #damagedSince = new LruMap<string, number>(10_000)
 
   /** `now` returns a monotonic time in ms. */
@@ -37,7 +37,10 @@ export class Losses {
     return this.#keys.has(prefixOf(root) + blockKey(block))
   }
 
-  /** Returns true while the next read of a damaged block of unpinned content is worth waiting for. */
+  /**
+   * Returns true while a damaged block of unpinned content should stop garbage collection, because a later read may
+   * succeed. The wait ends `damageWait` after the first call for the block.
+   */
   isAwaited (block: CID): boolean {
     const since = this.#damagedSince.get(blockKey(block)) ?? this.#now()
     this.#damagedSince.set(blockKey(block), since)
@@ -45,8 +48,8 @@ export class Losses {
   }
 
   /**
-   * Accepts the loss of those blocks of a pin that are damaged or that block garbage collection, unless a peer supplies
-   * them. Returns the affected paths. `pin.maxDepth` is used only if the pin has no record.
+   * Accepts the loss of a pin's blocks that are damaged or that stop garbage collection, unless a peer supplies them.
+   * Returns the affected paths. `pin.maxDepth` is used only if the pin has no record in the pin database.
    */
   async accept (
     { storage, records, app, fetch }: GcComponents,
@@ -56,12 +59,14 @@ export class Losses {
     const { cid: root } = pin
     const recorded = (await records.get(root)).maxDepth ?? (await app.pinOf(root))?.maxDepth
     if (recorded === undefined && await storedSize(storage, root) === 0) return []
-    // The audit rejects while a disk is missing, because the blocks on that disk are not lost yet.
+    // Audit the storage first. The audit rejects while a disk is missing, so that the blocks on that disk are not given
+    // up as lost.
     await storage.audit?.(options)
     const isDamaged = async (cid: CID): Promise<boolean> => await storage.peekDamaged?.(cid) !== undefined
     const unavailable = new Set<LostBlock>()
     const replace = async (block: LostBlock, abort: AbortOptions): Promise<Uint8Array | undefined> => {
-      // Without a record, a missing block may just not have been fetched yet.
+      // Skip a missing leaf. Also skip any missing block of a pin without a record, because it may just not have been
+      // fetched yet.
       if ((block.isLeaf || recorded === undefined) && !await isDamaged(block.cid)) return undefined
       const bytes = await fetch(block.cid, abort).catch(() => undefined)
       if (bytes === undefined) unavailable.add(block)
@@ -77,7 +82,7 @@ export class Losses {
     return pathsOf(lost)
   }
 
-  /** Forgets the losses of a pin that is complete again, or was removed. A later loss needs a new decision. */
+  /** Forgets the accepted losses of a pin that is complete again or was removed. A later loss must be accepted anew. */
   async forget (root: CID): Promise<void> {
     if (this.#keys.size === 0) return
     const own = prefixOf(root)

@@ -1,4 +1,4 @@
-/** Measures the blocks of a DAG that are not stored, and fetches as few of them as possible. */
+/** Computes how many bytes of a DAG are not stored locally, while fetching as few blocks as possible. */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
@@ -25,11 +25,15 @@ interface Declared {
   readonly isLeaf: boolean
 }
 
-/** The minimum size of a link. A part of a file has no links if its DAG size exceeds its content size by less. */
+/**
+ * The minimum encoded size of a link, in bytes. If the DAG size of a file part exceeds its content size by less than
+ * this, the part cannot have links.
+ */
 const minLinkSize = 38
 /**
- * A folder does not declare which of its entries are single blocks. After fetching this many bytes of them, the
- * measurement assumes that no part of a missing entry of up to `smallEntry` bytes is stored.
+ * Limits the bytes of leaf blocks that a measurement fetches. Leaves are fetched because a folder does not declare
+ * which of its entries are single blocks. Beyond the limit, a missing entry of up to `smallEntry` bytes is not fetched,
+ * and its whole declared size counts as missing.
  */
 const maxFetchedLeaves = 4 * 2 ** 20
 const smallEntry = 2 ** 20 + minLinkSize
@@ -58,7 +62,7 @@ export async function missingBytes (
   { fetch, trustsLinks, limit, ...options }: MeasureOptions
 ): Promise<number> {
   const seen = new FingerprintSet()
-  /** The links that the walk has yet to follow. */
+  /** The declared sizes of the links that the walk has yet to follow, by block key. */
   const declared = new Map<string, Declared>()
   let [missing, fetchedLeaves] = [0, 0]
 

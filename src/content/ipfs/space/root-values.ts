@@ -1,4 +1,4 @@
-/** A small stored map from CIDs to numbers, which is read from memory. */
+/** A small persistent map from CIDs to numbers. Reads are served from a copy in memory. */
 import { CID } from 'multiformats/cid'
 import { prefixRange, type Store } from '../../../base/store/store.ts'
 

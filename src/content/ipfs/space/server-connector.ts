@@ -1,4 +1,4 @@
-/** The embedded store of a server, which keeps removed content in a bin and frees space by itself. */
+/** The embedded store of a server. It keeps removed content restorable in a bin, and frees space automatically. */
 import type { CID } from 'multiformats/cid'
 import { withTimeout } from '../../../base/async/signals.ts'
 import { FingerprintSet } from '../../../base/collections/fingerprint-set.ts'
@@ -42,9 +42,12 @@ export interface ServerStoreOptions extends HeliaOptions {
   readonly gcInterval?: number | undefined
 }
 
-/** How long removed content is kept after a restore has found it, in ms. Its pin arrives within that time. */
+/**
+ * How long removed content is protected from garbage collection after a restore has found it, in ms. The restored pin
+ * is expected to arrive within that time.
+ */
 const restoreHold = 120_000
-/** How long a pass waits for other peers to confirm uploads, in ms. */
+/** How long a pass of the collector waits for other peers to confirm pending uploads, in ms. */
 const pruneTimeout = 5000
 const unclaimedRemedy = 'unclaimed content takes up space. See `pinswarm ipfs unclaimed`'
 const holdRemedy = 'uploads without a pin take up space for a day, or until `pinswarm ipfs gc`'
@@ -53,8 +56,8 @@ export class ServerConnector extends HeliaConnector {
   override readonly [statedProperties] = { ...embeddedProperties, ownsPins: true }
   readonly #bin: Bin
   /**
-   * The roots of restored content and of uploads without a pin, each with the running time (`Bin.now`) until which it
-   * is kept.
+   * The roots that are temporarily protected from garbage collection: restored content, and uploads without a pin. Each
+   * maps to the time at which its protection ends, measured as the store's total running time (`Bin.now`).
    */
   readonly #holds: RootValues
   readonly #collection: CollectionComponents
@@ -63,10 +66,10 @@ export class ServerConnector extends HeliaConnector {
   readonly #unclaimed: UnclaimedBlocks
   readonly #losses: Losses
   readonly #spaceListeners: Array<(cids: readonly CID[]) => void> = []
-  /** The byte arrays of the blocks that belong to an upload that is larger than the whole store. */
+  /** The blocks of uploads that are larger than the whole store, identified by their byte arrays. */
   readonly #oversized = new WeakSet<Uint8Array>()
   #lastFree = Infinity
-  /** True if the last pass kept a pin that has no record. */
+  /** True if the collector's last pass kept a pin that has no record in the pin database. */
   #hasUnrecorded = false
 
   constructor (components: HeliaComponents, options: ServerStoreOptions = {}) {
@@ -81,7 +84,7 @@ export class ServerConnector extends HeliaConnector {
     this.#collection = { ...gc, storage: linksOnly(gc.storage), bin: this.#bin, inUse: (abort) => this.#inUse(abort) }
     this.#collector = new Collector({
       ...this.#collection,
-      // An upload that cannot be checked stays protected.
+      // Stop protecting the uploads that no longer need it. If the check fails or times out, they stay protected.
       prepare: async (abort) =>
         await withTimeout(clock, pruneTimeout, abort, (limited) => this.pending.prune(this.clusterPins, limited))
           .catch(() => {}),
@@ -126,8 +129,8 @@ export class ServerConnector extends HeliaConnector {
   }
 
   /**
-   * Resumes the pins that are waiting for blocks that have reappeared in the storage, and asks the tracker to retry the
-   * incomplete pins.
+   * Resumes the pins that wait for blocks, in case those blocks have reappeared in the storage. Also asks the tracker
+   * to retry the incomplete pins.
    */
   protected async retryIncomplete (): Promise<void> {
     this.#collector.measureSoon()
@@ -147,7 +150,10 @@ export class ServerConnector extends HeliaConnector {
     await this.fetcher.recheckStore()
   }
 
-  /** The size of the unclaimed blocks, as of the last pass. @internal */
+  /**
+   * Returns the total size of the unclaimed blocks, as of the collector's last pass.
+   * @internal
+   */
   unclaimedBytes (): number {
     return this.#unclaimed.bytes
   }
@@ -171,8 +177,8 @@ export class ServerConnector extends HeliaConnector {
   }
 
   /**
-   * Accepts the loss of those blocks of a pin that are damaged or that block garbage collection, if no peer has them.
-   * Returns the affected paths.
+   * Accepts the loss of a pin's blocks that are damaged or that stop garbage collection, if no peer has them. Returns
+   * the affected paths.
    * @internal
    */
   async acceptLoss (cid: CID, options: AbortOptions): Promise<readonly string[]> {
@@ -212,10 +218,11 @@ export class ServerConnector extends HeliaConnector {
   override async unpin (cid: CID, { isRemoved = false }: UnpinOptions = {}): Promise<void> {
     const { records, storage } = this.#collection
     const recorded = records.mayHave(cid) ? (await records.get(cid)).maxDepth : undefined
-    // A pin may be removed before this peer has finished it.
+    // Also look for the root block, because a pin removed before this peer has finished it may have no record.
     const isStored = recorded !== undefined || await storage.has(cid)
     if (isRemoved && isStored) await this.#bin.add({ cid, maxDepth: recorded ?? -1 })
-    // Claim the pin's blocks now, because it is possible that no pass has run since they became unclaimed.
+    // Take the pin's blocks out of the unclaimed set before the pin is gone. The collector normally does that, but may
+    // not have run since the blocks became unclaimed.
     if (recorded !== undefined && this.#unclaimed.mayExist) {
       await this.#unclaimed.claim({ cid, maxDepth: recorded }, this.tasks)
     }
@@ -243,7 +250,10 @@ export class ServerConnector extends HeliaConnector {
     this.#holds.set(cid, Math.max(this.#holds.get(cid) ?? 0, this.#bin.now + duration))
   }
 
-  /** Yields the held roots, and the needed pins that have no record, unless they cannot fit. */
+  /**
+   * Yields the roots to protect in addition to the recorded pins: the roots in `#holds`, and the cluster pins that this
+   * peer needs but has not recorded yet. Skips pins that were refused for lack of space.
+   */
   async *#inUse (options: AbortOptions): AsyncGenerator<Root & { readonly isPin?: boolean }> {
     for (const [cid, until] of this.#holds.entries()) {
       if (until > this.#bin.now) yield { cid, maxDepth: -1 }
@@ -269,8 +279,8 @@ export class ServerConnector extends HeliaConnector {
     const { storage, ...components } = super.gcComponents(keepRecent, force)
     return {
       ...components,
-      // Never delete an unclaimed block. A disk that is added during a collection brings unclaimed blocks that the
-      // collection has not marked.
+      // Check each block before deleting it, so that an unclaimed block is never deleted. A disk that is added during a
+      // collection brings unclaimed blocks that the collection has not marked.
       storage: replacing(storage, {
         delete: async (cid) => !await this.#unclaimed.has(cid) && await storage.delete(cid)
       }),
@@ -294,7 +304,7 @@ export class ServerConnector extends HeliaConnector {
     })
   }
 
-  /** Does nothing, because the failed write has already waited for a collection. */
+  /** Does nothing. In this class, `put` has already waited for garbage collection before a write fails. */
   protected override async freeSpace (): Promise<void> {}
 
   override async *blockPutStream (blocks: AsyncIterable<Block>, options?: BlockPutOptions): AsyncGenerator<CID> {
@@ -307,8 +317,8 @@ export class ServerConnector extends HeliaConnector {
   }
 
   /**
-   * Marks the blocks of an upload that is larger than the whole store. Such an upload fits only if its blocks repeat.
-   * It may use the unused space, but must not empty the bin.
+   * Adds the blocks of an upload to `#oversized` if the upload is larger than the whole store. Such an upload fits only
+   * if it has duplicate blocks, so it may use the unused space, but must not cause the bin to be emptied.
    */
   async *#markOversized (blocks: AsyncIterable<Block>): AsyncGenerator<Block> {
     let isOversized = false

@@ -1,5 +1,6 @@
 /**
- * Records the unclaimed blocks: those of a disk that was newer than the pin database, until a pin claims them.
+ * Records the unclaimed blocks. If a disk is newer than the pin database, each of its blocks is unclaimed until a pin
+ * uses it. The records are stored as:
  *
  * unclaimed/<block key>   empty, or the block's codec once it has been read
  */

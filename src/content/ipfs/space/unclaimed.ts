@@ -1,4 +1,7 @@
-/** Keeps the unclaimed blocks out of garbage collection, and lists their roots. See docs/storage.md. */
+/**
+ * Protects unclaimed blocks from garbage collection, and lists their roots. A block is unclaimed if it comes from a
+ * disk that was newer than the pin database, and no pin uses it. See docs/storage.md.
+ */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
@@ -18,7 +21,7 @@ import { unclaimedPrefix } from './unclaimed-records.ts'
 
 interface Unclaimed {
   readonly key: string
-  /** The codec under which the block has links, `raw` if there is none, or undefined until it has been read. */
+  /** The codec with which the block decodes to links, or `raw` if it has no links. Undefined until it has been read. */
   readonly codec: number | undefined
 }
 
@@ -35,11 +38,11 @@ function orElse<T> (decode: () => T, otherwise: T): T {
 }
 
 export class UnclaimedBlocks {
-  /** The total size of the unclaimed blocks, as of the last pass. */
+  /** The total size of the unclaimed blocks, as of the last call of `keep`. */
   bytes = 0
-  /** The last result of `exist`. */
+  /** False if the last call of `exist` found no unclaimed blocks. */
   mayExist = true
-  /** Counts the passes that have let the pins claim their blocks. */
+  /** The number of collector passes that have called `keep` to remove the pinned blocks from the unclaimed set. */
   passes = 0
   readonly #store: Store
   readonly #storage: BlockStorage
@@ -74,7 +77,8 @@ export class UnclaimedBlocks {
     }
     this.bytes = bytes
     this.passes++
-    // A pin may have claimed a block that an unclaimed file shares. That block must outlast the pin.
+    // Also keep the blocks to which unclaimed blocks link. A pin may have claimed a block that it shares with an
+    // unclaimed file, and that block must survive the removal of the pin.
     for await (const chunk of this.#all(options)) {
       for (const block of chunk.filter(({ key }) => !claimed.has(key))) {
         sweep.keep(block.key)
@@ -106,7 +110,7 @@ export class UnclaimedBlocks {
     this.bytes = 0
   }
 
-  /** Yields the unclaimed blocks to which no other one links. */
+  /** Yields the roots of the unclaimed content: the unclaimed blocks to which no other unclaimed block links. */
   async *roots (options: AbortOptions): AsyncGenerator<UnclaimedRoot> {
     const linked = new FingerprintSet()
     for await (const chunk of this.#all(options)) {
