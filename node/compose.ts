@@ -39,7 +39,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // 1. The folder and the datastore.
     const storage = await openStorage(options, stack)
 
-    // 2. The network, the IPFS connector and the peer. They need the hooks of three features from the start.
+    // 2. The network, the IPFS connector and the peer. Three features are prepared first, because these components need
+    // their hooks when they are created.
     const prepared = {
       access: await prepareAccess(options, storage.store),
       rewards: prepareRewards(),
@@ -56,9 +57,10 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const alerts = attachAlerts(server, [repair, payouts, access, sharing])
     const listeners = [access.joinPage, sharing.gateway]
     const settings = attachSettings(server, { webhook: alerts.webhook, createScrub: repair.createScrub, listeners })
-    // This is the start order. The alerts and the settings come last, because they watch and change the others.
+    // The features start in this order. Alerts and settings come last, because they monitor and reconfigure the other
+    // features.
     const features: readonly Feature[] = [
-      // The peer's `pinEditor` does the work of backups, editing and publishing, so they add only routes.
+      // Backups, editing and publishing add only routes, because the peer's `pinEditor` implements their operations.
       { routes: backupRoutes },
       { routes: editingRoutes },
       { routes: nameRoutes },

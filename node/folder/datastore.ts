@@ -28,7 +28,10 @@ export interface Datastore {
   readonly close: () => Promise<void>
 }
 
-/** `name` is the setting `datastore.leveldb.folder`. Throws StoreError if a table of the database is damaged. */
+/**
+ * Opens the database in the folder `name`, which is the value of `datastore.leveldb.folder`. Throws StoreError if a
+ * table of the database is damaged.
+ */
 export async function openDatastore (
   folder: Folder,
   name: string,
@@ -39,7 +42,7 @@ export async function openDatastore (
   const file = folder.at(`${basename(path)}.counter`)
   const store = await openLevelStore(path, { ...options, verifiesTables: true })
   const stored = async (): Promise<number> => counterIn(new TextDecoder().decode(await store.get(counterKey)))
-  // Write the database first, so that a crash cannot leave the file with the higher counter.
+  // Increments both counters. The database is written first, so that a crash cannot leave the file's counter higher.
   const count = async (): Promise<void> => {
     const next = counterText(await stored() + 1)
     await store.batch([{ type: 'put', key: counterKey, value: new TextEncoder().encode(next) }], { sync: true })
@@ -56,7 +59,7 @@ export async function openDatastore (
     }
     await count()
   }
-  // A peer must start and stop on a full disk.
+  // Only log a failed counter update, because a peer must be able to start and stop on a full disk.
   const skip = (error: unknown): void => log.debug(`failed to update ${file}:`, errorText(error))
   await check().catch(skip)
   return {

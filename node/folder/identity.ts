@@ -17,8 +17,8 @@ export interface Identity {
 const identityOf = (privateKey: PrivateKey): Identity => ({ privateKey, peerId: peerIdFromPrivateKey(privateKey) })
 
 /**
- * Returns the key, or throws if it cannot produce a valid signature. A stored Ed25519 key includes its public key, so a
- * damaged private key still yields the same peer ID.
+ * Returns the key, or throws if it cannot produce a valid signature. Comparing peer IDs would not detect a damaged
+ * private key, because the ID is derived from the public key that is stored with an Ed25519 key.
  */
 export async function checkedKey (key: PrivateKey): Promise<PrivateKey> {
   const message = Uint8Array.of(0)

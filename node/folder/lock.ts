@@ -130,8 +130,9 @@ async function startedAfter (pid: number, path: string): Promise<boolean> {
 const writeGracePeriod = 50
 
 /**
- * Without the flush, a power loss leaves an empty lock file, which looks like the lock file of a Go peer. The lock
- * would then count as held if any file system has a locked file with the same inode number.
+ * The options for creating a lock file. Without `flush`, a power loss leaves an empty file, which looks like the lock
+ * file of a Go peer. Such a lock is checked by inode number, so it would count as held if any file system has a locked
+ * file with the same number.
  */
 const writeOptions = { flag: 'wx', mode: 0o600, flush: true } as const
 

@@ -17,7 +17,10 @@ export const listsInFolder = (folder: Folder): ListStorage => ({
   write: async (key, text) => await writeDurable(listPath(folder, key), text, 0o600)
 })
 
-/** Reads the list of `cluster.member_list_key`. A damaged list is an error, because an empty one would admit anyone. */
+/**
+ * Loads the member list whose public key is `key` (`cluster.member_list_key`). Throws if the list is damaged, because
+ * falling back to an empty list would admit anyone.
+ */
 export async function loadMemberList (
   folder: Folder,
   key: string,
@@ -56,21 +59,23 @@ export async function createManagerKey (folder: Folder): Promise<string> {
 }
 
 /**
- * Returns true if the `peerstore` file exists and is still empty, as setup wrote it. A folder that was rebuilt from a
- * few files has no such file.
+ * Returns true if the `peerstore` file exists and is still empty, as setup wrote it. A missing file does not count,
+ * because the folder may have been rebuilt from a few files of an existing peer.
  */
 export const hasNoPeers = async (folder: Folder, cluster: ClusterConfig): Promise<boolean> =>
   await readIfExists(peerstorePath(folder, cluster)) === ''
 
-/** Throws if a manager lacks the file of its list, because it would then run an open cluster. */
+/**
+ * Throws if this server is a manager and its member list file is missing, because it would then run an open cluster.
+ */
 export async function requireManagersList (folder: Folder, cluster: ClusterConfig): Promise<void> {
   const { memberListKey: key } = cluster
   if (key === '' || await listsInFolder(folder).read(key) !== undefined) return
   // A server with a damaged or outdated key is not a manager, and receives the list from other servers.
   const own = await readManagerKey(folder).catch(() => undefined)
   if (own === undefined || publicKeyOf(own) !== key) return
-  // pinswarm 0.4.0 wrote the list at the first start, before the tokens. A folder without `invite.token` may therefore
-  // have no list yet.
+  // Allow a folder that has never been started, which has no peers and no `invite.token`. pinswarm 0.4.0 wrote the list
+  // only at the first start, before the tokens, so such a folder may have no list yet.
   if (await hasNoPeers(folder, cluster) && await readIfExists(folder.at('invite.token')) === undefined) return
   throw new InvalidConfigError(
     listPath(folder, key),

@@ -27,7 +27,10 @@ const printable = (text: string): string =>
 
 const maxLoggedUrl = 8192
 
-/** Redacts the secrets in a request URL for logging: private links, content tickets, and `--api-auth` of the `ipfs` CLI. */
+/**
+ * Redacts the secrets in a request URL for logging: private links, content tickets, and the value of the `ipfs` CLI's
+ * `--api-auth` option.
+ */
 export const redactUrl = (url = ''): string =>
   url.replaceAll(/pwl(?:_|%5f)[\w%]*/gi, 'pwl_hidden').replaceAll(
     /([?&][^=&]*)=[^&]*/g,

@@ -12,9 +12,9 @@ import { drained } from './request.ts'
 
 const compressible = /^(?:application\/(?:json|x-ndjson)|text\/(?:html|css|javascript)|image\/svg\+xml)\b/
 const compressibleFile = /^(?:text\/|application\/(?:json|xml|wasm)$|[^;]+\+(?:json|xml)$)/
-/** A larger file is sent as it is, so that its download shows progress and can be resumed. */
+/** The largest file that is compressed. Larger files are not, so that their downloads show progress and can resume. */
 const maxFileSize = 16 * 1024 * 1024
-/** While this many streams are being compressed, others are sent as they are. Each needs about 400 kB. */
+/** The maximum number of streams compressed at once. Each needs about 400 kB. Further streams are sent uncompressed. */
 const maxStreams = 32
 /** Bodies below this many bytes fit in one packet anyway. */
 const minSize = 1024

@@ -94,7 +94,7 @@ class Batch {
 
   /** Queues a chunk. Returns false if the socket signals backpressure. */
   push (chunk: Uint8Array): boolean {
-    // Joining a large chunk with earlier ones would copy it.
+    // Flush the queue before adding a large chunk, because concatenating it with earlier chunks would copy it.
     if (chunk.length >= maxBatch) this.flush()
     this.#chunks.push(chunk)
     this.#size += chunk.length

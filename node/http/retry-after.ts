@@ -1,6 +1,6 @@
 /**
- * Returns the delay in ms, at least one second, that a `Retry-After` or `X-RateLimit-Reset` header asks for, or undefined
- * if the value is invalid. A number of seconds that amounts to several years is taken as a Unix time.
+ * Returns the delay in ms that a `Retry-After` or `X-RateLimit-Reset` header asks for, but at least one second. Returns
+ * undefined if the value is invalid. A number of seconds that amounts to several years is taken as a Unix time.
  */
 export function retryAfter (header: string, now: number): number | undefined {
   if (header === '') return undefined

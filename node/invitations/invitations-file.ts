@@ -7,8 +7,8 @@ import { checked, listOf, optional, struct, text } from '../../src/base/encoding
 import { maxRecords } from '../../src/features/access/records.ts'
 
 /**
- * The number of invitations is limited, because the first bytes of every inbound connection are compared with each
- * invitation key.
+ * The maximum number of stored invitations. It is limited because the first bytes of every inbound connection are
+ * compared with each invitation key.
  */
 export const maxInvitations = 64
 
@@ -21,7 +21,7 @@ export type StoredInvitation = Infer<typeof stored>
 
 const file = struct({
   invitations: checked(listOf(stored), ({ length }) => length <= maxInvitations, 'there are too many invitations'),
-  /** The revoked peers at the time of writing. The files of 0.4.0 lack this. */
+  /** The peers that were revoked when the file was written. Absent in files that pinswarm 0.4.0 wrote. */
   revoked: optional(checked(listOf(text), ({ length }) => length <= maxRecords, 'there are too many revoked peers'))
 })
 export type InvitationsFile = Infer<typeof file>

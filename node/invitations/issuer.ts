@@ -15,17 +15,20 @@ import type { StoredInvitation } from './invitations-file.ts'
 import { decodeInvitations, encodeInvitations, maxInvitations } from './invitations-file.ts'
 import { serveWelcome } from './welcome-server.ts'
 
-/** The role and limits of an invitation. A public one has no limits. */
+/** The role and limits of an invitation. A public invitation has no use limit and no expiry. */
 export type Terms = Pick<StoredInvitation, 'role' | 'uses' | 'expiresAt'>
 
-/** The cluster into which an issuer invites. */
+/** The cluster that invited peers join. */
 export interface InvitingCluster {
   /** Identifies the cluster's name and secret. */
   readonly key: string
   /** Returns the reason why this peer cannot admit newcomers on these terms at present, if there is one. */
   readonly whyNot: (terms: Terms) => Promise<string | undefined>
   readonly isRevoked: (peer: string) => boolean
-  /** Returns the revoked peers if this peer is the only manager, which means that it revoked them itself. */
+  /**
+   * Returns the peers that this peer is known to have revoked: all revoked peers if it is the only manager, and none if
+   * there are other managers.
+   */
   readonly revokedHere: () => readonly string[]
   /** Durably adds a peer to the member list, if this peer is a manager. Repeating the call has no effect. */
   readonly list: (peer: PeerId, introduction: Introduction, role: JoinRole) => Promise<void>
@@ -81,9 +84,9 @@ export class Issuer implements InvitationListener, Startable {
   }
 
   /**
-   * Invalidates all but the public invitations if the member list has a revocation that `invitations.json` lacks. The
-   * file is then an older copy, which may not show that a revoked peer holds an invitation, or that an invitation was
-   * cancelled.
+   * Invalidates all non-public invitations if `invitations.json` is an outdated copy, which is the case if it lacks a
+   * revocation from the member list. Such a copy may not show that a revoked peer holds an invitation, or that an
+   * invitation was cancelled.
    */
   endIfOutdated (): void {
     const { path, cluster, log } = this.#components
@@ -95,7 +98,10 @@ export class Issuer implements InvitationListener, Startable {
     this.#stored = this.#stored.filter((each) => !isLimited(each))
   }
 
-  /** Records a revocation before it is signed, so that it does not make the file look outdated. Never rejects. */
+  /**
+   * Saves a revocation in `invitations.json` before it is added to the member list, so that `endIfOutdated` does not
+   * mistake the file for an outdated copy. Never rejects.
+   */
   async expectRevocation (peer: string): Promise<void> {
     await this.#lock.run(async () => {
       if (this.#stored.length > 0) await this.#save(this.#stored, [peer])
@@ -110,7 +116,7 @@ export class Issuer implements InvitationListener, Startable {
     )
   }
 
-  /** Like `list`, but omits the invitations that a revocation has ended. */
+  /** Like `list`, but omits the invitations with which a revoked peer has joined. */
   unrevoked (): readonly StoredInvitation[] {
     return this.list().filter((each) => !this.#isRevoked(each))
   }

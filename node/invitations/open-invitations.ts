@@ -28,7 +28,7 @@ type ReadSettings = () => Promise<Invitation>
 export interface Invitations {
   readonly issuer: Issuer
   readonly routes: (settings: ReadSettings) => readonly RestRoute[]
-  /** Returns the contents of a link with the cluster secret, for `GET /invite`. */
+  /** Returns the data for a join link that contains the cluster secret. Used by `GET /invite`. */
   readonly withSecret: (settings: ReadSettings) => Promise<Invitation>
 }
 

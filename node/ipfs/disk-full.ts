@@ -1,4 +1,4 @@
-/** Recognizes and reports a full disk under the embedded store. */
+/** Detects and reports that the disk of the embedded store is full. */
 import { errorText } from '../../src/base/component.ts'
 import { StoreError } from '../../src/base/store/errors.ts'
 import { diskRemedy } from '../../src/content/ipfs/space/errors.ts'

@@ -23,14 +23,14 @@ export interface HeliaNodeComponents {
   readonly members?: MemberBlocks | undefined
   readonly limits?: BandwidthLimits | undefined
   readonly measures?: Measures | undefined
-  /** Receives the store, whose limit can be changed while it is in use. */
+  /** Called with the opened store, so that the caller can change the storage limit while the store is in use. */
   readonly onOpen?: ((disk: StoreDisk) => void) | undefined
   /** Receives the started node on the public IPFS network. */
   readonly onPublicNode?: ((node: PublicNode) => void) | undefined
 }
 
 export interface HeliaNodeOptions extends ServerStoreOptions, StoreDiskOptions {
-  /** The folder that remembers the store's ID. @default the store's own folder */
+  /** The folder in which the peer records the ID of its store. @default the store's own folder */
   readonly peerFolder?: string | undefined
   /** The settings of the node on the public IPFS network. @default content is exchanged only within the cluster */
   readonly publicNetwork?: HeliaConfig | undefined
@@ -40,14 +40,17 @@ export interface HeliaNodeOptions extends ServerStoreOptions, StoreDiskOptions {
   readonly sources?: (() => readonly Multiaddr[]) | undefined
 }
 
-/** Starts even without its disk, and loads its pins each time that the disk is opened. */
+/**
+ * A connector that can start while the store's disk is missing. It loads the pins each time that the disk is opened.
+ */
 class DiskConnector extends ServerConnector {
   readonly #disk: StoreDisk
 
   constructor (disk: StoreDisk, components: HeliaComponents, options: ServerStoreOptions) {
     super(components, options)
     this.#disk = disk
-    // After a failure, the periodic recovery tries again.
+    // Retry the incomplete pins when more blocks become available. Errors are ignored, because the periodic recovery
+    // tries again.
     disk.onMoreBlocks = () => void this.tasks.track(this.retryIncomplete()).catch(() => {})
   }
 

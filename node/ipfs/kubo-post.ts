@@ -14,9 +14,12 @@ export interface KuboPoster {
   readonly close: () => void
 }
 
-/** An unused connection is closed after `idleTimeout` ms, before a firewall or proxy would drop it. */
+/**
+ * Creates an HTTP client for kubo's API. It closes a connection that has been idle for `idleTimeout` ms, before a
+ * firewall or proxy would drop it.
+ */
 export function nodeKuboPost (idleTimeout = 4000): KuboPoster {
-  // The timeout of an agent does not end a running request.
+  // An agent's `timeout` closes only idle connections. It does not abort a running request.
   const settings = { keepAlive: true, timeout: idleTimeout }
   const agent = new Agent(settings)
   const secureAgent = new SecureAgent(settings)
@@ -46,7 +49,7 @@ export function nodeKuboPost (idleTimeout = 4000): KuboPoster {
     request.on('error', (error: NodeJS.ErrnoException) => {
       // The keep-alive connection was stale, for example because kubo restarted. Retry once: kubo may be up again.
       if (mayRetry && request.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE')) {
-        // The other idle connections are probably stale too.
+        // Close the other idle connections, which are probably stale too.
         for (const socket of Object.values(pool.freeSockets).flat()) socket?.destroy()
         resolve(attempt(url, init, false))
       } else reject(error)

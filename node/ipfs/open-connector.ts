@@ -41,7 +41,7 @@ export interface OpenedConnector {
   readonly publicNode?: PublicNode | undefined
   /** Changes the storage limit. Undefined with kubo, which has its own. */
   readonly setStorageMax?: ((bytes: bigint) => void) | undefined
-  /** Describes what needs the owner's attention, although the embedded store still works. */
+  /** Returns messages about disk problems that the operator should fix, although the embedded store still works. */
   readonly diskProblems?: (() => readonly string[]) | undefined
 }
 

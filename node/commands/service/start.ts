@@ -291,7 +291,7 @@ export async function runStart (args: readonly string[], streams: ProcessContext
     }
     const { config, loglevel, debug } = globals as StartFlags
     const { environment } = streams
-    // The `state` commands log their results at info level.
+    // The default level is `warn`, except for the `state` commands, which log their results at info level.
     const level = loglevel ?? valueOf(environment, 'IPFS_CLUSTER_LOG_LEVEL')
       ?? (valueOf(environment, 'GOLOG_LOG_LEVEL') === undefined && words[0] !== 'state' ? 'warn' : undefined)
     const logger = await doing(

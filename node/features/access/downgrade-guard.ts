@@ -1,6 +1,6 @@
 /**
- * Unless the cluster is in open mode, replaces `*` and any non-members in `trusted_peers` with the managers. Otherwise,
- * a downgrade to an earlier release would trust revoked peers again.
+ * Keeps `trusted_peers` safe for a downgrade to an earlier release, which would otherwise trust revoked peers again.
+ * Unless the cluster is in open mode, it replaces `*` and any non-members in that setting with the managers.
  */
 import { onAbort } from '../../../src/base/async/signals.ts'
 import { TaskGroup } from '../../../src/base/async/task-group.ts'

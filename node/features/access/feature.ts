@@ -21,7 +21,7 @@ import { serverMembership } from './server-membership.ts'
 
 export interface Access extends Feature {
   readonly joinPage: JoinPage
-  /** Returns the contents of a link with the cluster secret, for `GET /invite`. */
+  /** Returns the data for a join link that contains the cluster secret. Used by `GET /invite`. */
   readonly secretInvitation: () => Promise<Invitation>
 }
 
@@ -29,8 +29,8 @@ export interface PreparedAccess {
   readonly signer: ListSigner
   readonly hooks: Pick<FeatureHooks, 'list' | 'issuer' | 'enforceList'>
   /**
-   * Attaches the feature. When a peer is revoked, `links` is used to report its private links, and `rewards` to end its
-   * rewards.
+   * Attaches the feature. When a peer is revoked, the feature uses `links` to report the private links that the peer
+   * created, and `rewards` to end the peer's rewards.
    */
   readonly attach: (server: Server, links: PrivateLinks, rewards: Rewards | undefined) => Access
 }

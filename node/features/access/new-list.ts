@@ -1,4 +1,4 @@
-/** Creates the member list of a stopped server, and decides whether a server may create one when it invites. */
+/** Creates the member list of a stopped server, and decides whether `invite` may create a list automatically. */
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PeerId } from '@libp2p/interface'
 import type { Config } from '../../../src/config/config.ts'
@@ -11,8 +11,9 @@ const namesOthers = ({ cluster, consensus: { crdt: { trustedPeers } } }: Config,
   cluster.peerAddresses.length > 0 || (trustedPeers !== '*' && trustedPeers.some((peer) => !peer.equals(self)))
 
 /**
- * Returns true if a server has no member list, and its folder refers to no other server. `init` cannot create the list,
- * because in the setup procedure of the Go implementation every peer runs `init` before it gets the secret.
+ * Returns true if a server may create a member list automatically: it has none, and its folder refers to no other
+ * server. The list cannot be created earlier, by `init`, because in the setup procedure of the Go implementation every
+ * peer runs `init` before it gets the secret.
  */
 export async function mayCreateList ({ folder, config, file }: SignerOptions, self: PeerId): Promise<boolean> {
   const { cluster, consensus: { raft } } = config()
@@ -21,9 +22,9 @@ export async function mayCreateList ({ folder, config, file }: SignerOptions, se
 }
 
 /**
- * Writes a member list that contains only a mode and its manager, and returns the list's public key. If the server is
- * already a manager, it keeps its key. The new records have the number 0, so the first server that rejoins then
- * restores the former roles and mode.
+ * Writes a member list that contains only a mode and this server as its manager, and returns the list's public key. If
+ * the server is already a manager, it keeps its key. The new records have the lowest sequence number, 0, so the first
+ * server that rejoins then overrides them with the former roles and mode.
  */
 export async function createList (options: SignerOptions, self: PeerId, mode: Mode): Promise<string> {
   const { folder, config } = options

@@ -18,7 +18,10 @@ export interface SignerOptions {
 
 export const listKeySetting = 'cluster.member_list_key'
 
-/** Saves a new list key. The configuration is written first, so that the old key is kept if it is read-only. */
+/**
+ * Saves a new key for the member list. The configuration is written before `manager.key`, so that the old key is kept
+ * if the configuration is read-only.
+ */
 export async function saveListKey ({ folder, file }: SignerOptions, key: PrivateKey): Promise<void> {
   await file.edit(
     [listKeySetting],

@@ -1,4 +1,4 @@
-/** Assembles the services of the member list that only a server has. */
+/** Assembles the member list services that run only on a server. */
 import { memberListRoutes } from '../../../src/api/routes/member-list.ts'
 import type { AbortOptions } from '../../../src/base/component.ts'
 import { DivergenceWatch } from '../../../src/features/access/divergence.ts'

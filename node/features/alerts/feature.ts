@@ -27,7 +27,7 @@ const post: WebhookComponents['post'] = async (url, headers, body, { signal = nu
   return { status }
 }
 
-/** Watches the cluster, the server itself and the problems of the given features. */
+/** Attaches the alerts, which report problems of the cluster, of this server and of the given features. */
 export function attachAlerts (
   { peer, recorder, ipfs, config }: Server,
   features: readonly Feature[]

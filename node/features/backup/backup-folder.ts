@@ -24,7 +24,7 @@ async function create (folder: string): Promise<void> {
   await writeAtomic(join(folder, markerName), `${marker}\n`, 0o600)
 }
 
-/** Returns the folder that has the file lists. Throws unless `folder` is a backup that this version can read. */
+/** Returns the subfolder that holds the file lists. Throws unless `folder` is a backup that this version can read. */
 export async function listFolderOf (folder: string): Promise<string> {
   const path = join(folder, markerName)
   const format = (await readIfExists(path))?.trim()
@@ -36,7 +36,10 @@ export async function listFolderOf (folder: string): Promise<string> {
   )
 }
 
-/** Opens the blocks of a backup for the duration of `use`. `check` records damage if the folder is writable. */
+/**
+ * Opens the block archive of a backup, runs `use`, and closes the archive. In `check` mode, any damage that is found is
+ * recorded in the backup if its folder is writable.
+ */
 export async function withArchive<T> (
   folder: string,
   mode: 'write' | 'check' | 'read',
@@ -50,7 +53,7 @@ export async function withArchive<T> (
   const lock = isWritable
     ? await lockFile(join(folder, 'lock')).catch((cause: unknown) => {
       if (!(cause instanceof FolderLockedError)) throw cause
-      // The lock file could not be written, for example because the disk is full.
+      // A nested cause means that the lock file could not be written, for example because the disk is full.
       if (cause.cause instanceof Error) throw cause.cause
       throw new Error(`another backup is using ${folder}. Wait for it, or remove ${cause.path} if none runs`, { cause })
     })

@@ -1,4 +1,4 @@
-/** Maps CIDs to their places in the CAR files, in 32 to 64 bytes per block outside the JavaScript heap. */
+/** Maps CIDs to their locations in a backup's CAR files. Uses 32 to 64 bytes per block, outside the JavaScript heap. */
 import type { CID } from 'multiformats/cid'
 import { createHash, randomBytes } from 'node:crypto'
 
@@ -12,7 +12,10 @@ export interface Place {
   readonly isDamaged: boolean
 }
 
-/** A slot is a key, followed by the file, the offset, and the size with the two flags. File 0 marks an empty slot. */
+/**
+ * The sizes in bytes of a key and of a hash table slot. A slot holds the key and three 32-bit fields: the file number,
+ * the offset, and the block size combined with the two flags. File number 0 marks an empty slot.
+ */
 const [keySize, slotSize] = [12, 24]
 
 /**
@@ -43,7 +46,7 @@ export class BlockIndex {
     this.#slots.writeUInt32LE(size * 4 + Number(hasLinks) * 2 + Number(isDamaged), at + keySize + 8)
   }
 
-  /** Both versions of a CID have the same key. */
+  /** Returns the hash table key for a CID. The CIDv0 and the CIDv1 of a block have the same key. */
   #keyOf ({ code, multihash }: CID): Buffer {
     return createHash('sha256').update(this.#salt).update(multihash.bytes).update(String(code)).digest()
   }

@@ -17,7 +17,7 @@ import { rename } from '../../system/rename.ts'
 import { BlockIndex, type Place } from './block-index.ts'
 import { decodeIndex, encodeIndex, endOf, type Entry, entryAfter, header, scanCar } from './car-index.ts'
 
-/** A file is finished at this many bytes or blocks, which bounds the memory and the work after a crash. */
+/** A CAR file is finished when it reaches either limit. This bounds memory use and the recovery work after a crash. */
 const [maxBytes, maxBlocks] = [256 * 2 ** 20, 10_000]
 
 interface OpenFile {
@@ -26,7 +26,7 @@ interface OpenFile {
 }
 
 export interface ArchiveOptions extends AbortOptions {
-  /** The caller must hold the lock of the backup. */
+  /** Whether the archive may change its files. If true, the caller must hold the lock of the backup. */
   readonly isWritable: boolean
 }
 
@@ -36,7 +36,9 @@ export interface DamagedCar {
   readonly lost: number
 }
 
-/** Returns undefined if the error means that data is lost. Rethrows any other error. */
+/**
+ * An error handler that ignores errors which mean lost data (a missing or unreadable file), and rethrows all others.
+ */
 function ifLost (error: unknown): undefined {
   if (!['ENOENT', 'EIO', 'EBADMSG'].includes(codeOf(error) ?? '')) throw error
 }
@@ -49,11 +51,14 @@ export class CarArchive implements BlockArchive {
   readonly #index = new BlockIndex()
   readonly #files: number[]
   readonly #partial: Set<number>
-  /** Orders all access to the files. */
+  /** Serializes all access to the files. */
   readonly #mutex = new Mutex()
   #writing: (OpenFile & { readonly entries: Entry[] }) | undefined
   #reading: OpenFile | undefined
-  /** After a failed write, the end of the current file is unknown until the archive is opened again. */
+  /**
+   * The error that blocks further writes. After a failed write, the end of the current file is unknown until the
+   * archive is opened again.
+   */
   #failure: { readonly error: unknown } | undefined
 
   private constructor (folder: string, names: readonly string[], options: ArchiveOptions) {
@@ -62,7 +67,8 @@ export class CarArchive implements BlockArchive {
     this.#folder = folder
     this.#options = options
     this.#files = [...numbers(/^(\d{6,9})\.(?:car|index|partial)$/)].toSorted((one, other) => one - other)
-    // If a copy of a backup was updated without deleting old files, it can contain both `N.partial` and `N.car`.
+    // Ignore `N.partial` if `N.car` exists. A copy of a backup can have both if it was updated without deleting old
+    // files.
     const finished = numbers(/^(\d{6,9})\.car$/)
     this.#partial = new Set([...numbers(/^(\d{6,9})\.partial$/)].filter((file) => !finished.has(file)))
   }
@@ -145,7 +151,7 @@ export class CarArchive implements BlockArchive {
     })
   }
 
-  /** Makes all written blocks durable. */
+  /** Makes all written blocks durable, and closes the files. */
   async close (): Promise<void> {
     await this.#mutex.run(async () => {
       try {
@@ -162,7 +168,9 @@ export class CarArchive implements BlockArchive {
     return join(this.#folder, `${String(file).padStart(6, '0')}.${extension}`)
   }
 
-  /** Adds a block to the index. A damaged block never hides an intact copy in another place. */
+  /**
+   * Adds a block to the index. A damaged entry does not replace the entry of an intact copy that is stored elsewhere.
+   */
   #record (file: number, entry: Entry): void {
     const intact = entry.isDamaged ? this.stat(entry.cid) : undefined
     if (intact === undefined || (intact.file === file && intact.offset === entry.offset)) {

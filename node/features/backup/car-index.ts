@@ -18,10 +18,13 @@ export interface Entry {
   readonly isDamaged: boolean
 }
 
-/** A file has blocks of many pins, so its root is the empty identity CID, as the CAR specification recommends. */
+/**
+ * The header of every CAR file in a backup. A file holds blocks of many pins and has no single root, so the header
+ * names the empty identity CID, as the CAR specification recommends.
+ */
 export const header = carHeader([CID.parse('bafkqaaa')])
 
-/** Returns the position after a block, or after the header. */
+/** Returns the file offset at which the entry's block ends. Without an entry, returns the end of the header. */
 export const endOf = (entry: Entry | undefined): number =>
   entry === undefined ? header.length : entry.offset + entry.size
 
@@ -32,13 +35,13 @@ function hasLinks ({ cid, bytes }: Block): boolean {
   try {
     return repeatedLinksOf(cid, bytes).length > 0
   } catch {
-    // Report links for a malformed block, so that every DAG walk reads the block and reports the error.
+    // Treat a malformed block as having links, so that every DAG walk reads the block and reports the error.
     return true
   }
 }
 
 export function entryAfter (previous: Entry | undefined, block: Block, isDamaged = false): Entry {
-  // Copy the CID, which may be a view of a whole block.
+  // Copy the CID. Its bytes may be a view into a whole block's buffer, which the entry would keep in memory.
   const [cid, size] = [CID.decode(Uint8Array.from(block.cid.bytes)), block.bytes.length]
   return { cid, offset: offsetAfter(previous, cid, size), size, hasLinks: hasLinks(block), isDamaged }
 }

@@ -1,4 +1,4 @@
-/** Checks the files of all snapshots, and separates the lost files from the files that were never copied. */
+/** Checks the files of all snapshots, and distinguishes files that the backup has lost from files it never copied. */
 import { hash } from 'node:crypto'
 import type { ArchiveCheck, Loss } from '../../../src/features/backup/archive-check.ts'
 import type { BackupFile } from '../../../src/features/backup/archive.ts'
@@ -39,10 +39,12 @@ export async function checkLists (lists: readonly FileList[], check: ArchiveChec
     incomplete.set(contentKey(file), found)
     return found
   }
-  /** The result for each line, by its hash. Most lines are the same in every list, and decoding them is slow. */
+  /**
+   * Caches the check result for each line, by the line's hash. Most lines repeat in every list, and decoding is slow.
+   */
   const known = new Map<string, IncompleteFile | undefined>()
   for (const list of lists.toReversed()) {
-    // A damaged line could name content that never existed, so the intact copy of a list is checked instead.
+    // Skip a damaged list if it has an intact copy, because a damaged line could name content that never existed.
     if (damaged.some((each) => each.list === list && each.copy !== undefined)) continue
     const isUncopied = await readUncopied(list)
     for await (const line of linesOf(list)) {

@@ -1,6 +1,7 @@
 /**
- * The lists of files that the runs of a backup have saved, one JSON line per file. The name of a list has its number,
- * its time, its scope, its length and its checksum. The number orders the lists, because the clock may be wrong.
+ * Reads and writes the file lists of a backup, which have one JSON line per backed-up file. A list's file name contains
+ * its sequence number, time, scope, line count and checksum. Lists are ordered by number, because the clock may be
+ * wrong.
  */
 import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
@@ -54,8 +55,8 @@ async function nextNumber (folder: string, last: FileList | undefined): Promise<
 }
 
 /**
- * Saves a list, or returns the latest one if it is the same. An empty list is not saved, so that a scheduled backup of
- * a cluster that has lost everything does not become the one to restore.
+ * Saves a list, or returns the latest list if it is identical. An empty list is not saved. Otherwise, a scheduled
+ * backup of a cluster that has lost everything would become the default snapshot for a restore.
  */
 export async function saveList (
   folder: string,
@@ -115,7 +116,7 @@ export function fileOf (line: string): BackupFile | undefined {
   }
 }
 
-/** Yields each file of a snapshot once. Calls `onDamage` for a list that has changed, and yields what it can read. */
+/** Yields each file of a snapshot once. For a damaged list, calls `onDamage` and still yields the readable entries. */
 export async function* filesOf (
   snapshot: readonly FileList[],
   onDamage: (list: FileList) => void

@@ -1,6 +1,6 @@
 /**
- * Each file list has a record (`*.uncopied`) of its files that have never been copied completely. If the record is
- * missing, all files count as copied, so that losing the record cannot hide lost content.
+ * Tracks which files a backup has never copied completely. Each file list has a record (`*.uncopied`) that names them.
+ * If the record is missing, all files count as copied, so that losing the record cannot hide lost content.
  */
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ interface List {
   readonly path: string
 }
 
-/** The line that marks all files as not copied. A record has it until the first backup run of its list ends. */
+/** The line that marks all files as not copied. A record contains it until the first backup run for that list ends. */
 const all = 'all'
 
 const pathOf = ({ path }: List): string => path.replace(/\.jsonl$/, '.uncopied')

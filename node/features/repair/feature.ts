@@ -1,4 +1,7 @@
-/** Attaches repair to a server. The peer itself starts the replication service, whose RPC methods it must serve. */
+/**
+ * Attaches the repair feature to a server. The replication service is not started here: the peer starts it, because the
+ * peer must serve its RPC methods.
+ */
 import { drainRoutes } from '../../../src/api/routes/drain.ts'
 import { replicationRoutes } from '../../../src/api/routes/replication.ts'
 import { Scrub } from '../../../src/features/repair/scrub/scrub.ts'
@@ -6,7 +9,10 @@ import type { Server } from '../../assembly/server.ts'
 import type { Feature } from '../feature.ts'
 
 export interface RepairFeature extends Feature {
-  /** Creates a scrub. The settings start it, and replace it when its interval changes. */
+  /**
+   * Creates a scrub, which periodically verifies the stored blocks. The settings feature starts the scrub, and replaces
+   * it when the interval changes.
+   */
   readonly createScrub: (interval: number) => Scrub
 }
 

@@ -6,7 +6,7 @@ import { LiveConfig, type LiveConfigComponents } from '../../settings/live-confi
 import { settingsHost } from '../../settings/settings-host.ts'
 import type { Feature } from '../feature.ts'
 
-/** The parts of other features that settings change or test. */
+/** The components of other features that the settings feature reconfigures or tests. */
 interface SettingsTargets extends Pick<LiveConfigComponents, 'createScrub' | 'listeners'> {
   readonly webhook: Webhook
 }

@@ -8,7 +8,10 @@ export interface PreparedSharing {
   readonly attach: (server: Server) => Promise<Sharing>
 }
 
-/** No block is public until the feature is attached. Every version is kept until the private links are loaded. */
+/**
+ * Creates the sharing hooks, which the peer needs before the feature is attached. Until then, they make no block
+ * public. They also keep every version until the private links are loaded, because a link may refer to it.
+ */
 export function prepareSharing (): PreparedSharing {
   let sharing: Sharing | undefined
   return {

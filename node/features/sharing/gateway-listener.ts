@@ -24,7 +24,7 @@ export class GatewayListener implements Startable {
    * served may still be open.
    */
   wasEnabled = false
-  /** Why the last update failed. */
+  /** The error message if the last `update` failed to start the gateway. */
   problem: string | undefined
   readonly #components: GatewayListenerComponents
   readonly #changing = new Mutex()

@@ -49,8 +49,8 @@ export function gatewayRoutes ({ gateway, links, exposure, file, config }: Gatew
     }),
     handle(gatewayApi.gatewayEnable, async () => {
       if (!isConfigured()) {
-        // Refuse while a change awaits a restart. The next start could otherwise publish more content than the caller
-        // was shown.
+        // Refuse while a change to the gateway settings awaits a restart. After that restart, the gateway could serve
+        // more content than the caller was shown.
         if ((await file.state()).waiting.some((key) => key === 'gateway' || key === 'gateway.serve')) {
           throw new ApiError(409, 'gateway.serve was changed in service.json. Restart this peer first')
         }

@@ -21,8 +21,8 @@ export function gatewayServer (
       facility: 'gateway',
       maxHeaderBytes: 16_384,
       readTimeout: 30_000,
-      // The timeout is long so that a paused video can stay connected. A stalled response gives up its memory and its
-      // slot when other requests need them.
+      // The timeout is long so that a paused video can stay connected. A stalled response is cancelled earlier if other
+      // requests need its memory or its concurrency slot.
       stallTimeout: 1_800_000,
       highWaterMark: 16_384,
       stopTimeout: 1000,

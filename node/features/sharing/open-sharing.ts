@@ -30,7 +30,7 @@ export interface SharingComponents {
   readonly logger: ComponentLogger
   readonly config: () => Config
   readonly file: ConfigFile
-  /** A peer without HTTP APIs has no gateway either. */
+  /** Whether the peer serves HTTP APIs. If false, it runs no gateway either. */
   readonly hasApis: boolean
 }
 
@@ -42,8 +42,8 @@ export interface Sharing extends Feature {
 }
 
 /**
- * Reports pinset changes to `content`. Block indexing begins only with the first public listener, so that a peer
- * without public listeners does not scan its pinset.
+ * Returns a service that reports pinset changes to `content`. `content` starts to index blocks only when the first
+ * public listener starts, so that a peer without public listeners does not scan its pinset.
  */
 function tracking (
   peer: ClusterPeer,

@@ -38,7 +38,10 @@ export const mayBePublic = (address: Multiaddr): boolean =>
 export const isPublicIp = (ip: string): boolean =>
   !ip.includes('%') && mayBePublic(multiaddr(`/${isIPv6(ip) ? 'ip6' : 'ip4'}/${ip}`))
 
-/** Returns the names that a dial resolves. A WebSocket connects to the SNI name if there is one. */
+/**
+ * Returns the DNS names that dialing an address would resolve. This includes an SNI name, because a WebSocket connects
+ * to that name if there is one.
+ */
 const namesIn = (address: Multiaddr): string[] =>
   firstHop(address).getComponents().flatMap(({ name, value = '' }) => /^(?:dns[46]?|sni)$/.test(name) ? [value] : [])
 
@@ -51,7 +54,7 @@ export const dialOrder = (one: Address, other: Address): -1 | 0 | 1 => {
   return difference === 0 ? 0 : difference < 0 ? -1 : 1
 }
 
-/** Dials a node whose addresses end in its ID. Resolves `/dnsaddr` names only if the other addresses fail. */
+/** Dials a node at addresses that end in its peer ID. Resolves `/dnsaddr` names only if the other addresses fail. */
 export async function dialNode (
   node: Pick<Libp2p, 'dial'>,
   addresses: Multiaddr[],
@@ -65,8 +68,8 @@ export async function dialNode (
 }
 
 /**
- * Node.js runs two DNS lookups at a time, and cannot cancel queued ones. Lookups therefore wait on this semaphore,
- * where they are cancelled when their dial ends.
+ * Limits concurrent DNS lookups. Node.js runs two at a time, and cannot cancel the ones that it has queued. A lookup
+ * that waits on this semaphore instead can be cancelled when its dial ends.
  */
 const lookups = new Semaphore(2)
 
@@ -77,15 +80,16 @@ async function isPublicName (name: string, signal: AbortSignal): Promise<boolean
 }
 
 /**
- * Restricts the addresses that a libp2p node dials. The node needs all three members: libp2p resolves and filters all
- * addresses of a peer before it dials the first, so any DNS query at that stage would also delay dials to IP addresses.
+ * Restricts the addresses that a libp2p node dials. Install all three hooks, because the check is split between them.
+ * libp2p resolves and filters all addresses of a peer before it dials the first, so a DNS query at that stage would
+ * also delay dials to IP addresses. Untrusted names are therefore checked later, in the transport.
  */
 export interface AddressGuard {
   /** Returns true if the node may try an address. Resolves no names. */
   readonly allows: (address: Multiaddr) => boolean
   /** Resolves only the configured `/dnsaddr` names. Other names are dropped, and `dialNode` resolves them on demand. */
   readonly dnsaddr: MultiaddrResolver
-  /** Makes a transport refuse to dial a name that has a private address. */
+  /** Wraps a transport factory, so that the transport refuses to dial a DNS name that resolves to a private address. */
   readonly checkingNames: <C>(create: (components: C) => Transport) => (components: C) => Transport
 }
 
@@ -97,7 +101,8 @@ export function addressGuard (configured: readonly Multiaddr[]): AddressGuard {
     allows: (address) => {
       if (isTrusted(address)) return true
       const has = (protocol: string): boolean => firstHop(address).getComponents().some(({ name }) => name === protocol)
-      // A name may resolve differently after its check. Without TLS, a WebSocket would then send an HTTP request.
+      // Refuse WebSockets to a DNS name without TLS. The name may resolve to a private address after it was checked,
+      // and the WebSocket would then send an HTTP request to that address.
       return mayBePublic(address) && !(namesIn(address).length > 0 && has('ws') && !has('tls'))
     },
     dnsaddr: {

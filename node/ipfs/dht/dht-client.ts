@@ -53,7 +53,8 @@ function targetOf ({ id, addresses }: EncodedPeer): PeerId | Multiaddr[] {
 
 export function regionOf ({ responding, known }: Closest): Region {
   const reached = known.filter(({ state }) => state === 'responded').length
-  // If failures have shortened `responding`, use `known`. A short list would be mistaken for a whole small network.
+  // Compute the radius from `known` if failed requests have shortened `responding`. A short list would be taken to mean
+  // that the network is small and that the list covers all of it.
   const bounds = responding.length < known.length ? known : responding
   return {
     servers: responding.map(({ id }) => peerIdFromBytes(id)),
@@ -91,8 +92,10 @@ export class DhtClient implements ProviderNetwork {
   }
 
   /**
-   * Sends the records to each server on one stream. ADD_PROVIDER needs no response, but a server handles the messages of
-   * a stream in order, and resets it after an error. So a final request for the last record confirms them all.
+   * Sends provider records to each server on one stream, and returns the number of servers that confirmed them.
+   * ADD_PROVIDER has no confirmation of its own, so a GET_PROVIDERS request for the last key follows. Its response
+   * confirms all records, because a server handles the messages of a stream in order, and resets the stream after an
+   * error.
    */
   async provide (
     servers: readonly PeerId[],

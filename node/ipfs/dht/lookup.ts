@@ -10,7 +10,7 @@ export interface Candidate extends EncodedPeer {
   state: 'new' | 'asked' | 'responded' | 'failed' | 'not a server'
 }
 
-/** Both lists have up to 20 servers, in ascending order of distance. */
+/** The result of a lookup. Both lists have up to 20 servers, in ascending order of distance from the key. */
 export interface Closest {
   readonly responding: readonly Candidate[]
   /** The closest servers, whether or not they responded. */

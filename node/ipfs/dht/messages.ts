@@ -24,7 +24,7 @@ const requestTimeout = 30_000
 
 const addProviderType = 2
 
-/** Returns true for ADD_PROVIDER. The specification lets a server echo that message, although kubo does not. */
+/** Returns true if a response is an echoed ADD_PROVIDER message. The specification allows that; kubo sends no echo. */
 function isEcho (response: Uint8Array): boolean {
   let type = 0
   read(response, (field, reader) => {
@@ -33,7 +33,9 @@ function isEcho (response: Uint8Array): boolean {
   return type === addProviderType
 }
 
-/** Sends messages on a new stream, and returns the response to the last one. The others must be ADD_PROVIDER. */
+/**
+ * Sends messages on a new stream, and returns the response to the last one. All earlier messages must be ADD_PROVIDER.
+ */
 export async function request (
   node: Pick<Libp2p, 'dialProtocol'>,
   server: PeerId | Multiaddr[],

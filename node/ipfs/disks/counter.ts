@@ -1,6 +1,6 @@
 /**
- * Detects a disk that is newer than the pin database. Both have a counter, which advances when a pin or an upload uses
- * the disk: first in the database, and then on the disk. A crash can therefore only leave the disk behind.
+ * Detects a disk that is newer than the pin database. Both store a counter, which advances when a pin or an upload uses
+ * the disk. The database is updated first, so a crash cannot leave the disk with the higher counter.
  *
  * counter-<id>-<number>   an empty file in the disk's folder. It needs no free block, and cannot be torn
  * counter/<id>            the number, in the database
@@ -16,8 +16,8 @@ import { closeFile, type FileSystem, unlinkIfExists } from './file-system.ts'
 const prefix = 'counter/'
 const startedKey = `${prefix}started`
 /**
- * After an advance, the next one waits for this multiple of its duration. This limits the share of disk time that the
- * counter uses.
+ * The minimum delay between two counter updates, as a multiple of the time that the last update took. This limits the
+ * share of disk time that the counter uses.
  */
 const pauseFactor = 20
 
@@ -47,7 +47,10 @@ export async function endUpgrade (records: Store): Promise<void> {
   })
 }
 
-/** Returns true for the database of an earlier release. Call it before anything is written to a new database. */
+/**
+ * Returns true if the database was written by a release that had no counters. Call it before anything is written to a
+ * new database.
+ */
 export async function predatesCounters (records: Store): Promise<boolean> {
   if (await records.has(startedKey)) return false
   for await (const keys of records.keys({ limit: 1 })) if (keys.length > 0) return true
@@ -55,7 +58,7 @@ export async function predatesCounters (records: Store): Promise<boolean> {
   return false
 }
 
-/** Makes every disk count as newer, because the database may have lost records. */
+/** Deletes the counters from a database that may have lost records, so that every disk counts as newer. */
 export async function forgetCounters (records: Store): Promise<void> {
   for await (const keys of records.keys(prefixRange(prefix))) {
     await records.batch(keys.filter((key) => key !== startedKey).map((key) => ({ type: 'del', key })))
@@ -63,7 +66,7 @@ export async function forgetCounters (records: Store): Promise<void> {
   await startCounting(records)
 }
 
-/** Gives the disk of another store a counter that no database knows. */
+/** Marks a disk that was taken over from another store. It gets a counter with a new ID, and so counts as newer. */
 export async function markAdopted (fs: FileSystem, folder: string): Promise<void> {
   await closeFile(await fs.open(join(folder, nameOf({ id: randomId(), number: 0 })), 'create'))
   await fs.syncFolder(folder)
@@ -79,7 +82,10 @@ export interface CounterComponents {
   readonly newId?: (() => string) | undefined
 }
 
-/** A disk is `newer` whenever the database cannot show that it knows the disk's content. */
+/**
+ * How a disk's counter compares with the pin database. A disk also counts as `newer` if its counter is missing or
+ * unknown to the database, because the database may then not know the disk's content.
+ */
 export type DiskAge = 'current' | 'older' | 'newer'
 
 export class DiskCounter {
@@ -102,8 +108,9 @@ export class DiskCounter {
   }
 
   /**
-   * Compares the counters. `names` lists the disk's folder. `onMismatch` must durably record the consequences, because
-   * the counters are equal afterwards.
+   * Compares the disk's counter with the counter in the database, and makes them equal. `names` are the file names in
+   * the disk's folder. `onMismatch` must durably record any work that a mismatch requires, because the mismatch cannot
+   * be detected again.
    */
   async compare (
     names: readonly string[],
@@ -141,7 +148,9 @@ export class DiskCounter {
     this.#isUsed = true
   }
 
-  /** Advances the counter of a disk that was used, unless that has just happened. Never rejects. */
+  /**
+   * Advances the counter if the disk was used, unless the delay after the last update is still running. Never rejects.
+   */
   async advanceIfDue (): Promise<void> {
     if (!this.#isUsed || this.#components.now() < this.#nextAt) return
     this.#nextAt = Infinity
@@ -173,7 +182,7 @@ export class DiskCounter {
         if (outdated.some((old) => decodeCounterName(old)?.id !== id)) await fs.syncFolder(folder)
         this.#names = [name]
       } catch {
-        // A disk that is full or read-only must stay readable. The next call tries again.
+        // Ignore the error, because a full or read-only disk must stay readable. The next call tries again.
         this.#isUsed = true
       }
       this.#nextAt = now() + pauseFactor * (now() - startedAt)

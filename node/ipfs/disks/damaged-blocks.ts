@@ -22,11 +22,11 @@ export const damageProblem = (count: number, folder: string): string =>
   + 'copies. Check the disk, and run "pinswarm ipfs verify" to list the affected files'
 
 export interface DamagedBlocksComponents {
-  /** @default the list is lost at a restart */
+  /** The database that stores the list of damaged blocks. @default the list is lost at a restart */
   readonly records: Store | undefined
   /** Returns a monotonic time in ms. */
   readonly now: () => number
-  /** Receives the new number of damaged blocks in a place. */
+  /** Called with the new count whenever the number of damaged blocks in a pack or folder (`place`) changes. */
   readonly onCount?: ((place: string, count: number) => void) | undefined
 }
 
@@ -70,7 +70,7 @@ export class DamagedBlocks {
     await records?.batch([{ type: 'put', key: prefix + key, value: Buffer.from(place) }]).catch(() => {})
   }
 
-  /** Returns true if the block was listed. Never rejects. */
+  /** Removes a block from the list, and returns true if it was listed. Never rejects. */
   async delete (key: string): Promise<boolean> {
     if (!this.#blocks.has(key)) return false
     this.#set(key, undefined)

@@ -16,23 +16,23 @@ export interface OpenFile {
   readonly close: () => Promise<void>
 }
 
-/** Sizes are in bytes, and infinite if the file system does not report them. */
+/** The disk space of a folder. Sizes are in bytes, and are infinite if the file system does not report them. */
 export interface Space {
   readonly free: number
   readonly total: number
-  /** Equal for folders that share their free space. */
+  /** The device ID. Folders with the same ID share their free space. */
   readonly device: number
 }
 
-/** Errors have the `code` of Node.js, such as `ENOENT`. */
+/** The file operations that the store uses. Errors have a Node.js `code`, such as `ENOENT`. */
 export interface FileSystem {
-  /** `create` fails if the file exists. */
+  /** Opens a file. The mode `create` fails if the file exists. */
   readonly open: (path: string, mode: 'read' | 'update' | 'create') => Promise<OpenFile>
   readonly size: (path: string) => Promise<number>
   readonly list: (folder: string) => Promise<readonly string[]>
   readonly unlink: (path: string) => Promise<void>
   readonly syncFolder: (folder: string) => Promise<void>
-  /** Rejects if the folder is not writable. */
+  /** Returns the disk space of a folder. Rejects if the folder is not writable. */
   readonly space: (folder: string) => Promise<Space>
 }
 
@@ -47,7 +47,8 @@ const flags = { read: 'r', update: 'r+', create: 'wx' } as const
 export const nodeFileSystem: FileSystem = {
   open: async (path, mode) => {
     const descriptor = await open(path, flags[mode]).catch(async (error: unknown) => {
-      // A pack from a backup may be read-only, and can still be synced.
+      // Fall back to read-only access. A pack that was restored from a backup may be read-only, but can still be
+      // synced.
       if (mode !== 'update' || !['EACCES', 'EROFS'].includes(codeOf(error) ?? '')) throw error
       return await open(path, flags.read)
     })

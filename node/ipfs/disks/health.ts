@@ -17,11 +17,14 @@ interface Call {
   seconds: number
 }
 
-/** A sleeping disk takes up to 25 s to start, and a slow one can take longer than that to sync. */
+/**
+ * Returns the number of seconds after which a call counts as hung. A sleeping disk takes up to 25 s to spin up, and a
+ * slow disk can take even longer to sync.
+ */
 const hangSeconds = (name: string): number => name.startsWith('sync') ? 60 : 30
 const remedy = 'Check the disk. It is used again as soon as it works'
 
-/** Returns the system's code for an error, or else the message of its first cause. */
+/** Returns the system error code of an error's root cause, or its message if it has no such code. */
 function reasonOf (error: unknown): string {
   if (error instanceof Error && error.cause !== undefined) return reasonOf(error.cause)
   return /^E[A-Z]+$/.exec(codeOf(error) ?? '')?.[0] ?? errorText(error)
@@ -47,7 +50,7 @@ export class DiskHealth {
     this.#clock = clock
   }
 
-  /** Set from a failed write until a probe succeeds, and while a call hangs. */
+  /** The disk's current error. It is set while a call hangs, and after a failed write until a probe succeeds. */
   get failure (): Error | undefined {
     return this.#hung.size > 0 ? this.#hangError() : this.#writeFailure
   }

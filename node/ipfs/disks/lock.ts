@@ -40,7 +40,8 @@ export class DiskLock {
   async hold (): Promise<boolean> {
     return await this.#mutex.run(async () => {
       if (performance.now() < this.#retryAt) return true
-      // The disk may have been mounted again, or restored from a copy.
+      // Keep the current lock only if `LOCK` is still the same file. The disk may have been remounted, or restored from
+      // a copy.
       if (this.#held?.file === await identityOf(join(this.#folder, fileName)) && this.#held !== undefined) return true
       await this.#close()
       try {

@@ -1,4 +1,4 @@
-/** Passes the calls to one disk or database through its `DiskHealth`. */
+/** Wraps a file system or a database, so that a `DiskHealth` detects failed writes and hung calls. */
 import { join } from 'node:path'
 import { Semaphore } from '../../../src/base/async/semaphore.ts'
 import { TaskGroup } from '../../../src/base/async/task-group.ts'
@@ -8,7 +8,10 @@ import type { Store } from '../../../src/base/store/store.ts'
 import { closeFile, type FileSystem, type OpenFile, unlinkIfExists, withFile, writeAll } from './file-system.ts'
 import { DiskHealth } from './health.ts'
 
-/** A disk that hangs must leave most of the thread pool to the other disks and the databases. */
+/**
+ * The maximum number of concurrent reads per disk, so that a hung disk leaves most of the thread pool to the other
+ * disks and the databases.
+ */
 const maxReads = 4
 
 export function watchedFileSystem (fs: FileSystem, health: DiskHealth): FileSystem {
@@ -27,8 +30,8 @@ export function watchedFileSystem (fs: FileSystem, health: DiskHealth): FileSyst
       write: async (parts, position) => await write('write', () => calls.track(file.write(parts, position))),
       sync: async () => await write('sync', () => calls.track(file.sync())),
       close: async () => {
-        // Wait for abandoned calls before closing. They still use the descriptor, whose number would be reused for the
-        // next file that is opened.
+        // Wait for calls that were abandoned as hung, because they still use the file descriptor. After the close, its
+        // number would be reused for the next file that is opened.
         const closing = calls.idle().then(async () => await closeFile(file))
         if (calls.taskCount === 0) await health.run('close', () => closing)
       }
@@ -53,7 +56,10 @@ export function watchedFileSystem (fs: FileSystem, health: DiskHealth): FileSyst
   }
 }
 
-/** Writes and deletes a small file. A file system that has aborted can still report that it is writable. */
+/**
+ * Tests whether a folder is writable by writing and deleting a small file. A real write is needed, because a file
+ * system that has aborted after an error can still report that it is writable.
+ */
 export async function writeProbe (fs: FileSystem, folder: string): Promise<void> {
   const path = join(folder, '.probe')
   await unlinkIfExists(fs, path)
@@ -66,7 +72,7 @@ export async function writeProbe (fs: FileSystem, folder: string): Promise<void>
 
 export interface WatchedDatabase {
   readonly store: Store
-  /** Returns the reason why the database takes no writes, if there is one. */
+  /** Returns the error that prevents writes to the database, if there is one. */
   readonly failure: () => Error | undefined
   /** Tests whether a database that failed works again. Never rejects. */
   readonly probe: () => Promise<void>

@@ -52,7 +52,9 @@ export class BlockFolder {
     return blockFile(this.path, key)
   }
 
-  /** With `sync`, the bytes are on disk before they replace the existing file. */
+  /**
+   * Writes a block file atomically. With `sync`, the bytes are flushed to disk before they replace an existing file.
+   */
   async write (file: string, bytes: Uint8Array, { sync }: { readonly sync: boolean }): Promise<void> {
     const partial = join(this.path, `${this.#serial++}${temporary}`)
     try {

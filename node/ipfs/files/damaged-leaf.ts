@@ -1,9 +1,12 @@
-/** Recognizes a DAG-PB leaf from its damaged bytes, because block files have no index that records the leaves. */
+/**
+ * Determines whether a damaged block is a DAG-PB leaf. Only its bytes can show this, because a store with block files
+ * has no index that records which blocks are leaves.
+ */
 import { varint } from 'multiformats'
 import type { CID } from 'multiformats/cid'
 import { isPbLeaf, matchesCid } from '../../../src/model/blocks/block.ts'
 
-/** Returns a copy that starts like a DAG-PB leaf of the same size. */
+/** Returns a copy of `bytes` whose first bytes are replaced with the prefix that a DAG-PB leaf of this size has. */
 function withLeafPrefix (bytes: Uint8Array): Uint8Array {
   const copy = bytes.slice()
   const length = [2, 3, 4, 5].map((prefix) => bytes.length - prefix)

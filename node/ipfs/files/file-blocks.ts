@@ -31,7 +31,10 @@ import { UsedSpace } from './used-space.ts'
 
 /** Maximum number of open files. A batch may contain thousands of blocks, and file descriptors are limited. */
 const maxOpenFiles = 64
-/** Writes are awaited even if they hang, because a hung write still changes the size of the store when it ends. */
+/**
+ * The `DiskHealth` options for writes. A hung write is awaited instead of abandoned, because it still changes the size
+ * of the store when it completes.
+ */
 const awaitedWrite = { isWrite: true, isAwaited: true } as const
 const isMissing = (error: unknown): boolean => codeOf(error) === 'ENOENT'
 
@@ -47,14 +50,14 @@ export interface FileBlocksOptions {
   readonly records?: Store | undefined
   /** Rejects if the folder is no longer on the disk that was opened. Runs before each change. @default no check */
   readonly check?: (() => Promise<void>) | undefined
-  /** @default the folder has no counter */
+  /** Detects a folder that is newer or older than the pin database. @default the folder has no counter */
   readonly counter?: DiskCounter | undefined
 }
 
 export class FileBlocks implements BlockStorage {
   /** May be changed at any time. A lower limit removes no blocks. */
   storageMax: bigint
-  /** Increases when blocks that counted as missing are available again. */
+  /** A counter that is incremented whenever a block that counted as missing becomes available again. */
   finds = 0
   readonly check: () => Promise<void>
   readonly #folder: BlockFolder
@@ -117,7 +120,7 @@ export class FileBlocks implements BlockStorage {
     let result = await this.#read(cid)
     if (typeof result === 'string' && !this.#damaged.has(key)) {
       await this.#onDamage(async () => {
-        // An intact copy may have been stored since the first read.
+        // Read the block again, because an intact copy may have been stored since the first read.
         result = await this.#read(cid)
         if (typeof result !== 'string') return
         this.#log.warn('failed to read block %s, which is kept and read again later: %s', cid, result)
@@ -221,9 +224,9 @@ export class FileBlocks implements BlockStorage {
     const present = await stat(file).catch(() => undefined)
     // Skip the write if the file already has the right content. A damaged file is overwritten.
     if (present?.size === bytes.length && await hasBytes(file, bytes)) {
-      // A killed process may have written the file without a sync.
+      // Add the existing file to the next sync, because a killed process may have written it without syncing it.
       await this.#unsynced?.add(folder, file)
-      // The file may have failed to sync while it was read.
+      // Store the block again if a sync failed during the comparison, because that failure may have affected this file.
       if (this.#unsynced?.lastLoss !== loss) await this.#write(key, bytes)
       return
     }
@@ -260,7 +263,7 @@ export class FileBlocks implements BlockStorage {
     await Promise.all([syncing, this.#counter?.advanceIfDue()]).catch((error: unknown) => {
       throw this.#mapError(error)
     })
-    // The sync skips missing files, so it also succeeds if the disk is gone.
+    // Check that the disk is still present. The sync skips missing files, so it succeeds even if the disk is gone.
     await this.check()
   }
 
@@ -330,7 +333,7 @@ export class FileBlocks implements BlockStorage {
     return await this.#health.run('space', () => diskFree(this.#folder.path))
   }
 
-  /** Does the background work that is due. The owner calls it every few seconds. */
+  /** Runs the background work that is due. Must be called every few seconds. */
   async maintain (): Promise<void> {
     await this.#health.probe(async () =>
       await writeProbe(watchedFileSystem(nodeFileSystem, this.#health), this.#folder.path)
@@ -339,7 +342,7 @@ export class FileBlocks implements BlockStorage {
     for (const key of this.#damaged.due()) if (!this.#closed) await this.get(cidOfKey(key))
   }
 
-  /** Describes what needs the owner's attention. */
+  /** Returns a message for each problem that the operator should fix: a failing disk, or damaged blocks. */
   problems (): readonly string[] {
     const [{ failure }, { size }] = [this.#health, this.#damaged]
     return [

@@ -53,7 +53,8 @@ export async function writeFile (path: string, bytes: Uint8Array): Promise<void>
 
 /** Syncs a file's data to disk. */
 export async function syncFile (path: string): Promise<void> {
-  // Windows syncs only files that are open for writing, but a block file from a backup may be read-only.
+  // Open the file for writing, which Windows requires for a sync. Fall back to reading, because a block file that was
+  // restored from a backup may be read-only.
   const descriptor = await open(path, 'r+').catch(async (error: unknown) => {
     if (codeOf(error) !== 'EACCES') throw error
     return await open(path, 'r')

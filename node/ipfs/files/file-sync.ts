@@ -46,7 +46,10 @@ export class FileSync {
     return this.#lastLoss
   }
 
-  /** Registers a file in `folder` that was written or reused. Waits for a sync at `maxWaiting` files. */
+  /**
+   * Adds a written or reused file in `folder` to the next sync. If `maxWaiting` files are pending, waits until they are
+   * synced.
+   */
   async add (folder: string, file: string, { isNew = false } = {}): Promise<void> {
     if (isNew) this.#newFiles.add(file)
     this.#files.add(file)
@@ -90,7 +93,10 @@ export class FileSync {
     return errors
   }
 
-  /** Ignores a file that has since been removed. Rejects if the file cannot be opened or recovered. */
+  /**
+   * Syncs a file, and recovers it if the sync fails. Ignores a file that has been removed. Rejects if the file cannot
+   * be opened or recovered.
+   */
   async #syncOrRecover (file: string): Promise<void> {
     try {
       if (!this.#failed.has(file)) return await syncFile(file)

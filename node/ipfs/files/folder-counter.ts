@@ -6,7 +6,11 @@ import { codeOf } from '../../system/files.ts'
 import { type CounterComponents, type DiskAge, DiskCounter } from '../disks/counter.ts'
 import { isBlockName } from './block-names.ts'
 
-/** If the folder is newer, records its blocks as unclaimed. `isUpgrade` trusts a folder that has no counter. */
+/**
+ * Compares the folder's counter with the pin database, and schedules a check of all pins if they differ. If the folder
+ * is newer, its blocks are also recorded as unclaimed, because the database may lack their pins. With `isUpgrade`, a
+ * folder that has no counter counts as current.
+ */
 export async function compareFolder (
   components: CounterComponents,
   isUpgrade: boolean

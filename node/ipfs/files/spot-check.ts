@@ -7,14 +7,15 @@ import { blockFile } from './block-names.ts'
 import { stat } from './file-io.ts'
 import { SmallBlocks } from './small-blocks.ts'
 
-/** The check passes once this many pins have each led to a block file. */
+/** The check passes as soon as it has found a block file for this many pins. */
 const wantedFiles = 64
 /** Maximum number of blocks that the check visits. */
 const maxBlocks = 10_000
 
 /**
- * Returns false if a block is missing, or if the check ends early without having seen a file. Small blocks are stored
- * with the pin records and say nothing about the folder, so each pin is followed down to its first block file.
+ * Checks a sample of the pins. Returns false if a block is missing, or if `maxBlocks` is reached before any block file
+ * was found. Small blocks are stored in the pin database and say nothing about the folder, so each pin's DAG is
+ * followed down to its first block file.
  */
 export async function passesSpotCheck (store: Store, folder: string): Promise<boolean> {
   const small = new SmallBlocks(store, { sync: false, reserve: () => {} })

@@ -124,8 +124,8 @@ export class UsedSpace {
   }
 
   /**
-   * Stops the recount, and saves the size. Waits for `pending`, which must cover all running changes. If that returns
-   * false, the disk is gone and nothing is saved.
+   * Stops the recount, and saves the size. It first awaits `pending`, which must wait for all running changes. If
+   * `pending` resolves to false, the disk is gone and nothing is saved.
    */
   async close (pending: () => Promise<unknown>): Promise<void> {
     await this.#tasks.stop()

@@ -1,6 +1,6 @@
 /**
- * Reads and validates IPNS records. The validator is that of `ipns`, because the one in `@helia/ipns` 10.1.0 does not
- * check that the public key in a record belongs to the name.
+ * Reads and validates IPNS records. It uses the validator of the `ipns` package, because the one in `@helia/ipns`
+ * 10.1.0 does not check that the public key in a record belongs to the name.
  */
 import { unmarshalIPNSRecord } from 'ipns'
 import { ipnsSelector } from 'ipns/selector'
@@ -13,7 +13,7 @@ import { concat } from '../../../src/base/encoding/bytes.ts'
 import { plainCid } from '../../../src/base/encoding/content-name.ts'
 import type { DhtClient } from '../dht/dht-client.ts'
 
-/** Returns the records that were found for a key in its canonical form. They may be invalid. */
+/** Looks up the IPNS records for `name`, which is a key in canonical form. The records are not validated. */
 export type RecordSource = (name: string, options: AbortOptions) => Promise<readonly Uint8Array[]>
 
 const routingKey = (name: string): Uint8Array =>

@@ -20,7 +20,9 @@ export interface NameSources {
 
 /** The maximum length of a chain of names. kubo has the same limit. */
 const maxDepth = 32
-/** The TTL of a DNSLink record in ms. Node's resolver does not report the real TTL of TXT records. */
+/**
+ * The TTL in ms that is assumed for DNSLink records, because Node's resolver does not report the TTL of TXT records.
+ */
 const dnsTtl = 60_000
 
 /** Returns the path that one name points to. */
@@ -41,7 +43,7 @@ async function lookUp (name: string, sources: NameSources, options: AbortOptions
   return await selectRecord(key, await records(key, options))
 }
 
-/** Follows an `/ipns/` path until it reaches an `/ipfs/` path. Throws an ApiError with the cause. */
+/** Follows an `/ipns/` path until it reaches an `/ipfs/` path. Throws an ApiError if a name cannot be resolved. */
 export async function followName (
   path: string,
   sources: NameSources,

@@ -24,7 +24,10 @@ export class Admission {
     return Math.max(0, this.#context.disks.total('live') + this.#context.writer.pendingBytes)
   }
 
-  /** Returns undefined if a block does not fit now. Throws if it would exceed the limit even without dead bytes. */
+  /**
+   * Selects a disk for a block of `size` bytes that adds `growth` bytes to the store. Returns undefined if the block
+   * does not fit now. Throws if it would exceed the storage limit even after compaction has removed all dead bytes.
+   */
   diskFor (size: number, growth: number): Disk | undefined {
     const { disks } = this.#context
     if (this.#exceedsLimit(growth)) throw new LimitReachedError(BigInt(this.size), this.#limit())
@@ -39,8 +42,8 @@ export class Admission {
   /** Tries to free space for a block, and resolves when the caller should try `diskFor` again. */
   async waitForRoom (size: number, growth: number): Promise<void> {
     const { disks, signal } = this.#context
-    // A block that now exceeds the storage limit counts as fitting here. Otherwise, its error would also fail the other
-    // writes that wait for the same compaction.
+    // Also stop waiting if the block now exceeds the storage limit. `diskFor` would throw in that case, and its error
+    // would fail the other writes that wait for the same compaction.
     const fits = (): boolean => this.#exceedsLimit(growth) || this.diskFor(size, growth) !== undefined
     await this.#tasks.singleFlight('measure', async () => {
       await disks.probe()

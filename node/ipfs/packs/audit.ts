@@ -12,23 +12,29 @@ export type ScanProgress = (done: number, total: number) => void
 
 interface PackFile {
   readonly disk: Disk
-  /** Undefined if `stat` failed. */
+  /** The file size in bytes. Undefined if `stat` failed. */
   readonly size: number | undefined
 }
 
 /** Audits the packs. The caller must run only one audit or compaction at a time. */
 export class Audit {
-  /** The paths of packs that also exist on another disk. Only the longest file is used. */
+  /** The paths of the ignored copies of packs that exist on several disks. Only the longest file of a pack is used. */
   strayCopies: readonly string[] = []
   readonly #context: ScanContext
-  /** The `gap` that each pack had after its last scan. Another scan would only find the same duplicates or damage. */
+  /**
+   * The `gap` (bytes that the index does not account for) of each pack after its last scan. While the gap is unchanged,
+   * another scan would only find the same duplicates or damage.
+   */
   #scannedGaps = new WeakMap<Pack, number>()
 
   constructor (context: ScanContext) {
     this.#context = context
   }
 
-  /** Reads the whole index. Afterwards, every intact block that was not deleted has an entry, if its pack is readable. */
+  /**
+   * Runs a full audit, which reads the whole index. Afterwards, every intact, undeleted block in a readable pack has an
+   * index entry.
+   */
   async run (): Promise<void> {
     const { index, newer, signal } = this.#context
     await this.compareLengths()
@@ -45,7 +51,10 @@ export class Audit {
     if (await this.#scan(pack, 0)) this.#scannedGaps.set(pack, pack.gap)
   }
 
-  /** Indexes what the packs hold beyond their indexed lengths, and reports the packs that are shorter or missing. */
+  /**
+   * Compares the size of each pack with the length that the index has recorded for it. Indexes the extra bytes of
+   * longer packs, and reports the packs that are shorter or missing.
+   */
   async compareLengths (onProgress?: ScanProgress): Promise<void> {
     const { index, disks, newer, signal, onDamage } = this.#context
     await newer.recordIndexed(index, signal)
@@ -62,13 +71,16 @@ export class Audit {
         await this.#scan(pack, pack.state.indexed ?? 0)
       }
     }
-    // If the index lacks a pack, it cannot show whether other packs are missing, so the scan is reported as damage.
+    // Report damage if a pack is unknown to the index. The index is then incomplete, so it cannot show whether other
+    // packs are missing.
     await (longer.some(({ state }) => state.indexed === undefined) ? onDamage(scanLonger) : scanLonger())
 
-    // A pack that was not found may be on a missing disk, and then keeps its entries and marks.
+    // A pack that was not found counts as lost only if all disks are present. Otherwise, it may be on a missing disk,
+    // so it keeps its index entries and deletion marks.
     const hasAllDisks = disks.missing.length === 0 && disks.present.every((disk) => listed.includes(disk))
     const lost = packs.filter((pack) => pack.isPresent ? excess(pack) < 0 : hasAllDisks)
-    // Allow all packs to be scanned again, because a duplicate may now be the only copy of its block.
+    // After a loss, allow all packs to be scanned again. A duplicate that an earlier scan ignored may now be the only
+    // copy of its block.
     if (lost.length > 0) this.#scannedGaps = new WeakMap()
     const acceptLosses = async (): Promise<void> => {
       for (const pack of lost) await (pack.isPresent ? this.#scan(pack, 0) : index.forget(pack))
@@ -92,7 +104,8 @@ export class Audit {
     }
     for (const pack of packs) {
       const file = files.get(pack.id)
-      // Without a size, the pack counts as longer than indexed, so that a scan reads it or reports the error.
+      // If the size is unknown, use the indexed length plus one. This triggers a scan, which reads the pack or reports
+      // the error.
       if (file !== undefined) pack.update({ disk: file.disk, size: file.size ?? (pack.state.indexed ?? 0) + 1 })
       else if (pack.isPresent && disks.includes(pack.disk)) pack.update({ disk: undefined })
     }

@@ -1,10 +1,13 @@
-/** Moves the live blocks out of a pack, and deletes it. This is the only code that removes stored bytes. */
+/** Moves the live blocks out of a pack, and deletes the pack. This is the only code that removes stored bytes. */
 import { errorText } from '../../../src/base/component.ts'
 import { plural } from '../../../src/base/encoding/counts.ts'
 import { type CompactionContext, type Destination, Mover } from './mover.ts'
 import type { Pack } from './pack.ts'
 
-/** Copies blocks to the open pack. It ignores the storage limit, and may use the reserve. */
+/**
+ * Returns a destination that copies blocks to the pack that is open for writing. It ignores the storage limit, and may
+ * use the disk's reserved space.
+ */
 export const toOpenPack = ({ disks, writer }: CompactionContext): Destination => async (records, { disk: source }) => {
   const loss = writer.lastLoss
   const length = records.reduce((sum, { entry }) => sum + entry.length, 0)
@@ -22,13 +25,18 @@ export const toOpenPack = ({ disks, writer }: CompactionContext): Destination =>
 }
 
 /**
- * The reason for a compaction, which determines how a damaged pack is handled. `space` skips the pack, and `move`
- * fails. `erase` cannot be postponed: it copies damaged blocks, and discards bytes that have no index entry once two
- * scans have read identical bytes.
+ * The reason for a compaction, which determines what happens if the pack is damaged:
+ *
+ * - `space`: the pack is kept, and the compaction succeeds unless a part of the pack is unreadable.
+ * - `move`: the pack is kept, and the compaction fails.
+ * - `erase`: the compaction cannot be postponed, so it copies the damaged blocks as they are. It discards damaged bytes
+ *   that have no index entry once two scans have read them identically.
  */
 export type Purpose = 'space' | 'move' | 'erase'
 
-/** A pack was kept, because some of its bytes could not be read correctly. Its other blocks were moved. */
+/**
+ * Thrown if compaction keeps a pack because some of its bytes cannot be read correctly. Its intact blocks were moved.
+ */
 export class DamagedPackError extends Error {
   override name = 'DamagedPackError'
 }

@@ -17,7 +17,10 @@ export interface PackContext {
   readonly now: () => number
   /** Aborts when the store closes. */
   readonly signal: AbortSignal
-  /** Surrounds every step that can make a stored block unavailable, so that the pins are checked even after a crash. */
+  /**
+   * Wraps every operation that can make a stored block unavailable, so that the pins are checked afterwards, even if
+   * the process crashes.
+   */
   readonly onDamage: DamageHandler
   /** Called when a block that counted as missing may be available again. */
   readonly onFound: () => void

@@ -15,39 +15,45 @@ export interface DiskSettings {
   readonly folder: string
   /** Rejects if the folder is missing, belongs to another store, or is used by another process. */
   readonly check: () => Promise<void>
-  /** Whether compaction moves all blocks to the other disks. @default false */
+  /** Whether the disk is being emptied, so that compaction moves all its blocks to the other disks. @default false */
   readonly isDraining?: boolean | undefined
 }
 
 export interface DiskComponents {
   readonly fs: FileSystem
   readonly clock: Clock
-  /** The pin database. @default the disk has no counter */
+  /** The pin database, which stores its copy of the disk's counter. @default the disk has no counter */
   readonly records?: Store | undefined
-  /** Returns 16 hexadecimal digits. @default random ones */
+  /** Generates the ID of a disk counter: 16 hexadecimal digits. @default a random ID */
   readonly newId?: (() => string) | undefined
 }
 
-/** The file that is deleted when its disk is full, so that the databases and compaction can continue. */
+/**
+ * The name of the reserve: a file that only occupies space. It is deleted when its disk is full, so that the databases
+ * and compaction can still write.
+ */
 export const reserveName = 'reserve'
 const maxReserve = 128 << 20
-/** The free space that restoring the reserve requires, as a multiple of its size. */
+/** A deleted reserve is written again only if the free space is at least this multiple of its size. */
 const restoreFactor = 1.25
 const maxPackSize = 64 << 20
-/** The time in ms within which a full disk must gain the space of an unlinked pack. */
+/** How long to wait, in ms, for a full disk to gain free space after a pack is deleted. Compaction then pauses. */
 const releaseTimeout = 60_000
-/** The time in ms after which compaction is tried again on a disk that gained no space. */
+/** The time in ms after which compaction is tried again on a disk where deleting a pack freed no space. */
 const pauseTime = 3_600_000
 
 export class Disk {
   settings: DiskSettings
-  /** Set while the disk is missing. */
+  /** The reason why the disk is missing. Undefined while it is present. */
   failure: Error | undefined
   /** True if the folder had no packs when it was attached, and has received none. */
   isEmpty = false
   /** The time of the last failed write. */
   failedAt = -Infinity
-  /** The totals of its packs, which `Pack` maintains. `dead` counts only what compaction can reclaim. */
+  /**
+   * The number of packs on the disk, and their live and dead bytes. `Pack` keeps these up to date. `dead` counts only
+   * the bytes that compaction can reclaim.
+   */
   readonly totals = { packs: 0, live: 0, dead: 0 }
   /** The bytes of the records that are waiting to be written. */
   claimed = 0
@@ -62,7 +68,9 @@ export class Disk {
   #space: Space = { free: 0, total: Infinity, device: NaN }
   /** The number of bytes that the store has written: in total, and up to the last measurement of `#space`. */
   readonly #written = { total: 0, measured: 0 }
-  /** Set after a pack is deleted from a full disk, until the free space increases. */
+  /**
+   * The time and the free space at which a pack was deleted from a full disk. Cleared when the free space increases.
+   */
   #unlinked: { readonly at: number, readonly free: number } | undefined
 
   constructor (settings: DiskSettings, { fs, clock, records, newId }: DiskComponents) {
@@ -85,7 +93,7 @@ export class Disk {
     return Math.min(maxPackSize, this.#space.total / 64)
   }
 
-  /** Set while the disk takes no writes. */
+  /** The error that prevents writes to the disk, if there is one. */
   get writeFailure (): Error | undefined {
     return this.health.failure ?? this.#spaceFailure
   }
@@ -94,7 +102,7 @@ export class Disk {
     return this.failure === undefined && this.writeFailure === undefined && this.settings.isDraining !== true
   }
 
-  /** The bytes of all records since the start, including those that are waiting to be written. */
+  /** The bytes of all records appended since the store was opened, including those that are waiting to be written. */
   get appended (): number {
     return this.#written.total + this.claimed
   }
@@ -120,16 +128,16 @@ export class Disk {
   }
 
   /**
-   * Returns the number of bytes that compaction may write to this disk. This includes the reserve only if the pack
-   * being compacted is on the same device.
+   * Returns the number of bytes that compaction may write to this disk. The space of the reserve counts only if
+   * `source`, the disk being compacted, is on the same device.
    */
   roomForCopies (source: Disk): number {
     return source.device === this.device ? this.free + (this.#hasReserve ? this.#reserveSize : 0) : this.room
   }
 
   /**
-   * True while the space of a deleted pack has not become free, even if it is overdue. Another compaction would only
-   * use more space.
+   * True while the file system has not released the space of a deleted pack, even after `releaseTimeout`. Another
+   * compaction would only use more space in the meantime.
    */
   get awaitsSpace (): boolean {
     return this.#unlinked !== undefined
@@ -190,7 +198,10 @@ export class Disk {
       : { at, free: this.#space.free }
   }
 
-  /** Deletes a pack durably, and checks that a full disk gains space. Snapshots can retain an unlinked file. */
+  /**
+   * Deletes a pack durably. On a full disk, also tracks whether the free space increases, because a file system
+   * snapshot can retain the deleted file.
+   */
   async unlink (path: string, size: number): Promise<void> {
     await this.measure()
     // Check only large packs, because other writes to the disk can hide the space that a small pack frees.
@@ -204,7 +215,7 @@ export class Disk {
     await this.measure()
   }
 
-  /** Resolves when the space of the last unlinked pack has appeared, or is overdue. */
+  /** Resolves when the file system has released the space of the last deleted pack, or after `releaseTimeout`. */
   async waitForSpace (signal: AbortSignal): Promise<void> {
     while (this.awaitsSpace && !this.isPaused) {
       await this.#clock.sleep(200, { signal })
@@ -212,7 +223,7 @@ export class Disk {
     }
   }
 
-  /** Looks for the reserve of an earlier process, and deletes an incomplete one. Never rejects. */
+  /** Looks for a reserve file that an earlier process wrote, and deletes it if it is incomplete. Never rejects. */
   async findReserve (): Promise<void> {
     await this.#reserveLock.run(async () => {
       const size = await this.fs.size(this.#reservePath).catch(() => undefined)
@@ -223,7 +234,7 @@ export class Disk {
     })
   }
 
-  /** Never rejects. */
+  /** Deletes the reserve file to free its space. Never rejects. */
   async releaseReserve (): Promise<void> {
     await this.#reserveLock.run(async () => await this.#deleteReserve())
   }
@@ -232,7 +243,7 @@ export class Disk {
   async restoreReserve (signal: AbortSignal): Promise<void> {
     await this.#reserveLock.run(async () => {
       if (!this.#lacksReserve || !this.isWritable || this.free < this.#restoreSpace) return
-      // The reserve also looks missing if the disk was just unmounted.
+      // Check that the disk is present before writing, because the reserve also looks missing on an unmounted disk.
       await this.check()
       const size = this.#reserveSize
       try {

@@ -1,4 +1,4 @@
-/** The disks of a pack store: notices their loss and return, and chooses the one that receives blocks. */
+/** Manages the disks of a pack store: detects when they go missing or return, and selects the disk for new blocks. */
 import { asError, errorText, type Logger, monotonicTime } from '../../../src/base/component.ts'
 import { lacksDescriptors } from '../../system/files.ts'
 import type { DiskAge } from '../disks/counter.ts'
@@ -7,22 +7,26 @@ import { packIdOf } from './records.ts'
 
 export interface DisksComponents extends DiskComponents {
   readonly log: Logger
-  /** Called before a disk with these packs is used, if its counter differs from that in the pin database. */
+  /** Called with the IDs of a disk's packs before the disk is used, if its counter differs from the pin database's. */
   readonly onMismatch: (age: DiskAge, packs: readonly string[]) => Promise<void>
-  /** Must call `remove`, which makes the blocks of a disk unavailable. */
+  /** Called when a disk with packs goes missing. It must call `remove`, which makes the disk's blocks unavailable. */
   readonly onLoss: (error: unknown, remove: () => void) => Promise<void>
-  /** Called when a disk has been added, has returned or has been given up. */
+  /** Called when a disk has been added to the store, has been removed from it, or is available again. */
   readonly onChange: () => void
 }
 
 export interface ReserveOptions {
   /** Folders on the disks of the peer's databases, which also get a reserve. @default none */
   readonly databaseFolders?: readonly string[] | undefined
-  /** A conversion turns this off, because it must also work on a nearly full disk. @default true */
+  /**
+   * Whether to create reserve files. A format conversion turns this off, because it must also work on a nearly full
+   * disk.
+   * @default true
+   */
   readonly createsReserves?: boolean | undefined
 }
 
-/** The time in ms for which the other disks are preferred after a failed write. */
+/** How long a disk is avoided for new blocks after a write to it has failed, in ms. */
 const avoidTime = 600_000
 
 const firstOfEachDevice = (disks: readonly Disk[]): readonly Disk[] =>
@@ -51,7 +55,10 @@ export class Disks {
     return this.all.filter(({ failure, isEmpty }) => failure !== undefined && !isEmpty)
   }
 
-  /** The disks that requests wait for. Disks without packs are left out, so that they cause no delay if they hang. */
+  /**
+   * The present disks that hold packs, or all present disks if none does. Requests wait only for these disks, so that
+   * an empty disk causes no delay if it hangs.
+   */
   get inUse (): readonly Disk[] {
     const used = this.present.filter(({ totals }) => totals.packs > 0)
     return used.length > 0 ? used : this.present
@@ -118,7 +125,7 @@ export class Disks {
     }))
   }
 
-  /** Looks for the missing disks, and tests and measures the others. */
+  /** Attaches the missing disks that are available again. Then probes and measures all present disks. */
   async reattach (): Promise<void> {
     for (const disk of this.all) {
       if (disk.failure === undefined || !await this.#attach(disk)) continue
@@ -165,7 +172,7 @@ export class Disks {
     return true
   }
 
-  /** Marks a disk as missing. Rethrows an error that says nothing about the disk. */
+  /** Marks a disk as missing. Rethrows `error` instead if it only means that the process is out of file descriptors. */
   async lose (disk: Disk, error: unknown): Promise<void> {
     if (lacksDescriptors(error)) throw error
     if (disk.failure !== undefined) return
@@ -175,7 +182,7 @@ export class Disks {
     await this.#components.onLoss(error, remove)
   }
 
-  /** Never rejects. */
+  /** Measures the free space of the disks. Never rejects. */
   async measure (disks = this.present): Promise<void> {
     await Promise.all(disks.map(async (disk) => await disk.measure()))
   }
@@ -185,7 +192,7 @@ export class Disks {
    * stay together.
    */
   choose (bytes: number, roomOf = (disk: Disk) => disk.room): Disk | undefined {
-    // A fast upload can fill a small disk before the next `restoreReserves`.
+    // Hold back space for the reserves now, because a fast upload can fill a small disk before `restoreReserves` runs.
     if (this.#current?.needsReserve !== true) this.#planReserves()
     const fits = (disk: Disk): boolean => disk.isWritable && roomOf(disk) >= bytes
     const isSound = ({ failedAt }: Disk): boolean => monotonicTime(this.#components.clock) - failedAt > avoidTime
@@ -209,8 +216,8 @@ export class Disks {
   }
 
   /**
-   * Flags and returns the disks that need a reserve. A flagged disk holds back space for its reserve. No disk needs a
-   * reserve until a pack is full.
+   * Sets `needsReserve` on the disks that need a reserve, which makes them hold back space for it, and returns them. No
+   * reserve is needed until the store holds enough data to fill one pack.
    */
   #planReserves (): readonly Disk[] {
     const stored = this.total('live') + this.total('dead')
@@ -225,7 +232,8 @@ export class Disks {
   /** Writes the reserves that are missing. Never rejects. */
   async restoreReserves (signal: AbortSignal): Promise<void> {
     if (this.#planReserves().length === 0) return
-    // The measurement shows which databases share a disk with packs.
+    // Measure the database folders to get their device IDs, so that a device that also holds packs gets only one
+    // reserve.
     for (const disk of this.#databases) await disk.measure()
     for (const disk of this.#planReserves()) {
       await disk.findReserve()

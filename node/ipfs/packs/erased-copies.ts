@@ -1,4 +1,6 @@
-/** Finds the packs that may still hold a copy of an erased block, so that an erasure rewrites no others. */
+/**
+ * Finds the packs that may still hold a copy of an erased block, so that an erasure has to rewrite only those packs.
+ */
 import { CID } from 'multiformats/cid'
 import type { ErasedBlock } from '../../../src/content/ipfs/embedded/block-storage.ts'
 import { blockKey, matchesCid } from '../../../src/model/blocks/block.ts'

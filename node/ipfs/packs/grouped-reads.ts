@@ -1,9 +1,9 @@
-/** Joins concurrent reads of small neighboring blocks, because a system call costs more than their bytes do. */
+/** Merges concurrent reads of small neighboring blocks, because a system call costs more than copying a small block. */
 import { type OpenFile, readRange } from '../disks/file-system.ts'
 
 /**
- * The size limit for joined reads. A larger block gets its own read, which needs no copy. This is also the largest gap
- * that a joined read spans.
+ * The size in bytes of the largest block whose read is merged with others. A larger block is read separately, which
+ * avoids a copy. This is also the largest gap between two blocks in a merged read.
  */
 const smallBlock = 16_384
 
@@ -43,7 +43,7 @@ export class GroupedReads {
   }
 
   async #readGroup (from: number, to: number, reads: readonly Read[]): Promise<void> {
-    // An error may concern only one of the blocks, so each is then read alone.
+    // If the merged read fails, read each block separately, because the error may affect only one of them.
     const bytes = reads.length > 1 ? await readRange(this.file, from, to - from).catch(() => undefined) : undefined
     for (const { start, end, resolve } of reads) {
       resolve(bytes?.slice(start - from, end - from) ?? readRange(this.file, start, end - start))

@@ -7,17 +7,17 @@ export const entryPrefix = 'at/'
 export const markPrefix = 'dead/'
 export const packPrefix = 'pack/'
 
-/** The place of a record. */
+/** The location of a record in a pack. A record consists of a length prefix, a CID and a block. */
 export interface Location {
   readonly pack: string
   readonly offset: number
   readonly length: number
 }
 
-/** The block is the last `size` bytes of the record. */
+/** The index entry of a block. The block is the last `size` bytes of its record. */
 export interface Entry extends Location {
   readonly size: number
-  /** The bytes are a DAG-PB node without links. */
+  /** True if the block is a DAG-PB node without links. */
   readonly isLeaf: boolean
 }
 
@@ -77,7 +77,10 @@ export function decodeMark (key: string, bytes: Uint8Array | undefined): Locatio
   return { pack, offset: Number(offset), length: value.readUIntBE(0, 3) }
 }
 
-/** The sums are signed, because they can be wrong between a lost batch and the next audit. */
+/**
+ * Returns the operation that stores a pack's byte totals. They are encoded as signed integers, because they can be
+ * wrong, and even negative, after a database batch is lost. The next audit corrects them.
+ */
 export const putPack = (id: string, { indexed, live, used, marked }: PackValue): StoreOperation =>
   put(packPrefix + id, lengths.pack, (value) => {
     for (const [index, number] of [indexed, live, used, marked].entries()) value.writeIntBE(number, 6 * index, 6)

@@ -14,12 +14,15 @@ import { noteFailure } from './scan.ts'
 
 type Selection = (pack: Pack) => boolean
 
-/** Selects the packs of which at least this fraction is dead, and those that are empty, failed or have a gap. */
+/**
+ * Selects the packs in which at least `fraction` of the bytes are dead. Also selects sealed packs that are empty or
+ * have bytes that the index does not account for, and packs whose last scan or compaction failed.
+ */
 export const deadBy = (fraction: number): Selection => ({ dead, recordBytes, gap, state }) =>
   (dead > 0 && dead >= fraction * recordBytes) || (!state.isOpen && (recordBytes === 0 || gap !== 0))
   || state.failure !== undefined
 
-/** Returns false if compacting the pack would free no space, because the pack would be kept. */
+/** Returns true if compacting the pack can free space. A damaged pack, or one on an unwritable disk, would be kept. */
 export const yieldsSpace = ({ isHeld, disk }: Pack): boolean => !isHeld && disk.writeFailure === undefined
 
 const isDraining = ({ disk }: Pack): boolean => disk.settings.isDraining === true
@@ -30,9 +33,9 @@ const keptText = ({ path, state }: Pack, others = 0): string =>
   `cannot compact ${path}${others > 0 ? ` and ${others} more` : ''}: ${state.failure?.error.message}. Check the disks`
 
 export interface CompactOptions extends AbortOptions {
-  /** @default the open pack */
+  /** Where the live blocks are moved. @default the pack that is open for writing */
   readonly destination?: Destination
-  /** Receives each pack that was kept because of damage. @default that counts as a failure */
+  /** Called for each pack that was kept because of damage. @default such a pack makes the compaction fail */
   readonly onDamaged?: (path: string, reason: string) => void
 }
 
@@ -46,7 +49,7 @@ export class Maintenance {
     this.#audit = new Audit(context)
   }
 
-  /** Describes what needs the owner's attention. */
+  /** Returns a message for each problem with the disks or packs that the operator should fix. */
   problems (): readonly string[] {
     const { index, disks } = this.#context
     const present = [...index.packs.values()].filter(({ isPresent }) => isPresent)
@@ -86,7 +89,8 @@ export class Maintenance {
     await this.#exclusive(async () => {
       await disks.check()
       await disks.reattach()
-      // Commit first. A scan does not see uncommitted blocks, so it would also count an older copy of such a block.
+      // Commit pending writes first. A scan does not see an uncommitted block, so it would count an older copy of that
+      // block in addition to the pending one.
       await writer.commit()
       await this.#audit.run()
       // The open pack cannot be scanned. Seal it if the index does not account for all its bytes, or if its file is
@@ -98,7 +102,7 @@ export class Maintenance {
     })
   }
 
-  /** Rescans each pack that is in doubt (see `Doubt`), if its next scan is due. */
+  /** Rescans the packs with damaged bytes that may only have been misread (see `Doubt`), if their next scan is due. */
   async rescan (): Promise<void> {
     const { index, now } = this.#context
     const isDue = ({ isPresent, isInDoubt, state: { doubt, failure } }: Pack): boolean =>
@@ -118,7 +122,10 @@ export class Maintenance {
     await this.#exclusive(async () => await this.#context.disks.restoreReserves(this.#context.signal))
   }
 
-  /** Compacts the emptiest selected pack that is due. Returns false if there is none, or if the disks are full. */
+  /**
+   * Compacts one pack: the emptiest of the selected packs that can be compacted now. Returns false if there is none, or
+   * if the disks are full.
+   */
   async compactNext (isSelected: Selection): Promise<boolean> {
     const { disks, now } = this.#context
     return await this.#exclusive(async () => {
@@ -165,12 +172,12 @@ export class Maintenance {
   async purge (erased?: readonly ErasedBlock[]): Promise<void> {
     const { disks } = this.#context
     await this.audit()
-    // Compaction does not copy deleted blocks, so no other pack can receive them after this search.
+    // The search result stays valid, because compaction never copies a deleted block into another pack.
     const packs = erased && await this.#exclusive(async () => await packsWithCopies(this.#context, erased))
     await this.compactAll(packs === undefined ? deadBy(0) : (pack) => packs.has(pack), 'erase')
     disks.requireAll()
     if (this.#audit.strayCopies.length > 0) throw new Error(this.problems().join('; '))
-    // A killed process may have unlinked a pack without syncing its folder.
+    // Sync the folders to make all deletions durable. A killed process may have deleted a pack without doing so.
     for (const { fs, folder, isEmpty, writeFailure } of disks.present) {
       if (!isEmpty || writeFailure === undefined) await fs.syncFolder(folder)
     }
@@ -181,7 +188,7 @@ export class Maintenance {
       .sort((one, other) => liveFraction(one) - liveFraction(other))
   }
 
-  /** Returns the error if the compaction failed. */
+  /** Compacts a pack. Returns the error if the compaction failed. */
   async #compact (pack: Pack, purpose: Purpose, destination = toOpenPack(this.#context)): Promise<Error | undefined> {
     try {
       await compact(this.#context, pack, destination, purpose)

@@ -1,4 +1,4 @@
-/** Copies the blocks of a pack to another place, and finds out what is left. */
+/** Copies the blocks of a pack to a destination, and determines which data could not be copied. */
 import { cidOfKey } from '../../../src/model/blocks/block-key.ts'
 import { matchesCid } from '../../../src/model/blocks/block.ts'
 import { type Entry, isSameLocation, type Location } from './index-values.ts'
@@ -29,7 +29,10 @@ export class Mover {
   readonly #context: CompactionContext
   readonly #pack: Pack
   readonly #destination: Destination
-  /** For each other pack that holds copies on which this compaction relies, the location of the last copy. */
+  /**
+   * Maps the ID of each other pack that holds copies of the moved blocks to the location of its last copy.
+   * `requireCopies` checks these locations before the source pack is deleted.
+   */
   readonly #needed = new Map<string, Location>()
   /** The records whose blocks now have a copy in another place. */
   readonly #moved = new Map<number, Keyed>()
@@ -52,7 +55,7 @@ export class Mover {
     return { ...left, hasUnnamed: !covers([...named, ...await index.marks(pack)], pack.state.size), readError }
   }
 
-  /** Moves the blocks that only the index can find, because the length or the CID of their record is damaged. */
+  /** Moves the blocks that a scan cannot find, because their record has a damaged length or CID. It uses the index. */
   async #moveIndexed (): Promise<Pick<Rest, 'damaged' | 'truncated'>> {
     const [{ index, damaged: known, signal, onDamage }, pack] = [this.#context, this.#pack]
     const [damaged, truncated]: [Keyed[], Keyed[]] = [[], []]
@@ -91,7 +94,7 @@ export class Mover {
     return left
   }
 
-  /** Throws unless all copies still exist. */
+  /** Throws if a pack that holds copies of the moved blocks has disappeared. */
   async requireCopies (): Promise<void> {
     const { disks, reader } = this.#context
     await disks.count('flush')
@@ -101,7 +104,7 @@ export class Mover {
     }
   }
 
-  /** Marks the moved records as deleted if their pack is kept, so that the index accounts for their bytes. */
+  /** Marks the moved records as deleted, so that the index accounts for their bytes. Call it if the pack is kept. */
   async retireMoved (): Promise<void> {
     const moved = [...this.#moved.values()]
     while (moved.length > 0) await this.#context.index.retire(moved.splice(0, commitSize.records))

@@ -176,8 +176,8 @@ async function backUp (
 }
 
 /**
- * Returns the current `trusted_peers` if the member list controls them, as it does in every mode except open. An older
- * invitation must not revert them.
+ * Returns the current `trusted_peers` if the member list controls that setting, as it does in every mode except open.
+ * The result overrides the invitation's trusted peers, which may be outdated.
  */
 async function listedTrust (
   folder: Folder,
@@ -205,7 +205,8 @@ async function replace (
   const document = await ownDocument(context)
   const config = await doing('loading configurations', () => decoded(applyEnvironment(document, environment)))
   const offered = membershipOf(invited, secret, config, flags.clusterName)
-  // A member keeps its default copies, which may have been changed since the invitation was created.
+  // A peer that is already a member keeps its default number of copies, because that setting may have changed since the
+  // invitation was created.
   const next = isMemberAlready(config, offered)
     ? { ...offered, copies: undefined, ...await listedTrust(folder, config, offered) }
     : offered

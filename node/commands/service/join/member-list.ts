@@ -1,4 +1,4 @@
-/** `member-list new`, and the list that the first `invite` of a new cluster creates. */
+/** Implements `member-list new`, and creates the member list when `invite` first runs in a new cluster. */
 import { networkInterfaces } from 'node:os'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { memberListApi } from '../../../../src/api/definitions/member-list.ts'
@@ -55,7 +55,7 @@ async function createWhileRunning (context: ServiceContext, config: Config): Pro
     if (!(error instanceof ApiError) || error.code !== 0) throw error
   })
   if (status === undefined) return undefined
-  // Another `invite` may have created the list in the meantime, and its key must not be replaced.
+  // Pass `if-new`, because another `invite` may have created the list in the meantime. Its key must not be replaced.
   return status.isNew === true && (await calls.memberKey({ 'if-new': true })).key !== undefined
 }
 
@@ -69,7 +69,7 @@ export async function createListIfNew (
   if (!canInvite || !await mayCreateList(options, peerId)) return false
   const isCreated = await doing(creating, async () => {
     const result = await createWhileRunning(context, config)
-    // The folder is not locked, because that would stop a daemon that a script has just started.
+    // Write the list without locking the folder. The lock would stop a daemon that a script has just started.
     if (result === undefined) await createList(options, peerId, 'open')
     return result ?? true
   })

@@ -43,7 +43,10 @@ export async function isRejoining (context: ServiceContext, invitation: Invitati
   return config !== undefined && isOwnCluster(config, invitation) && !await isUsed(context, invitation)
 }
 
-/** Returns the heads that this peer would bring into the cluster. The pinset of another cluster is left behind. */
+/**
+ * Returns the CRDT heads of this peer's pinset, which it brings into the cluster. Returns none if the peer comes from
+ * another cluster, because that pinset is left behind.
+ */
 async function headsFor (
   context: ServiceContext,
   config: Config,
@@ -89,7 +92,8 @@ export async function redeemInvitation (
     }
     return link
   } catch (error) {
-    // `pinswarm join` may be the command that starts the peer, so it must keep working after the invitation has ended.
+    // If the peer has already joined with this invitation, continue with its current settings. `pinswarm join` may be
+    // the command that starts the peer, so it must keep working after the invitation is no longer valid.
     if (!(error instanceof InvitationError) || config === undefined) throw error
     const current = invitationOf(config, peerId, [])
     if (!await isUsed(context, invitation) || !isOwnCluster(config, invitation)) throw error

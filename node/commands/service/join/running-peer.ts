@@ -38,7 +38,7 @@ async function localClient (
   })
 }
 
-/** Returns a client that has one of the folder's tokens. Throws if the folder's peer is not running. */
+/** Returns an API client that authenticates with the folder's token for `scope`. Throws if the peer is not running. */
 export async function runningClient (
   context: ServiceContext,
   config: Config,

@@ -58,7 +58,7 @@ function overridesOf (flags: ImportFlags): Overrides {
       }
     }
   )
-  // `--rmin -1` has no effect, as in Go, but `--copies all` does.
+  // Only `--copies all` sets the replication factors to -1. `--rmin -1` is ignored, as in the Go implementation.
   if (flags.copies?.[0] === -1) {
     if (allocations.length > 0) throw new InvalidValueError('--allocs', 'cannot be used with --copies all')
     return { replicationFactorMin: -1, replicationFactorMax: -1, allocations }

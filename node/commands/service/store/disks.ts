@@ -1,4 +1,4 @@
-/** `store disk`: lists, adds, empties and gives up the disks of a pack store. */
+/** `store disk`: lists, adds, empties and forgets the disks of a pack store. */
 import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { DiskEditor } from '../../../ipfs/store/disk-editor.ts'
 import { moveAllPacks } from '../../../ipfs/store/empty-disk.ts'

@@ -11,7 +11,7 @@ export interface StoreFlags {
 
 export interface Located extends StoreFolders {
   readonly reserves: Reserves
-  /** The configured format of a new store. */
+  /** The format that the configuration specifies for creating a new store. */
   readonly format?: StoreFormat
 }
 

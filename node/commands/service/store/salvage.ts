@@ -32,7 +32,7 @@ export async function salvage (
     if (given.length > 0) return await run(given)
     const located = await locateStore(context, flags)
     const disks = await readDisks(located.store)
-    // A running peer could move blocks into a pack that was already read.
+    // Require a stopped peer, because a running one could move blocks into a pack that was already read.
     return await whileStopped(located, async () => await run(disks.map((disk) => pathOfDisk(located.store, disk))))
   })
 }
