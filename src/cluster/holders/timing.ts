@@ -27,8 +27,8 @@ export interface Timing {
 export const confirmationLifetime = 60_000
 
 /**
- * Returns how long to wait after a scan before another one starts on request, so that such scans take at most a tenth of
- * the time. The wait is at most a minute, because a scan can appear slow if the process was suspended.
+ * Returns how long to wait after a scan before another one starts on request, so that such scans take at most a tenth
+ * of the time. The wait is at most a minute, because a scan can appear slow if the process was suspended.
  */
 export const restAfter = (duration: number): number => Math.min(60_000, 9 * duration)
 

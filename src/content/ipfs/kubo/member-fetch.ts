@@ -113,8 +113,9 @@ class Feeder {
   }
 
   /**
-   * Copies missing blocks from cluster peers into IPFS until the pin ends. Never rejects. A complete walk is repeated if
-   * the pin stalls again, because a garbage collection that runs before kubo starts the pin deletes the copied blocks.
+   * Copies missing blocks from cluster peers into IPFS until the pin ends. Never rejects. A complete walk is repeated
+   * if the pin stalls again, because a garbage collection that runs before kubo starts the pin deletes the copied
+   * blocks.
    */
   async #feed (pin: Pin, progressAt: () => number, onQueued: () => void, signal: AbortSignal): Promise<void> {
     const { initialDelay = 200, retryInterval = 2000 } = this.#options

@@ -44,7 +44,9 @@ export class Uploads {
     if (isLeaf(block)) this.#leaves.set(nodeOf(block.cid), { size: block.bytes.length, storedAt: this.#clock.now() })
   }
 
-  /** Returns the size of a recently uploaded block without links, and forgets it. Returns undefined for other blocks. */
+  /**
+   * Returns the size of a recently uploaded block without links, and forgets it. Returns undefined for other blocks.
+   */
   takeLeaf (cid: CID): number | undefined {
     if (this.#leaves.size === 0) return undefined
     const key = nodeOf(cid)
