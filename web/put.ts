@@ -12,7 +12,7 @@ export async function put (
     throw new TypeError('put() takes one File, Blob, string or array of bytes. For folders and streams, use add()')
   }
   const content = toBlob(file)
-  // The path is fixed, because a name with a slash would create a folder.
+  // Use a fixed path instead of the file's name, because a name with a slash would create a folder.
   const results = peer.add(
     { kind: 'file', path: 'content', content },
     {
@@ -28,7 +28,7 @@ export async function put (
   onProgress?.({ loaded, total })
   for await (const { cid, bytes = 0, durable } of results) {
     if (cid !== undefined && durable === true) return cid
-    // The upload starts again if another tab takes over, but the reported progress must not go back.
+    // Report only increases, because `bytes` starts over if another tab takes over the peer and the upload restarts.
     if (bytes > loaded) {
       loaded = bytes
       onProgress?.({ loaded, total })

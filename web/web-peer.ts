@@ -49,9 +49,10 @@ export interface WebPeerOptions {
    */
   readonly dnsResolver?: string | undefined
   /**
-   * The URL at which the application serves the package's `dist/media-worker.js`, or its own service worker that imports
-   * that file. It must be in the folder of the page, or in one above it. With it, `url` streams audio and video.
-   * @default `url` reads the whole file first
+   * The URL of the service worker script that lets `peer.url` stream audio and video. The script is either the
+   * package's `dist/media-worker.js`, or the application's own service worker that imports that file. It must be served
+   * from the folder of the page, or from a folder above it.
+   * @default `peer.url` reads the whole file first
    */
   readonly mediaWorker?: string | URL | undefined
   /** @default a logger that discards all output */
@@ -108,8 +109,8 @@ export interface WebPeer extends Startable {
   /** Asks the browser not to evict this peer's data. Best called from a click handler. */
   readonly persist: () => Promise<boolean>
   /**
-   * Adds and pins one file, and resolves with its CID once a server reports that it has all of it. While no server is
-   * reachable, it waits until `signal` aborts. A failed or aborted wait does not remove the pin.
+   * Adds and pins one file, and resolves with its CID once a server reports a complete copy. While no server is
+   * reachable, the call waits until `signal` aborts. The pin remains even if the wait fails or is aborted.
    */
   readonly put: (file: FileContent, options?: PutOptions) => Promise<CID>
   /**

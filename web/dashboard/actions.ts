@@ -50,7 +50,9 @@ function reportFailures (prefix: string, { failures }: Outcome<unknown>): void {
   }
 }
 
-/** Finds the names of which these pins are versions. An action on such a pin applies to the whole name. */
+/**
+ * Returns the name for each of the CIDs that is a version of a name. An action on such a pin applies to the whole name.
+ */
 export function namesAmong (session: Session, cids: readonly string[]): NamesByCid {
   const { table } = pinListOf(session)
   const names = new Map<string, NameState>()
@@ -65,7 +67,7 @@ export function namesAmong (session: Session, cids: readonly string[]): NamesByC
 const versionsOf = async (session: Session, name: string): Promise<readonly string[]> =>
   (await getName(session, name))?.versions.map(({ cid }) => cid) ?? []
 
-/** Counts all versions of a name as one file. */
+/** Counts the files among the pins. All versions of a name count as one file. */
 const countFiles = (pins: readonly Pin[]): number =>
   new Set(pins.map(({ cid, name }) => fileKey({ cid: String(cid), name }))).size
 
@@ -121,7 +123,7 @@ export async function restore (session: Session, pins: readonly Pin[]): Promise<
   )
 }
 
-/** Unpins, after confirmation where needed, and offers to undo that. Returns true if anything was unpinned. */
+/** Removes pins, after confirmation where needed, and offers an undo. Returns true if anything was removed. */
 export async function unpin (
   session: Session,
   cids: readonly string[],
@@ -158,7 +160,10 @@ export async function recover (session: Session, cids: readonly string[]): Promi
   if (outcome.done.length > 0) toast({ text: `Retrying ${plural(outcome.done.length, 'file')}` })
 }
 
-/** Sets the replication factors of pins, and of all versions of names. Returns true if that succeeded for all of them. */
+/**
+ * Sets the replication factors of pins. For a CID in `names`, it changes all versions of that name. Returns true if
+ * every change succeeded.
+ */
 export async function setCopies (
   session: Session,
   cids: readonly string[],

@@ -1,4 +1,4 @@
-/** Presents the assessment of one pin for its page. */
+/** Computes the health and the copy counts that the page of a pin shows. */
 import type { PinInfoShort } from '../../src/model/pin/pin-info.ts'
 import type { Pin } from '../../src/model/pin/pin.ts'
 import { assessStatuses, type Statuses } from './pin-list/assess-statuses.ts'
@@ -17,9 +17,10 @@ export interface Copies extends Health {
 function healthOf (pin: Pin, statuses: Statuses, members: Members, reported: Health | undefined): Health {
   const layout = { minimum: pin.replicationFactorMin, holders: pin.allocations.map(String) }
   const current = assessStatuses(layout, statuses, members)
-  // The statuses of a sharded file say nothing about its shards.
+  // The statuses of a sharded file do not cover its shards, so only the inventory (`reported`) knows its health.
   if (pin.type === 'meta-pin') return reported ?? { ...current, state: 'unknown' }
-  // An error in the statuses may be newer than the last scan of the inventory.
+  // Prefer the inventory (`reported`), unless the statuses show an error and fewer copies. Such an error may be newer
+  // than the inventory's last scan.
   return reported === undefined || (healthFilters.errors(current) && current.copies < reported.copies)
     ? current
     : reported
@@ -37,7 +38,7 @@ export function copiesOf (pin: Pin, statuses: Statuses, members: Members, report
   }
 }
 
-/** Returns the groups of servers that hold a pin on the same machine. */
+/** Returns the groups of servers that have the pin and run on the same computer. */
 export function sharingHosts (
   statuses: Iterable<readonly [peer: string, info: Pick<PinInfoShort, 'status'>]>,
   members: Pick<Members, 'get'>

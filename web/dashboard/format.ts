@@ -42,7 +42,7 @@ export const titleOf = (
   { cid, name }: { readonly cid: { readonly toString: () => string }, readonly name: string }
 ): string => name === '' ? shorten(cid.toString()) : `“${publishedName({ cid: cid.toString(), name }) ?? name}”`
 
-/** Lists the first three items, and counts the others. */
+/** Formats items as an English list of at most three, followed by a count of the rest: "a, b, c, and 2 others". */
 export const listText = (items: readonly string[]): string =>
   new Intl.ListFormat('en').format(items.length > 3 ? [...items.slice(0, 3), plural(items.length - 3, 'other')] : items)
 

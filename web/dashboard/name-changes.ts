@@ -13,12 +13,12 @@ import { type UploadItem, uploadsOf } from './uploads/uploads.ts'
 
 export interface Change {
   readonly name: string
-  /** The state that the user saw. It is undefined for a new name. */
+  /** The state of the name that the user saw when making the change. Undefined for a new name. */
   readonly seen: NameState | undefined
   readonly source: NameSource<readonly UploadEntry[]>
 }
 
-/** Returns what the user must know before any change to the name. */
+/** Returns the warnings that the user must see before any change to the name. */
 export const warningsOf = ({ name, current, conflicts }: NameState): readonly string[] => [
   ...current.shared ? [`“${name}” is shared, so this change becomes public.`] : [],
   ...conflicts.length === 0 ? [] : [
@@ -34,8 +34,8 @@ export async function confirmChange (state: NameState, question: Confirmation): 
 }
 
 /**
- * Returns true if the change is still what the user agreed to. Adding files also applies to a newer version, such as
- * the result of the previous upload in the queue.
+ * Returns true if the user's confirmation of a change still applies to the `latest` state of the name. A change that
+ * only adds files remains valid on a newer version, such as the result of the previous upload in the queue.
  */
 function stillApplies ({ seen, source }: Change, latest: NameState | undefined): boolean {
   if (seen === undefined || latest === undefined) return seen === latest
@@ -53,7 +53,7 @@ export async function publishChange (
   const uploader = session.uploader?.(options.onUpload)
   const { names } = uploader ?? session.client
   const latest = await names.get(change.name, { signal: options.signal })
-  // An earlier attempt may have succeeded without its response arriving.
+  // Do not publish twice: an earlier attempt with this request ID may have succeeded although its response was lost.
   if (latest?.versions.some(({ request }) => request === options.request) === true) return
   if (!stillApplies(change, latest)) {
     throw new ApiError(409, 'the name was changed in the meantime. Check it, and make your change again', {
@@ -70,9 +70,9 @@ export async function publishChange (
 
 interface NamedUpload extends Omit<Change, 'source'> {
   readonly kind: 'file' | 'folder' | 'edit'
-  /** The paths of its entries are relative to the root of the name. */
+  /** The files to upload, with paths relative to the root of the name. */
   readonly item: UploadItem
-  /** Says what the upload replaces, if anything. */
+  /** A sentence for the confirmation dialog that describes what the upload replaces, if anything. */
   readonly note: string
 }
 

@@ -1,4 +1,4 @@
-/** Changes some options of pins, and keeps the others. */
+/** Edits individual options of existing pins, leaving their remaining options unchanged. */
 import type { ClusterClient, PinRequest } from '../../src/api/client.ts'
 import { mapConcurrently } from '../../src/base/async/concurrently.ts'
 import type { PinEdit } from '../../src/model/pin/editing.ts'
@@ -51,7 +51,7 @@ export async function editPins (
     }
   } catch (error) {
     if (httpStatus(error) !== 404) throw error
-    // Tabs, Go peers and older releases cannot edit a pin. They replace it, which resets its date.
+    // Tabs, Go peers and older releases cannot edit a pin. Replace each pin instead, which resets its date.
     const replace = async (cid: string): Promise<Pin> =>
       await client.pin(cid, requestOf(await client.pinGet(cid), edit))
     for await (const outcome of mapConcurrently(cids, concurrency, replace)) {

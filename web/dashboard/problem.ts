@@ -44,7 +44,7 @@ const explanations = new Map<ErrorCode | undefined, string>([
   ['path_not_found', 'no file or folder exists at this path']
 ])
 
-/** Returns the user-facing message for a peer's error, or its text if there is none. */
+/** Returns the user-facing explanation of a peer's error, or `text` itself if no explanation exists. */
 export function explainError (text: string, code = codeOfText(text)): string {
   const counts = code === 'not_enough_peers' ? peerCountsIn(text) : undefined
   if (counts === undefined) return explanations.get(code) ?? text

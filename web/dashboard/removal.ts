@@ -1,4 +1,4 @@
-/** Decides whether a removal needs confirmation, and says what it would remove. */
+/** Decides whether a removal needs confirmation, and shows a dialog that describes what it would remove. */
 import type { NameState } from '../../src/content/versions/names.ts'
 import { isShared } from '../../src/model/pin/sharing.ts'
 import { inspect } from './content/read.ts'
@@ -19,7 +19,7 @@ const restorable =
 const ask = async (title: string, notes: ReadonlyArray<string | false>): Promise<boolean> =>
   await confirm({ title, text: [...notes, restorable].filter(Boolean).join(' '), action: 'Remove', danger: true })
 
-/** Resolves to undefined if the content cannot be read. */
+/** Resolves to true if the content is a folder, or to undefined if it cannot be read. */
 async function isFolder (session: Session, cid: string): Promise<boolean | undefined> {
   if (pinListOf(session).inventory.folders.has(cid)) return true
   return await inspect(session.client, cid, { signal: AbortSignal.timeout(inspectTimeout) })

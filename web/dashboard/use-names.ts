@@ -5,7 +5,7 @@ import type { Session } from './session/session.ts'
 import { useInterval, useLoaded, useMembers, valueOf } from './ui/hooks.ts'
 
 export interface Names {
-  /** Undefined with Raft, Go peers and older releases. */
+  /** The cluster's name. Undefined with Raft, Go peers and older releases. */
   readonly cluster: string | undefined
   readonly machine: string
 }

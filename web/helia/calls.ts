@@ -67,7 +67,7 @@ export function serveCall (backend: HeliaBackend, { url, body, signal }: ApiRequ
     } catch (cause) {
       const error = cause instanceof LeadershipLostError ? new LeaderGoneError() : cause
       const errorCode = errorCodeOf(error)
-      // dag-cbor cannot encode undefined.
+      // Omit `errorCode` if there is none, because dag-cbor cannot encode undefined.
       return { error: { name: asError(error).name, message: errorText(error), ...errorCode && { errorCode } } }
     }
   }

@@ -1,6 +1,6 @@
 /** Reads streamed content into the forms that a page can show. */
 
-/** The size in bytes of the largest file that is read as a whole only to be shown. */
+/** The maximum size in bytes of a file that is read completely into a Blob in order to display it. */
 export const maxBlobSize = 256_000_000
 
 /** Returns the first bytes of the content, and cancels the rest. */
@@ -11,7 +11,8 @@ export async function headOf (content: AsyncIterable<Uint8Array>): Promise<Uint8
 
 export interface BlobOptions {
   /**
-   * A blob URL has the page's origin, so this must never be a type that browsers run as a page.
+   * The MIME type of the Blob. It must never be a type that browsers run as a page, such as HTML, because a blob URL
+   * has the origin of the page that created it.
    * @default 'application/octet-stream'
    */
   readonly type?: string | undefined

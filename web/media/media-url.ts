@@ -6,7 +6,10 @@ import { blobOf, dataUrlOf, headOf, maxBlobSize } from './blobs.ts'
 import { mediaOf, svgType } from './media-type.ts'
 import { streamUrl } from './worker-client.ts'
 
-/** Returns a URL of the service worker at `worker`. Without a usable worker, reads the whole file into a Blob. */
+/**
+ * Returns a URL for a file, which the service worker script at `worker` serves. Without a usable worker, reads the
+ * whole file into a Blob and returns a URL for that.
+ */
 export async function mediaUrl (
   client: ClusterClient,
   cid: string,

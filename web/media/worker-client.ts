@@ -5,11 +5,11 @@ import { onAbort, within } from '../../src/base/async/signals.ts'
 import { systemClock } from '../../src/base/component.ts'
 import { blobOf } from './blobs.ts'
 
-/** The most bytes in the response to a range request. The player requests the rest when it needs it. */
+/** The maximum size in bytes of a response to a range request. The player requests the rest when it needs it. */
 const maxRange = 2 * 2 ** 20
 /** How long the worker may take to start, in ms. */
 const startTimeout = 10_000
-/** The start of the URLs that the worker handles, relative to its own URL. */
+/** The prefix of the URLs that the service worker handles, relative to the URL of its script. */
 const urlPrefix = 'media/pinswarm-'
 
 export interface Stream {
@@ -22,13 +22,13 @@ interface Reply extends ResponseInit {
   readonly body?: Blob
 }
 
-/** The functions that respond to the requests for each URL of this page. They receive the `Range` header. */
+/** The request handler for each media URL that this page has created. A handler receives the `Range` header. */
 const responders = new Map<string, (range: string | null) => Promise<Reply>>()
 
 function onRequest ({ data, ports: [port] }: MessageEvent<{ url?: unknown, range: string | null } | null>): void {
-  // The application's own service worker may send other messages.
+  // Ignore unrelated messages, which the application's own service worker may send.
   if (typeof data?.url !== 'string' || !data.url.includes(`/${urlPrefix}`)) return
-  // An application may append a fragment, such as the start time of a video.
+  // Strip the query and the fragment, because an application may append one, such as the start time of a video.
   const respond = responders.get(data.url.replace(/[?#].*/, '')) ?? (async () => ({ status: 404 }))
   void respond(data.range).catch((): Reply => ({ status: 502 })).then((reply) => port?.postMessage(reply))
 }
@@ -46,7 +46,7 @@ async function startWorker (script: string, signal: AbortSignal): Promise<void> 
     }
     await workers.register(script)
   } else if (registered !== script) {
-    // A page has only one service worker, and the application's must not be replaced.
+    // A page can have only one service worker, so fail rather than replace the application's own worker.
     throw new Error(
       `this page already uses ${registered}. Import media-worker.js there, and set mediaWorker to that URL`
     )

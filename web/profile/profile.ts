@@ -108,8 +108,8 @@ async function storedHeads (profile: Store, databases: string): Promise<readonly
 }
 
 /**
- * Returns the complete link for an invitation. A profile that has already used the invitation has saved that link, so a
- * reload works after the invitation has expired, and while its issuer is offline.
+ * Exchanges an invitation for the complete join link. If the profile has already used this invitation, returns the
+ * saved link instead, so that a page reload works even if the invitation has expired or its issuer is offline.
  */
 export async function useInvitation (
   store: string,
@@ -233,7 +233,7 @@ export function withSecret ({ join, secret }: ProfileOptions, before: JoinLink |
   const saved = before?.clusterName === link.clusterName ? before.secret : undefined
   const found = secret ?? link.secret ?? saved
   if (found === undefined) throw new SecretNeededError(link.clusterName)
-  // A link from before the cluster had a member list must not make the peer ignore that list.
+  // An old link may predate the cluster's member list. Keep the saved key then, so that the peer still uses the list.
   const memberListKey = link.memberListKey ?? (found === saved ? before?.memberListKey : undefined)
   return { ...link, secret: found, ...memberListKey !== undefined && { memberListKey } }
 }

@@ -32,7 +32,7 @@ export interface PinSummary {
 
 export interface PinInfo extends PinSummary, PinInfoShort {
   readonly peer: PeerId
-  /** The number of blocks that the running attempt to pin has found. Go peers do not report it. @internal */
+  /** The number of blocks that the current pin attempt has found so far. Go peers do not report it. @internal */
   readonly blocks?: number | undefined
 }
 

@@ -1,11 +1,14 @@
-/** Recognizes the pins that store the versions of names, for the modules on which `src/content/versions` depends. */
+/**
+ * Recognizes the pins that store the versions of names. It is separate from `src/content/versions` so that the modules
+ * on which that folder depends can also import it.
+ */
 
-/** The pin of each version is named with this prefix, followed by the name. */
+/** The prefix that marks a pin as a version of a name. The pin's `name` field is `<prefix><name>`. */
 export const versionPrefix = 'pinswarm/names/'
 
 /**
- * Returns true if the pin stores a version of a name. Only the pin's name is tested, because a version whose record was
- * erased still shares its blocks with the other versions.
+ * Returns true if the pin stores a version of a name. Only the pin's `name` field is tested, not the version record in
+ * its metadata, because a version whose record was erased still shares its blocks with the other versions.
  */
 export const belongsToName = ({ name }: { readonly name: string }): boolean => name.startsWith(versionPrefix)
 

@@ -1,7 +1,7 @@
 /**
- * Creates a server's clients for the content protocol. Responses on a stream arrive in order, so reads use separate
- * streams from pins. Otherwise, with a bandwidth limit on either peer, a read would wait for minutes behind the blocks
- * of pins.
+ * Creates a server's clients for the content protocol, with separate streams for reading content and for pinning it.
+ * Responses on a stream arrive in order. On a shared stream with a bandwidth limit on either peer, a read would wait
+ * for minutes behind the blocks that are being pinned.
  */
 import { replacing } from '../../base/collections/override-methods.ts'
 import type { Startable } from '../../base/component.ts'
@@ -11,10 +11,10 @@ import { type ContentComponents, ContentExchange } from '../exchange/content.ts'
 import type { BandwidthLimits } from './limits.ts'
 
 export interface ContentLanes {
-  /** The client for the IPFS connector. A fetch that sets `from` belongs to a pin, and any other fetch is a read. */
+  /** The client for the IPFS connector. It treats a fetch with the `from` option as pinning, and others as reads. */
   readonly members: MemberBlocks
   readonly reads: MemberBlocks
-  /** For short checks whether the cluster has a block. They never wait for the download limit. */
+  /** The client for quick checks of whether the cluster has a block. It never waits for the download limit. */
   readonly probes: MemberBlocks
   readonly services: readonly Startable[]
 }

@@ -1,6 +1,6 @@
 /**
- * Limits downloads by delaying requests. Reading responses slowly would run into the send timeouts of other programs,
- * and make Bitswap request blocks again that are already on their way.
+ * Enforces the download limit by delaying block requests. Reading the responses slowly instead would trigger the send
+ * timeouts of other programs, and make Bitswap repeat its requests for blocks that are already in transit.
  */
 import { onAbort, startTimer } from '../../base/async/signals.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
@@ -10,11 +10,11 @@ import type { Throttle } from './throttle.ts'
 /** Requests may run ahead of the budget by this many seconds, which hides their round-trip time. */
 const leadTime = 0.5
 /**
- * The time in ms after which an unanswered request stops delaying other requests. It is possible that no source has the
- * requested block.
+ * The time in ms after which an unanswered request stops delaying other requests. Without this timeout, a request for a
+ * block that no source has would hold up the queue.
  */
 const patience = 1000
-/** Interval in ms at which waiting callers are told that they are not stalled. */
+/** Interval in ms at which the `onBytes` callback of each queued request is called, to show that it is not stalled. */
 const reportInterval = 1000
 /**
  * Parameters for estimating the size of the next block in bytes. The estimate rises to the size of a larger block
@@ -74,12 +74,12 @@ export class FetchGate {
     this.#blockSize = Math.max(block.length, this.#blockSize * expectation.decay, expectation.min)
     const isPaying = this.#debt > 0
     this.#debt += block.length
-    // Paying fails only when the gate stops.
+    // Ignore errors, because `#pay` rejects only when the gate stops.
     if (!isPaying) void this.#tasks.track(this.#pay().catch(() => {}))
     return block
   }
 
-  /** Call this after all requests have been aborted. */
+  /** Stops the gate's background work. All requests must have been aborted first. */
   async stop (): Promise<void> {
     await this.#tasks.stop()
   }

@@ -1,4 +1,4 @@
-/** A server's upload and download limits, and the wrappers that apply them to each path of content. */
+/** A server's upload and download limits, and the wrappers that apply them to each protocol that transfers content. */
 import type { PeerId } from '@libp2p/interface'
 import { replacing } from '../../base/collections/override-methods.ts'
 import type { Clock } from '../../base/component.ts'
@@ -11,15 +11,16 @@ import { FetchGate } from './fetch-gate.ts'
 import { pacedCall, pacedIncomingCall, pacedWrites } from './streams.ts'
 import { Throttle } from './throttle.ts'
 
-/** In bytes per second. 0 means no limit. */
+/** The bandwidth limits in bytes per second. 0 means no limit. */
 export interface Rates {
   readonly uploadLimit: number
   readonly downloadLimit: number
 }
 
 /**
- * The number of bytes at the start of an auditor's stream that are exempt from the limit. Each challenge reads one path
- * of a DAG on a new stream. The rest of the stream is limited, because an auditor may also store copies.
+ * The number of bytes at the start of a stream to an auditor that are exempt from the upload limit. Each audit
+ * challenge opens a new stream and reads only one path through a DAG. The rest of the stream is limited, because an
+ * auditor may also fetch content to store copies of it.
  */
 const auditBytes = maxBlockSize
 
@@ -42,7 +43,10 @@ export class BandwidthLimits {
     await Promise.all(this.#gates.map(async (gate) => await gate.stop()))
   }
 
-  /** Limits the responses of the content protocol, and the block streams of `add` in both directions. */
+  /**
+   * Wraps a transport to limit the responses of the content protocol, and the RPC calls in which `add` sends or
+   * receives blocks.
+   */
   transport (inner: Transport, isAuditor: (peer: PeerId) => boolean): Transport {
     const incoming = (protocol: string, stream: ByteStream): ByteStream => {
       if (protocol === rpcProtocol) return pacedIncomingCall(stream, this.#download)
@@ -69,7 +73,8 @@ export class BandwidthLimits {
     const gate = this.#gate()
     return {
       fetchNow: async (cid, options = {}) => await gate.run(options, async () => await inner.fetchNow(cid, options)),
-      // `fetch` polls for a block that no peer had, so it must not hold up the queue.
+      // `fetch` keeps polling for a block that no peer had, which would hold up the queue. It therefore bypasses the
+      // queue, and the block is counted when it arrives.
       fetch: async (cid, options) => gate.count(await inner.fetch(cid, options))
     }
   }

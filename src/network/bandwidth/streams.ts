@@ -6,7 +6,7 @@ import { StreamResetError } from '../transport/errors.ts'
 import type { ByteStream } from '../transport/transport.ts'
 import type { Throttle } from './throttle.ts'
 
-/** The time in ms in which the remote peer must read the bytes of one turn. */
+/** Timeout in ms for the remote peer to read the bytes that were written in one turn of the `Throttle`. */
 const sendTimeout = 300_000
 
 const membersOf = (stream: ByteStream): Omit<ByteStream, 'write'> => ({
@@ -17,7 +17,10 @@ const membersOf = (stream: ByteStream): Omit<ByteStream, 'write'> => ({
   abort: (reason) => stream.abort(reason)
 })
 
-/** Limits the writes to a stream, after the first `freeBytes`. The writes must not overlap. */
+/**
+ * Wraps a stream so that `throttle` limits its writes, except for the first `freeBytes` bytes. The caller must await
+ * each write before it starts the next.
+ */
 export function pacedWrites (stream: ByteStream, throttle: Throttle, freeBytes = 0): ByteStream {
   let written = 0
   const isPaced = (): boolean => throttle.rate > 0 && written >= freeBytes

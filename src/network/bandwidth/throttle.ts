@@ -8,8 +8,10 @@ import type { Clock } from '../../base/component.ts'
 import { monotonicTime } from '../../base/component.ts'
 
 /**
- * Durations in seconds. `turnTime` is the longest turn, every transfer gets a turn within `roundTime`, and `burstTime`
- * is the most unused time that can be saved for a burst.
+ * Durations in seconds:
+ * - `turnTime`: the maximum length of one transfer's turn.
+ * - `roundTime`: the time within which every transfer gets a turn.
+ * - `burstTime`: the maximum idle time whose unused budget is saved for a burst.
  */
 const turnTime = 0.05
 const roundTime = 1

@@ -102,8 +102,8 @@ async function respond (
   const reading: Array<Promise<PendingResponse>> = []
   try {
     for (let index = 0; index < cids.length; index++) {
-      // A bandwidth-limited stream holds its send slots for a long time, so reading ahead would leave no slots for
-      // other peers.
+      // Do not read ahead on a bandwidth-limited stream. Each block occupies one of the `SendSlots` until it is sent,
+      // so a slow stream would leave no slots for other peers.
       for (const cid of cids.slice(index + reading.length, index + (stream.isPaced ? 1 : readAhead))) {
         reading.push(read(stream, cid, want, components))
       }

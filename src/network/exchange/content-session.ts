@@ -33,7 +33,7 @@ const minRequest = 8
  * the peer has more than twice as many left to answer.
  */
 const gatherTime = { min: 2, max: 50 }
-/** Interval in ms at which all waiting requests learn whether their queue has advanced. */
+/** Interval in ms at which the `onBytes` callback of each waiting request is told whether the queue has advanced. */
 const reportInterval = 1000
 /** Size in bytes of a response without a block. */
 const presenceBytes = 5
@@ -46,7 +46,7 @@ const damagedBlocks = { perSecond: 1 / 30, burst: 3 }
 /** Maximum delay before requesting a corrupt block from this peer again, in ms. */
 const maxBackoff = 600_000
 
-/** A peer has sent so many corrupt blocks that it is not worth asking for now. */
+/** Thrown when a peer has sent so many corrupt blocks that it should get no more requests for now. */
 export class CorruptPeerError extends Error {
   override name = 'CorruptPeerError'
 }

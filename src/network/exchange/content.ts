@@ -162,7 +162,7 @@ export class ContentExchange implements BlockExchange {
     return await this.#fromAny(recovered, cid, options)
   }
 
-  /** Returns the skipped peers that respond again. */
+  /** Probes the peers that are skipped after a failed request, and returns those that respond again. */
   async #recovered (skipped: readonly Candidate[], cid: CID): Promise<PeerId[]> {
     const results = await Promise.all(skipped.map(async ({ peer }) => {
       const responds = async (): Promise<boolean> => await this.#request(peer, cid, 'have', {}) !== undefined
@@ -256,7 +256,8 @@ export class ContentExchange implements BlockExchange {
         return undefined
       }
       this.#log.debug('content request to %s failed: %s', name, error)
-      // Go peers never support the protocol, so a peer without it is probed only if no other peer is connected.
+      // Go peers never support the content protocol, so probing them is useless. A peer that lacks the protocol is
+      // therefore probed only if it is the only connected peer.
       const isUnsupported = error instanceof Error && error.name === 'UnsupportedProtocolError'
       const canProbe = isUnsupported
         ? this.#transport.connectedPeers().length === 1

@@ -1,6 +1,7 @@
 /**
- * Remembers the peers whose last request failed, so that an unresponsive peer does not delay every block. Such a peer
- * may be the only source of a block, so it is probed whenever no other peer has one.
+ * Remembers the peers whose last request failed, so that fetches can skip them and an unresponsive peer does not delay
+ * every block. A skipped peer may be the only source of a block, so it is probed with a test request whenever no other
+ * peer has the block.
  */
 import type { PeerId } from '@libp2p/interface'
 import { within } from '../../base/async/signals.ts'
@@ -11,7 +12,7 @@ const probeTime = 2_000
 
 interface Skip {
   since: number
-  /** False if a response would not show that the peer is usable again. */
+  /** Whether the peer may be probed. False if a response would not prove that the peer is usable again. */
   canProbe: boolean
   probe?: { readonly at: number, readonly waited: Promise<unknown> }
   isProbing?: boolean
@@ -40,8 +41,10 @@ export class SkippedPeers {
   }
 
   /**
-   * Resolves with true if the peer is usable again. `responds` sends it a request, and must not reject. All callers
-   * share one request, and wait only for its first `probeTime` ms. A later response still ends the skip.
+   * Probes a skipped peer, and resolves with true if it is usable again. Concurrent callers share one probe, and wait
+   * until at most `probeTime` ms after its start. A response that arrives later still makes the peer usable.
+   *
+   * `responds` must send the test request to the peer, and must not reject.
    */
   async probe (peer: PeerId, responds: () => Promise<boolean>): Promise<boolean> {
     const name = peer.toString()

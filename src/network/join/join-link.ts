@@ -20,7 +20,7 @@ export type JoinRole = 'member' | 'reader'
  */
 export const defaultRole = (payer: string | undefined): JoinRole => payer === undefined ? 'member' : 'reader'
 
-/** The key of an invitation, which the peer that issued it exchanges for the cluster secret. */
+/** The key of an invitation. A joining peer presents it to the issuing peer, and receives the cluster secret. */
 export interface InvitationKey {
   /** 64 hex characters. */
   readonly key: string
@@ -32,9 +32,15 @@ export interface InvitationKey {
 
 export interface JoinLink {
   readonly clusterName: string
-  /** The cluster secret as 64 hex characters. Without it or `invitation`, the joining user is prompted for it. */
+  /**
+   * The cluster secret as 64 hex characters. If the link has neither this field nor `invitation`, the joining user is
+   * prompted for the secret.
+   */
   readonly secret?: string | undefined
-  /** Replaces the secret. The link then has only the settings that a user needs to see before joining. */
+  /**
+   * An invitation key, which the link carries instead of `secret`. Such a link has only the settings that a user needs
+   * to see before joining.
+   */
   readonly invitation?: InvitationKey | undefined
   /** The `cluster.member_list_key` setting. Absent if the cluster has no member list. */
   readonly memberListKey?: string | undefined

@@ -1,4 +1,4 @@
-/** The newcomer's side of an invitation: dials the issuer with the key, and receives the cluster's settings. */
+/** Redeems an invitation on the joining peer: dials the issuer with the key, and receives the cluster's settings. */
 import type { Connection } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { lpStream } from '@libp2p/utils'
@@ -27,7 +27,8 @@ export async function withIssuer<T> (
 ): Promise<T> {
   const refusedBy: Multiaddr[] = []
   const report = (address: Multiaddr): void => {
-    // If the issuer is on another machine, its loopback address may lead to an unrelated peer.
+    // Ignore a refusal from a loopback address, unless the issuer has no other addresses. If the issuer is on another
+    // machine, its loopback address may lead to an unrelated peer on this one.
     if (!isLoopback(address) || addresses.every(isLoopback)) refusedBy.push(address)
   }
   const membership = new Membership({
@@ -42,7 +43,7 @@ export async function withIssuer<T> (
       ...dns && { dns },
       ...guards,
       transports: transports.map((create) => membership.guard(create)),
-      // By default, libp2p in a browser dials no private address.
+      // Allow all addresses, because libp2p in a browser refuses to dial private addresses by default.
       connectionGater: { ...guards.connectionGater, denyDialMultiaddr: () => false },
       connectionManager: {
         dialTimeout: dialTimeout * addresses.length,
@@ -63,8 +64,8 @@ export async function withIssuer<T> (
 }
 
 /**
- * Exchanges an invitation key for the cluster's settings. Throws InvitationError. The caller must have stored the
- * identity, because only the same peer ID can retry an invitation that has been used.
+ * Exchanges an invitation key for the cluster's settings. Throws InvitationError. The caller must save the joining
+ * peer's private key first, because a used invitation can be retried only with the same peer ID.
  */
 export async function redeem (
   newcomer: Newcomer,

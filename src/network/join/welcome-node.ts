@@ -1,6 +1,7 @@
 /**
- * A short-lived libp2p node for one connection that was made with an invitation key. Both ends use one. It has no
- * services, so the holder of an invitation can neither use nor list the protocols of the cluster.
+ * A short-lived libp2p node for one connection that was made with an invitation key. The joining peer and the issuer
+ * each run such a node. It has no services, so the holder of an invitation can neither use nor list the protocols of
+ * the cluster.
  */
 import type { Upgrader } from '@libp2p/interface'
 import { noise } from '@libp2p/noise'
@@ -9,7 +10,7 @@ import type { Libp2p, Libp2pOptions } from 'libp2p'
 import { createLibp2p } from 'libp2p'
 
 export const welcomeProtocol = '/pinswarm/welcome/1.1.0'
-/** The protocol of pinswarm 0.4.0, whose request is only a name. */
+/** The version of the welcome protocol that pinswarm 0.4.0 uses. Its request contains only the peer's name. */
 export const nameOnlyProtocol = '/pinswarm/welcome/1.0.0'
 /** Maximum lifetime of a connection that was made with an invitation key, in ms. */
 export const welcomeTimeout = 30_000

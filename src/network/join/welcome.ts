@@ -1,4 +1,4 @@
-/** The messages of the welcome protocol. */
+/** The messages of the welcome protocol, in which a joining peer exchanges an invitation for the cluster's settings. */
 import { CID } from 'multiformats/cid'
 import type { JoinLink } from './join-link.ts'
 import { decodeJoinLink, encodeJoinFragment, InvalidJoinLinkError } from './join-link.ts'
@@ -13,21 +13,21 @@ const maxHeads = 1000
 export interface Introduction {
   readonly name: string
   /**
-   * The heads of the joining peer's pinset in this cluster. Empty if the peer is new, and undefined if they are
-   * unknown.
+   * The CRDT heads of the pinset that the joining peer has already stored for this cluster. Empty if the peer is new,
+   * and undefined if the heads are unknown.
    */
   readonly heads?: readonly CID[] | undefined
 }
 
 export const encodeName = (name: string): Uint8Array => new TextEncoder().encode(`${name}\n`).subarray(0, maxName)
 
-/** Encodes a request: a line with the name, and a line with the heads if they are known and fit. */
+/** Encodes a request: a line with the name, and a line with the heads if they are known and at most `maxHeads`. */
 export function encodeIntroduction ({ name, heads }: Introduction): Uint8Array {
   const line = heads === undefined || heads.length > maxHeads ? '' : ['heads', ...heads].join(' ')
   return new TextEncoder().encode(`${name.replaceAll('\n', '').slice(0, maxName)}\n${line}`)
 }
 
-/** Decodes a request of either version. Malformed heads count as unknown. */
+/** Decodes a request of protocol version 1.0.0 or 1.1.0. Malformed heads are treated as unknown. */
 export function decodeIntroduction (bytes: Uint8Array): Introduction {
   const [given = '', line = ''] = new TextDecoder().decode(bytes).split('\n', 2)
   const name = given.replaceAll(/\p{Cc}/gu, '').slice(0, maxName)
@@ -47,10 +47,10 @@ export interface Welcome {
   readonly members: string
 }
 
-/** An invitation could not be exchanged for the cluster's settings. */
+/** Thrown when an invitation cannot be exchanged for the cluster's settings. */
 export class InvitationError extends Error {
   override name = 'InvitationError'
-  /** After `unreachable`, the same invitation may work later. */
+  /** Why the exchange failed. If the issuer was `unreachable`, the same invitation may work later. */
   readonly reason: 'unreachable' | 'refused'
   constructor (reason: InvitationError['reason'], message: string, options?: ErrorOptions) {
     super(message, options)

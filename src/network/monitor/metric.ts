@@ -39,13 +39,16 @@ export interface Alert extends Metric {
   readonly triggeredAt: number
 }
 
-/** The changes of the pinset that a peer has applied. */
+/** Describes how far a peer has got in applying the changes to the pinset. */
 export interface LogPosition {
-  /** Identifies the pinset. Clusters with different names can share a secret, and then receive each other's pings. */
+  /**
+   * Identifies the pinset that this position refers to. It is needed because clusters with different names can share a
+   * secret, and then receive each other's pings.
+   */
   readonly log: string
   /** The number of merged CRDT blocks, or the index of the last applied Raft entry. */
   readonly applied: number
-  /** The highest CRDT heads. */
+  /** The peer's CRDT heads with the greatest height, up to `maxPositionHeads` of them. Empty with Raft. */
   readonly heads: readonly CID[]
 }
 
@@ -74,11 +77,14 @@ export interface PingValue {
   readonly storageFailed?: boolean | undefined
   /** Whether the peer checks its blocks on request, and serves its replication report. @default false */
   readonly verifies?: boolean | undefined
-  /** The public key and the hash of the peer's member list, separated by a space. */
+  /** The version of the peer's member list, as `<public key> <hash of the list>`. */
   readonly memberList?: string | undefined
-  /** The hashed ID of the peer's machine. */
+  /** The hashed ID of the computer on which the peer runs. */
   readonly host?: string | undefined
-  /** Go peers, tabs and releases up to 0.4.0 report no position, and therefore no lag. */
+  /**
+   * How far the peer has got in applying the changes to the pinset. Go peers, tabs and releases up to 0.4.0 report
+   * neither this field nor `lag`.
+   */
   readonly position?: LogPosition | undefined
   /** Set while the peer lacks changes that another server has applied. */
   readonly lag?: LagState | undefined

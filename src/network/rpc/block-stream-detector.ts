@@ -1,6 +1,7 @@
 /**
- * Recognizes the RPC calls that send blocks, so that bandwidth limits apply to them. A limit must know this before the
- * server has decoded the header, because the header and a small block arrive in the same chunk.
+ * Recognizes the RPC calls that send blocks, so that bandwidth limits can apply to them. It inspects the raw bytes
+ * instead of waiting for the RPC server to decode the call's header, because a small block arrives in the same chunk as
+ * the header.
  */
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { callHeader } from './method-schemas.ts'

@@ -19,7 +19,7 @@ export interface RepoGcRequest {
 }
 /** A DAG, down to `maxDepth` links from its root. -1 means all of it. */
 export type DagRoot = Pick<Pin, 'cid' | 'maxDepth'> & {
-  /** In `HasContent`: the DAG is about to be pinned again, so its holder should keep it. */
+  /** Set in a `HasContent` call if the DAG is about to be pinned again, so that the callee keeps its blocks. */
   readonly isRestored?: boolean | undefined
 }
 /** A block to store in IPFS. `cumulativeSize` is the value computed by the adder. */
@@ -39,11 +39,11 @@ export interface DrainRecord {
 export interface CopyRequest {
   readonly cid: CID
   readonly hash: boolean
-  /** A check or a fetch that has ended within this many ms need not be repeated. */
+  /** The maximum age in ms of an earlier check or fetch whose result the holder may reuse. */
   readonly maxAge: number
 }
 export interface CopyReply {
-  /** `hashed`, `complete`, `checking` or `missing`. Any other value confirms nothing. */
+  /** The state of the copy: `hashed`, `complete`, `checking` or `missing`. Unknown values do not confirm the copy. */
   readonly state: string
   /** The bytes that the running check has read. */
   readonly bytes: number
@@ -60,7 +60,7 @@ export interface PublishPart {
 export interface PublishReply {
   /** `published`, `unchanged` or `heads_changed`. */
   readonly outcome: string
-  /** The resulting version, or the actual heads, as JSON. */
+  /** The resulting version as JSON or, if the outcome is `heads_changed`, the name's actual head versions. */
   readonly versions: readonly string[]
 }
 
@@ -96,7 +96,10 @@ export interface RpcMethods {
    * peer uses it to verify that another peer has taken over a pin.
    */
   'PinTracker.Holds': Unary<CID, boolean>
-  /** Only on peers whose ping has `verifies`. Untrusted peers may call it too, but their checks run last. */
+  /**
+   * Checks the callee's copy of a pin. Untrusted peers may call it too, but their checks run last. Supported only by
+   * peers that set `verifies` in their ping.
+   */
   'PinTracker.Check': Unary<CopyRequest, CopyReply>
   /** pinswarm only: lists the CIDs of the retained copies. */
   'PinTracker.Retained': Stream<never, CID>
@@ -121,11 +124,20 @@ export interface RpcMethods {
   'Replication.Sizes': Unary<readonly string[], readonly string[]>
   /** pinswarm only: merges the caller's drain records, and returns all records of the callee. */
   'Replication.Drains': Unary<readonly DrainRecord[], readonly DrainRecord[]>
-  /** Only on peers whose ping has `verifies`: lists the missing CRDT blocks that an operator has given up. */
+  /**
+   * Lists the missing CRDT blocks whose loss an operator has accepted. Supported only by peers that set `verifies` in
+   * their ping.
+   */
   'Replication.Gaps': Unary<Empty, readonly string[]>
-  /** Only on peers whose ping has `verifies`: returns the CRDT heads, once all acknowledged changes are committed. */
+  /**
+   * Returns the CRDT heads, once all acknowledged changes are committed. Supported only by peers that set `verifies` in
+   * their ping.
+   */
   'Replication.Heads': Unary<Empty, readonly CID[]>
-  /** Only on peers whose ping has `verifies`: reports that the uploads of these roots will not be pinned. */
+  /**
+   * Tells the callee that the uploads with these root CIDs will not be pinned. Supported only by peers that set
+   * `verifies` in their ping.
+   */
   'IPFSConnector.ExpectNoPin': Unary<readonly CID[], Empty>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
   /** pinswarm servers only: returns `present`, `missing` or `unknown` for each DAG, whether it is pinned or not. */
@@ -135,17 +147,17 @@ export interface RpcMethods {
    * state per item.
    */
   'IPFSConnector.Erase': Unary<ReadonlyArray<readonly DagRoot[]>, readonly string[]>
-  /** pinswarm servers only: gives up the blocks of a pin that no peer has, and returns their paths. */
+  /** pinswarm servers only: accepts the loss of a pin's blocks that no peer has, and returns the affected paths. */
   'IPFSConnector.AcceptLoss': Unary<CID, readonly string[]>
   'IPFSConnector.RepoStat': Unary<Empty, RepoStat>
   'IPFSConnector.SwarmPeers': Unary<Empty, readonly PeerId[]>
-  /** pinswarm servers only, like all `Names` methods: fails unless the callee can change names now. */
+  /** Fails unless the callee can change names now. Only pinswarm servers support the `Names` methods. */
   'Names.Ready': Unary<Empty, Empty>
   /** Publishes a version, and sends one reply. */
   'Names.Publish': Stream<PublishPart, PublishReply>
   /** Takes a name and optionally a version, and returns the removed versions as JSON. */
   'Names.Remove': Unary<readonly string[], readonly string[]>
-  /** Takes a name, and returns the versions that were shared as JSON. */
+  /** Stops sharing a name. Returns, as JSON, the versions that were shared until now. */
   'Names.Unshare': Unary<string, readonly string[]>
   'Consensus.LogPin': Unary<Pin, Empty>
   'Consensus.LogUnpin': Unary<Pin, Empty>
@@ -208,12 +220,15 @@ export type ClosedMethodName =
 export type Access = 'open' | 'trusted' | 'closed'
 
 /**
- * Matches the trusted methods that only report on content or add content. `isHeld` exempts these methods, because
- * uploads and health checks depend on them.
+ * Matches the methods with `trusted` access that only report on content or add content. Calls to these methods are
+ * never delayed (see `isHeld`), because uploads and health checks depend on them.
  */
 const harmless = /^(PinTracker\.|Replication\.(?!Drains)|IPFSConnector\.(BlockStream|HasContent|RepoStat)$)/
 
-/** Returns true if a call must wait while this peer may have missed the revocation of the caller. */
+/**
+ * Returns true if calls to this method must wait while this peer's member list may be outdated, because the caller may
+ * have been revoked in the meantime.
+ */
 export const isHeld = (method: keyof typeof rpcPolicy): boolean =>
   rpcPolicy[method] === 'trusted' && !harmless.test(method)
 

@@ -50,7 +50,7 @@ export interface RpcServerComponents {
   readonly handlers: RpcHandlers
   readonly trust: {
     readonly isTrusted: (peer: PeerId) => boolean,
-    /** Delays the calls of a peer whose revocation this peer may have missed. */
+    /** `released` delays a call for as long as the caller may have been revoked without this peer knowing it. */
     readonly policy?: { readonly released: (peer: PeerId, options: AbortOptions) => Promise<void> } | undefined
   }
   readonly logger: ComponentLogger
@@ -135,7 +135,7 @@ class Call implements CallContext {
 /** An error raised by the RPC server itself rather than by a method handler. */
 class CallError extends RpcError {}
 const serverError = (text: string): CallError => new CallError(text, 'server')
-/** Returns the error for an unknown method. It has no error code, because the reply is identical to Go's. */
+/** Returns the error for an unknown method. It has no error code, so that the reply is identical to a Go peer's. */
 const unknownMethod = ({ method }: ServiceId): CallError => serverError(`rpc: can't find method ${method}`)
 
 class Server {
@@ -231,7 +231,7 @@ class Server {
     return async () => {
       await this.#callers.runMethod(caller, permit, method, call.signal, async (lent) => {
         if (isHeld(method)) await this.#trust.policy?.released(call.caller, call)
-        // The caller may have lost its rights while the call waited.
+        // Authorize the call again, because the caller may have lost its rights while the call waited.
         this.#authorized(call)
         if (isUnary(method)) await this.#unary(call, method)
         else if (isStream(method)) await this.#stream(call, method, lent)

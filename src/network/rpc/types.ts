@@ -49,7 +49,10 @@ const pinMode: Schema<PinMode> = mapped(
 /** Encoded as a single status bit. Unknown bits decode as the `undefined` status. */
 export const trackerStatus: Schema<TrackerStatus> = mapped(int, statusFromBits, (status) => trackerStatusBits[status])
 
-/** Go peers and earlier pinswarm releases ignore the fields that contain an error code. */
+/**
+ * An error code, encoded as a string. Fields of this type are a pinswarm extension, which Go peers and earlier releases
+ * ignore.
+ */
 const errorCode: Schema<ErrorCode | undefined> = mapped(str, parseErrorCode, (code) => code ?? '')
 
 export const pinFields: Fields<Omit<Pin, 'external'>> = {

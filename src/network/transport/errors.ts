@@ -60,7 +60,10 @@ export class MemberProofError extends Error {
   override name = 'MemberProofError'
 }
 
-/** Ends the upgrade of a connection that used an invitation key, so that the peer's libp2p node never receives it. */
+/**
+ * Thrown to abort libp2p's upgrade of a connection that used an invitation key instead of the cluster secret, so that
+ * the peer's main libp2p node never receives that connection.
+ */
 export class InvitedConnectionError extends Error {
   override name = 'InvitedConnectionError'
 }

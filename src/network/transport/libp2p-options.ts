@@ -64,13 +64,13 @@ export interface PubSubOptions {
   readonly peerExchange?: boolean | undefined
 }
 
-/** Takes the inbound connections that use an invitation key instead of the cluster secret. */
+/** Handles the inbound connections that use an invitation key instead of the cluster secret. */
 export interface InvitationListener {
   /** Returns the 32-byte keys that are currently accepted. */
   readonly keys: () => readonly Uint8Array[]
   /**
-   * Serves a connection until it ends. The peer's libp2p node never receives it. `remotePeer` is set if the transport
-   * has already encrypted the connection.
+   * Serves a connection until it ends. The peer's main libp2p node never receives the connection. `remotePeer` is set
+   * if the transport has already encrypted it.
    */
   readonly serve: (connection: MultiaddrConnection, key: Uint8Array, remotePeer?: PeerId) => Promise<void>
 }
@@ -90,7 +90,7 @@ export interface Libp2pComponents {
   readonly noiseCrypto?: NoiseCrypto | undefined
   /** Stores known peers and DHT records. They are kept in memory if this is omitted. */
   readonly datastore?: Datastore | undefined
-  /** @default no invitation key is accepted */
+  /** Handles the connections that use an invitation key. @default no invitation key is accepted */
   readonly invitations?: InvitationListener | undefined
 }
 

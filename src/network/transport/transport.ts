@@ -23,7 +23,11 @@ export interface ByteStream {
   abort: (reason: Error) => void
   /** Aborts when the stream is fully closed: reset by either side, or closed by both. */
   readonly closed: AbortSignal
-  /** True while writes wait for a bandwidth limit. The stream then detects a stalled reader itself. @default false */
+  /**
+   * True if a bandwidth limit applies to writes. The stream then has its own timeout for a stalled reader, so callers
+   * need none.
+   * @default false
+   */
   readonly isPaced?: boolean | undefined
 }
 

@@ -58,8 +58,9 @@ export interface PinLog {
   /** Removes a pin. An unknown CID is not an error. */
   delete: (cid: CID, options?: ChangeOptions) => Promise<void>
   /**
-   * Resolves once all changes that were acknowledged before this call are visible in the pinset. With batching, a
-   * change is acknowledged before it becomes visible. With `cid`, changes to other pins need not be visible.
+   * Resolves once all changes that were acknowledged before this call are visible in the pinset. This matters with
+   * batching, which acknowledges a change before it is visible. If `cid` is given, only the changes to that pin are
+   * guaranteed to be visible.
    */
   settled: (cid?: CID) => Promise<void>
   /**
@@ -94,22 +95,25 @@ export interface Peerset {
 /** A list of trusted peers, or `*` to trust all peers. */
 export type TrustedPeers = '*' | readonly PeerId[]
 
-/** The rules of the member list. */
+/** The access rules that follow from the member list. */
 export interface TrustPolicy {
-  /** The key and the hash of the list, for pings. Undefined if the peer has no list. */
+  /** The member list's public key and hash, as reported in pings. Undefined if the peer has no list. */
   readonly version: string | undefined
   /**
-   * True if this peer is a manager. Go peers may trust only the managers, so managers rebroadcast the heads of all
-   * other members.
+   * Whether this peer rebroadcasts the CRDT heads of all other members. True for managers, because Go peers may trust
+   * only the managers.
    */
   readonly announcesAllHeads: boolean
-  /** Returns undefined in open mode, in which the configuration decides which peers are trusted. */
+  /**
+   * Returns whether the peer is a member. Returns undefined if the list is in open mode, in which the configuration
+   * decides which peers are trusted.
+   */
   isMember: (peer: PeerId) => boolean | undefined
   /** Returns true if the peer may not connect. */
   refuses: (peer: PeerId) => boolean
-  /** Returns true while the changes of a peer must wait, because this peer may have missed its revocation. */
+  /** Returns true while changes from `peer` must wait, because it may have been revoked without this peer knowing. */
   holds: (peer: PeerId) => boolean
-  /** Resolves when `holds` returns false. */
+  /** Resolves once `holds(peer)` returns false. */
   released: (peer: PeerId, options: AbortOptions) => Promise<void>
   /** Throws if the list does not allow this peer to make changes. */
   requireMember: () => void
@@ -194,7 +198,7 @@ export interface Consensus extends Startable {
   progress: () => LogProgress
   /** Resolves to the error of the last pinset write, or to undefined if that write succeeded or writing works again. */
   writeFailure?: () => Promise<Error | undefined>
-  /** The blocks that the local history links to but lacks, by ID. Only the CRDT can have such gaps. */
+  /** Gaps in the local history: blocks that it links to, but that this peer lacks. Only the CRDT can have gaps. */
   readonly gaps?: {
     /** Lists the IDs of up to `limit` missing blocks, excluding the blocks that were passed to `giveUp`. */
     readonly missing: (limit: number) => readonly string[],

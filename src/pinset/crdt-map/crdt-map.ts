@@ -69,8 +69,8 @@ export interface CrdtMapComponents {
 export interface CrdtMapOptions<T extends object> extends Omit<StoredMapOptions<T>, 'onMerged'> {
   readonly topic: string
   /**
-   * The protocol ID for bulk sync, by default that of the pinset. Each map needs its own ID, because frames do not
-   * identify their map.
+   * The protocol ID for bulk sync. Each map needs its own ID, because frames do not identify their map. Defaults to the
+   * ID that the pinset's map uses.
    */
   readonly syncProtocol?: string | undefined
   readonly batching?: BatchingOptions | undefined
@@ -273,7 +273,7 @@ export class CrdtMap<T extends object> implements Startable {
     return scanLiveValues(this.#components.store, layoutOf(this.#options.namespace), options)
   }
 
-  /** Sets the one observer of this map. */
+  /** Sets the observer of this map's merges, replacing any previous observer. */
   observe (observer: MergeObserver): void {
     this.#stored.observer = observer
   }
@@ -313,7 +313,7 @@ export class CrdtMap<T extends object> implements Startable {
     }
   }
 
-  /** The number of blocks of other peers that were merged since the map was created. */
+  /** The number of blocks that were received from other peers and merged since this instance was created. */
   get received (): number {
     return this.#stored.received
   }
@@ -328,7 +328,7 @@ export class CrdtMap<T extends object> implements Startable {
     if (this.#running !== undefined && this.#components.isTrusted(from)) this.#sync.announce(heads, from)
   }
 
-  /** Lists the IDs of up to `limit` missing blocks that were not given up. */
+  /** Lists the IDs of up to `limit` missing blocks, excluding the blocks that were passed to `giveUp`. */
   missing (limit: number): readonly string[] {
     const ids: string[] = []
     for (const id of this.#stored.wanted.keys()) if (!this.#sync.abandoned.has(id) && ids.push(id) === limit) break
@@ -366,8 +366,8 @@ export class CrdtMap<T extends object> implements Startable {
   }
 
   /**
-   * Repeats, for each connected peer, the sync requests that are sent after a new connection. Call this after a period
-   * in which no peer was trusted.
+   * Sends every connected peer the sync requests that a newly connected peer gets. Call this after a period in which no
+   * peer was trusted.
    */
   resumeSync (): void {
     if (this.#running === undefined) return

@@ -5,7 +5,10 @@ import type { Store, StoreOperation } from '../../base/store/store.ts'
 import type { ItemChange } from './effects.ts'
 import type { RecordLayout } from './layout.ts'
 
-/** Adds operations to the batch that stores these changes. It is not called while records are rebuilt. */
+/**
+ * A hook that receives item changes, and may add its own operations to the batch that stores them. It is not called
+ * while records are rebuilt.
+ */
 export type Journal<T> = (changes: ReadonlyArray<Omit<ItemChange<T>, 'isChanged'>>, batch: StoreOperation[]) => void
 
 export interface Records<T = never> {

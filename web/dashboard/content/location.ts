@@ -14,7 +14,7 @@ const escaped = (name: string): string => name.isWellFormed() && !name.includes(
 export const hrefOfPath = (root: string, path: Path): string =>
   hrefWith(['pins', root], { path: path.map(escaped).join('/') })
 
-/** Without `version`, the link always leads to the current version. */
+/** Returns the link to a path within a name. Without `version`, the link always leads to the current version. */
 export const hrefOfName = (name: string, path: Path = [], version?: string): string =>
   hrefWith(['names', name], { version, path: path.map(escaped).join('/') })
 

@@ -1,4 +1,4 @@
-/** Chooses a file's extension and the limits of its preview. */
+/** Chooses the file name extension for a file, and defines the limits for previews. */
 import { contentTypeOf } from '../../../src/api/http/media-types.ts'
 import { maxBlobSize } from '../../media/blobs.ts'
 import { type Media, mediaOf, svgType } from '../../media/media-type.ts'

@@ -1,4 +1,4 @@
-/** Derives the health of a pin from its statuses, with the same assessment as the peer's inventory. */
+/** Derives the health of a pin from its status on each peer, using the same rules as the peer's inventory. */
 import type { MissingReason } from '../../../src/api/client.ts'
 import { codeOfStatus } from '../../../src/base/foreign-errors.ts'
 import { assess, everywhereMinimum } from '../../../src/features/repair/reconciler/assessment.ts'
@@ -22,7 +22,8 @@ const reasons: Readonly<Partial<Record<TrackerStatus, MissingReason>>> = {
 
 export function assessStatuses ({ minimum, holders }: Layout, statuses: Statuses, members: Members): Health {
   const servers = members.all.filter(({ isTab }) => !isTab).map(({ id }) => id)
-  // Storage budgets are not known here. Counting every server can only raise the minimum.
+  // The minimum for factor -1 should not count servers with a storage budget, but budgets are not known here. Count
+  // every server, which can make the minimum too high, but never too low.
   const health = assess(
     minimum < 0 ? everywhereMinimum(members.all.map(({ id, isTab }) => ({ id, light: isTab }))) : minimum,
     minimum < 0 ? servers : holders,

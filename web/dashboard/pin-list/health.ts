@@ -6,7 +6,10 @@ export type Health = Pick<InventoryFile, 'state' | 'copies' | 'minimum' | 'missi
 const hasReason = ({ missing }: Health, ...reasons: ReadonlyArray<Health['missing'][string]>): boolean =>
   Object.values(missing).some((reason) => reasons.includes(reason))
 
-/** Returns true if a retry can help. A machine that lacks space retries by itself when it has more. */
+/**
+ * Returns true if a copy failed with an error that a retry can fix. Lack of space does not count, because the machine
+ * retries by itself when it has more.
+ */
 export const isRetryable = (health: Health | undefined): boolean => health !== undefined && hasReason(health, 'error')
 
 /** The keys are the values of `filter` in the URL. */

@@ -10,7 +10,10 @@ export class InventoryFeed {
   readonly sizes = new Map<string, number>()
   readonly folders = new Set<string>()
   readonly health = new Map<string, Health>()
-  /** The current versions of names whose entry in `health` describes another version, which is in a worse state. */
+  /**
+   * The names that have a version in a worse state than the current one, each identified by its current version's CID.
+   * For these CIDs, `health` describes the worse version.
+   */
   readonly degraded = new Set<string>()
   readonly watch: InventoryWatch
   readonly #session: Session
@@ -39,7 +42,7 @@ export class InventoryFeed {
     return this.#loaded === undefined && !this.isUnavailable
   }
 
-  /** Returns the health of exactly this pin, if the inventory has it. */
+  /** Returns the pin's own health. Returns undefined if the inventory lacks it, or describes another version. */
   healthOfPin (cid: string): Health | undefined {
     return this.isUnavailable || this.degraded.has(cid) ? undefined : this.health.get(cid)
   }

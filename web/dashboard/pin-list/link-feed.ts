@@ -17,7 +17,7 @@ export class LinkFeed {
     this.#onChange = onChange
   }
 
-  /** Returns the targets of a file's links, without the expired ones. */
+  /** Returns the items within a file, or the file itself, that its unexpired private links point to. */
   of (file: Shareable): readonly Shareable[] {
     return this.#byFile.get(fileKey(file)) ?? []
   }
@@ -28,7 +28,10 @@ export class LinkFeed {
     this.#onChange()
   }
 
-  /** Keeps the known links if the request fails, as it does on a peer of an earlier release. */
+  /**
+   * Reloads the links in the background, at most once per `minInterval`. Keeps the known links if the request fails, as
+   * it does on a peer of an earlier release.
+   */
   refresh (signal: AbortSignal): void {
     if (this.#session.mode === 'tab' || performance.now() - this.#loadedAt < minInterval) return
     this.#loadedAt = performance.now()

@@ -12,7 +12,7 @@ export class NameGroup<Pin extends { readonly version: NameVersion }> {
     return this.#current
   }
 
-  /** Computed on demand, so that loading many versions does not sort them after each one. */
+  /** The state of the name. It is computed on demand, to avoid sorting the versions each time one is loaded. */
   get state (): NameState | undefined {
     return this.#state ??= stateOf(Array.from(this.#pins.values(), ({ version }) => version))
   }

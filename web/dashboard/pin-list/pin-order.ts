@@ -6,7 +6,7 @@ import { type Health, type HealthFilter, healthFilterNames, healthFilters } from
 import { Pacer } from './pacer.ts'
 import type { PinTable } from './pin-table.ts'
 
-/** How others can open a file, or a part of it. */
+/** How a file, or a part of it, is shared. Empty if it is not shared. */
 export type Sharing = 'Public' | 'Private link' | ''
 
 /** The pins, and what the peer reports about them. */
@@ -27,7 +27,7 @@ export interface Listing {
   readonly unsized: number
   /** The number of all pins, without shards and cluster DAGs. */
   readonly files: number
-  /** The number of rows that each filter would show, together with the other criteria. */
+  /** For each filter, the number of rows that would be shown if it were selected and the other criteria stayed. */
   readonly counts: Readonly<Record<Criteria['filter'], number>>
 }
 

@@ -42,7 +42,7 @@ export function rowOf (line: Readonly<Record<string, unknown>>): PinRow | undefi
   if (typeof cid !== 'string' || cid === '') return undefined
   const entries = Object.entries(typeof metadata === 'object' ? metadata ?? {} : {})
     .map(([key, value]) => [key, typeof value === 'string' ? value : ''] as const)
-  // A direct pin does not keep the content, so it is not a version.
+  // A direct pin (`max_depth` 0) keeps only its root block, not the content, so it does not count as a version.
   const version = typeof name === 'string' && name.startsWith(versionPrefix) && line['max_depth'] !== 0
     ? versionOf({ cid, name, metadata: Object.fromEntries(entries) })
     : undefined
@@ -87,7 +87,7 @@ export class PinTable {
   readonly #flags: number[] = []
   readonly #layouts = new Map<string, Layout>()
   readonly #rows = new Map<string, number>()
-  /** The row of each name, and the versions of each such row. */
+  /** `#nameRows` maps each name to its row number, and `#versions` maps that row number to the name's versions. */
   readonly #nameRows = new Map<string, number>()
   readonly #versions = new Map<number, Versions>()
   #selected = 0
@@ -117,7 +117,8 @@ export class PinTable {
   /** Adds a pin, or updates the existing pin with the same CID. Returns the row number. */
   put (pin: PinRow): number {
     const { cid, version } = pin
-    // A Go peer can erase the record of a version, and a restore can bring it back.
+    // Remove the old entry if the pin has changed between an ordinary pin and a version of a name. That happens when a
+    // Go peer erases the version record, or a restore brings it back.
     if (this.#versions.has(this.row(cid) ?? -1) !== (version !== undefined)) this.remove(cid)
     const row = (version === undefined ? this.row(cid) : this.#nameRows.get(pin.name)) ?? this.cids.length
     if (row === this.cids.length) {

@@ -8,7 +8,10 @@ import { percentEncode } from '../../../src/base/encoding/file-names.ts'
 import type { Login } from './saved-settings.ts'
 import type { ContentLinks, Session } from './session.ts'
 
-/** With credentials or from another origin, the URLs carry a ticket for the one CID, and never the credentials. */
+/**
+ * Implements `Session.contentLinks` for the API at `url`. If the session uses credentials or the API has another
+ * origin, the URLs carry a download ticket that is valid for only one CID. They never contain the credentials.
+ */
 export const contentLinksAt =
   (url: string, login: Login | undefined, fetchLike: typeof fetch): NonNullable<Session['contentLinks']> =>
   async ({ cid, path }, signal): Promise<ContentLinks> => {

@@ -3,7 +3,10 @@ import type { NameState } from '../../../src/content/versions/names.ts'
 import { httpStatus } from '../problem.ts'
 import type { Session } from './session.ts'
 
-/** Returns undefined if the name does not exist. Go peers and earlier releases list its versions, but lack the route. */
+/**
+ * Returns the state of a name, or undefined if the name does not exist. Throws on Go peers and earlier releases, which
+ * list the pins of a name's versions, but have no API route for names.
+ */
 export const getName = async (
   { client }: Session,
   name: string,

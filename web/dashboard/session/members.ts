@@ -11,7 +11,7 @@ export interface Member {
   readonly id: string
   readonly name: string
   readonly isTab: boolean
-  /** The hashed ID of its machine, if known. */
+  /** The hashed ID of the computer on which the member runs, if known. */
   readonly host?: string | undefined
   /**
    * Whether the member is sending pings. The state is `awaited` if the dashboard's peer has just started and has not
@@ -110,11 +110,11 @@ export class Members {
     })
   }
 
-  /** Refetches the list if the connected peer was renamed, which emits no event on that peer. */
+  /** Refetches the members if the connected peer was renamed. A peer emits no event for its own renaming. */
   readonly checkOwnName = (): void => {
     if (this.#isChecking) return
     this.#isChecking = true
-    // After a failure, the next check tries again.
+    // Ignore errors, because the next check tries again.
     void this.#session.client.id({ signal: this.#calls.signal }).then(({ id, peerName }) => {
       if (peerName !== this.nameOf(id.toString())) this.refresh()
     }, () => {}).finally(() => {

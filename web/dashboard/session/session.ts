@@ -53,7 +53,10 @@ export interface Session {
   readonly title: string
   /** Adds files and reports the number of bytes sent. Works in every browser. */
   readonly add: (entries: readonly UploadEntry[], options: AddCallOptions) => AsyncIterable<Added>
-  /** Returns a client that reports the bytes it sends. If absent, `client` supports the option `onUpload`. */
+  /**
+   * Returns a client that reports its upload progress to `onUpload`. If this method is absent, pass `onUpload` as an
+   * option to the calls of `client` instead.
+   */
   readonly uploader?: ((onUpload: AddCallOptions['onUpload']) => ClusterClient) | undefined
   /**
    * Returns URLs for the content with this CID, whose `path` starts with the CID of its pin. They are valid for an hour.

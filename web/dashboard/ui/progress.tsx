@@ -21,7 +21,7 @@ export function Progress ({ label, value, text }: ProgressProps): JSX.Element {
 
 interface MeterProps extends ProgressProps {
   readonly value: number
-  /** A further share that is occupied, but available when needed. */
+  /** A fraction of the capacity, in addition to `value`, that is occupied but can be freed when needed. */
   readonly extra?: number | undefined
 }
 

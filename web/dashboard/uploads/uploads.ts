@@ -24,7 +24,7 @@ export interface Upload {
   readonly id: number
   readonly title: string
   readonly isFolder: boolean
-  /** The name of which the upload creates a version, if any. */
+  /** The name under which the upload is published as a new version, if any. */
   readonly publishedAs?: string | undefined
   readonly totalBytes: number
   readonly entries: number
@@ -76,7 +76,7 @@ async function unreadableIn ({ entries }: UploadItem): Promise<string | undefine
   return undefined
 }
 
-/** Sends an upload as a version of a name. It must be safe to call again after a failure. */
+/** Publishes an upload as a new version of `name`. `publish` must be safe to call again after a failure. */
 interface Publisher {
   readonly name: string
   readonly publish: (options: Pick<AddCallOptions, 'signal' | 'onUpload'>) => Promise<void>
@@ -184,8 +184,8 @@ export class Uploads {
           return this.#fail(id, `could not read ${unreadable} because it was changed or removed. Select it again`)
         }
         if (errorCodeOf(error) === 'heads_changed') {
-          // An upload that lost a race with another change can be retried. An upload that was refused because the
-          // user's confirmation is outdated cannot be retried.
+          // Offer a retry only for HeadsChangedError, which means that the upload lost a race with another change.
+          // Otherwise, the user's confirmation is outdated, and a retry would be refused again.
           return this.#fail(id, problemText(error), error instanceof Error && error.name === 'HeadsChangedError')
         }
         if (!isUnreachable(error) || !isReplayable(item) || tries === maxTries) {

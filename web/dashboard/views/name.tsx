@@ -30,7 +30,7 @@ interface VersionProps extends NameProps {
   readonly version: NameVersion
 }
 
-/** Says that the page shows a version other than the current one, or that the current one has conflicts. */
+/** Shows a notice if the displayed version is not the current one, or if the current version has conflicts. */
 function VersionNotice ({ version, ...props }: VersionProps): JSX.Element | null {
   const { session, state: { name, current, conflicts } } = props
   const isCurrent = version.cid === current.cid
@@ -73,8 +73,8 @@ function VersionPage ({ version, path, ...props }: VersionProps & { readonly pat
   const isEditable = isCurrent && mayChange(session)
   const details = usePinDetails(session, version.cid)
   const { statuses, progress, reload } = details
-  // The previous pin is used while the next one loads. Sharing creates a version, and loading that version must not
-  // close the Share dialog.
+  // Keep showing the previous pin while the next one loads. Otherwise, the Share dialog would close when the user
+  // shares the name, because sharing creates a new version.
   const lastPin = useRef<Pin>(undefined)
   const pin = lastPin.current = valueOf(details.pin) ?? lastPin.current
   const hrefOf = (to: Path): string => hrefOfName(name, to, isCurrent ? undefined : version.cid)
@@ -149,7 +149,7 @@ export function NameView ({ session, name }: { readonly session: Session, readon
     session,
     name,
     async (signal) => await getName(session, name, signal),
-    // The event of a removal does not include the pin's name.
+    // Reload after every removal, because the event does not include the pin's name.
     ['pin:removed']
   )
   useEffect(() => session.live.subscribe(['pin:added'], (event) => {
@@ -157,8 +157,8 @@ export function NameView ({ session, name }: { readonly session: Session, readon
   }), [session])
   const state = valueOf(loaded)
   const version = state?.versions.find(({ cid }) => cid === (query['version'] ?? state.current.cid))
-  // If the URL names the current version, remove that parameter, so that the page follows later versions. Otherwise, an
-  // edit would seem to have no effect.
+  // If the URL's `version` parameter is the current version, remove the parameter, so that the page follows later
+  // versions. Otherwise, an edit would seem to have no effect.
   const namesCurrent = state !== undefined && query['version'] === state.current.cid
   useEffect(() => {
     if (namesCurrent) setQuery({ version: undefined }, { replace: true })

@@ -152,7 +152,8 @@ function PinPage ({ session, cid }: { readonly session: Session, readonly cid: s
   const pin = details.pin.kind === 'loaded' ? details.pin.value : undefined
   const path = parsePath(useRoute().query['path'])
   useEscapeUp(session, path, (to) => hrefOfPath(cid, to))
-  // A version is shown on the page of its name, without the folder that wraps its content.
+  // If the pin is a version of a name, redirect to the name's page. That page omits the folder that wraps the version's
+  // content, so drop the first segment of the path.
   const name = pin?.mode === 'recursive' ? versionOf(pin)?.name : undefined
   useEffect(() => {
     if (name !== undefined) redirect(hrefOfName(name, path.slice(1), cid))

@@ -10,7 +10,7 @@ import { isAuthorizationError } from '../../../src/cluster/errors.ts'
 import { isTab, onlinePeers } from '../../../src/cluster/members/peer-profile.ts'
 import { timedCall } from '../../../src/network/rpc/timed-call.ts'
 
-/** Explains why no server can be used, given the error of each one. */
+/** Returns an error that explains why no server can be used. `failures` has the error of each server that was tried. */
 function noServer (self: PeerId, failures: readonly unknown[]): Error {
   if (failures.some(isAuthorizationError)) {
     return new CodedError(
@@ -39,7 +39,7 @@ export function nameServer (context: PeerContext): (options: AbortOptions) => Pr
   const backoff = new Backoff(clock, 5000, 300_000)
   return async ({ signal }) => {
     if (options.followerMode) throw new FollowerModeError()
-    // A tab that has just connected has not received any pings yet.
+    // Include the connected peers, because a tab that has just connected has no pings yet to show who is online.
     const servers = [...transport.connectedPeers(), ...onlinePeers(monitor)]
       .filter((peer) => !peer.equals(self) && trust.isTrusted(peer) && !isTab(monitor, peer))
     const ordered = [...new Map(servers.map((peer) => [peer.toString(), peer]))].sort(([one], [other]) =>

@@ -10,8 +10,8 @@ import type { Pin } from '../../../src/model/pin/pin.ts'
 import { isShared } from '../../../src/model/pin/sharing.ts'
 
 /**
- * How long to wait for a change to reach the pinset, in ms. A limit is needed because the pinset never shows a version
- * that was removed before it arrived.
+ * How long the tab remembers its own change while waiting for it to reach the pinset, in ms. A limit is needed because
+ * a version that is removed before it reaches the tab never appears in the pinset.
  */
 const lifetime = 600_000
 

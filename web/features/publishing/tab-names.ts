@@ -1,6 +1,7 @@
 /**
- * The names of a tab. A server makes every change, because a closed tab could otherwise leave a current version that
- * nobody can read. Uploads are streamed to that server, so they never occupy the tab's storage.
+ * Implements `Names` for a browser tab. Every change is forwarded to a server, because closing the tab could otherwise
+ * leave a current version that no peer can read. Uploads are streamed to that server, so they never occupy the tab's
+ * storage.
  */
 import { ApiError } from '../../../src/api/errors.ts'
 import { errorText } from '../../../src/base/component.ts'
@@ -19,8 +20,8 @@ const decoded = (versions: readonly string[]): readonly NameVersion[] =>
   versions.map((text) => versionJson.decode(parseJson(text), 'version'))
 
 /**
- * Returns the error for a failed change. The change is never repeated on another server, which may not know yet that
- * the first one has made it.
+ * Returns the error to throw for a failed change. A failed change is never retried on another server, because the first
+ * server may have applied it without the second one knowing yet.
  */
 function failure (cause: unknown, isSent: boolean): unknown {
   const isRefusal = cause instanceof HeadsChangedError || (cause instanceof RpcError && cause.kind !== 'client')
@@ -55,7 +56,7 @@ export function tabNames (peer: ClusterPeer): Names {
         yield endPart
       }
       try {
-        // A refusal can arrive before the upload is complete. Leaving the loop ends the upload.
+        // The server may refuse the change before the upload is complete. Leaving the loop then cancels the upload.
         for await (const { outcome, versions } of rpc.stream(server, 'Names.Publish', parts(), options)) {
           if (outcome === 'heads_changed') throw new HeadsChangedError(decoded(versions))
           const [version] = decoded(versions)

@@ -109,7 +109,7 @@ class NodeTransport implements Libp2pTransport {
    * peer store.
    */
   readonly #forgotten = new LruMap<string, true>(1000)
-  /** The connections on which the remote peer has responded. */
+  /** The connections on which the remote peer has responded to the identify protocol. */
   readonly #identified = new WeakSet<object>()
   readonly #tasks = new TaskGroup()
 
@@ -171,7 +171,7 @@ class NodeTransport implements Libp2pTransport {
       })
     }
     node.addEventListener('connection:open', ({ detail }) => {
-      // The peer may have been refused after the connection passed the gater.
+      // Check again, because the peer may have been banned or excluded since the connection gater admitted it.
       this.#closeIfRefused(detail)
       this.#streams.touch()
     })
@@ -187,8 +187,8 @@ class NodeTransport implements Libp2pTransport {
         void this.#tasks.track(this.#tag(peer, this.#identified.has(connection ?? {})))
       }
     })
-    // A dial to a peer that refuses this peer succeeds at first, so libp2p would redial without any delay. Redialing is
-    // therefore enabled only after the remote peer has responded to identify.
+    // Enable automatic redialing only after the remote peer has responded to identify. If the remote peer refuses this
+    // peer, each dial still succeeds at first, so libp2p would redial without any delay.
     node.addEventListener('peer:identify', ({ detail: { peerId, connection } }) => {
       this.#identified.add(connection)
       if (this.#connections.isProtected(peerId)) void this.#tasks.track(this.#tag(peerId))
@@ -321,7 +321,8 @@ class NodeTransport implements Libp2pTransport {
       runOnLimitedConnection: true,
       ...signal === undefined ? {} : { signal }
     }).catch((cause: unknown) => {
-      // libp2p rejects with an event if the connection closes meanwhile, as it does when the remote peer refuses it.
+      // If the connection closes while the stream is opening, libp2p rejects with an event instead of an Error. That
+      // happens when the remote peer refuses the connection.
       throw cause instanceof Error ? cause : new Error(`${peer.toString()} closed the connection`, { cause })
     })
     return this.#byteStream(stream, connection, protocol)

@@ -77,8 +77,8 @@ export async function createNode (
       denyDialPeer: (peer) => bans.isRefused(peer),
       filterMultiaddrForPeer: () => true,
       denyInboundEncryptedConnection: async (peer, connection) => {
-        // Delay the refusal, because earlier releases redial immediately, and because the member list record of a new
-        // peer may be about to arrive.
+        // Delay the refusal, because earlier releases redial immediately, and because the record that adds a new peer
+        // to the member list may be about to arrive.
         if (bans.isExcluded(peer)) await systemClock.sleep(refusalDelay)
         return bans.isRefused(peer) || await denyInboundEncryptedConnection?.(peer, connection) === true
       },

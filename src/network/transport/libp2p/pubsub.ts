@@ -157,11 +157,11 @@ export class GossipPubSub implements PubSub {
   }
 
   /**
-   * Removes the outbound streams that gossipsub would keep although they are useless:
+   * Removes two kinds of useless outbound streams that gossipsub would keep:
    *
    * - A stream that closed before gossipsub began to listen for its `close` event.
-   * - A stream whose other side the remote peer has closed. It does that when it forgets this peer's subscriptions,
-   *   for example after an error on an older connection. Subscriptions are sent again only on a new stream.
+   * - A stream that the remote peer has closed on its side. It does that when it forgets this peer's subscriptions, for
+   *   example after an error on an older connection. Subscriptions are sent again only on a new stream.
    */
   #dropDeadStreams (): void {
     const { streamsOutbound } = this.#gossip as unknown as Internals

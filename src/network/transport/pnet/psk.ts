@@ -17,7 +17,7 @@ export interface ProtectorOptions {
   readonly secret: Uint8Array
   /** Older secrets that are still accepted while the cluster rotates to `secret`. @default [] */
   readonly previous?: readonly Uint8Array[] | undefined
-  /** @default no invitation key is accepted */
+  /** Handles the connections that use an invitation key. @default no invitation key is accepted */
   readonly invitations?: InvitationListener | undefined
   /** Timeout for the nonce exchange, in ms. @default 5000 */
   readonly timeout?: number | undefined
@@ -104,7 +104,10 @@ class ProtectedConnection extends AbstractMultiaddrConnection {
   #held: readonly Uint8Array[] = []
   #usesPrevious: boolean
   readonly #key = Promise.withResolvers<Uint8Array | undefined>()
-  /** If there are `keys`, resolves with the one that the remote peer uses, or with undefined if it uses none. */
+  /**
+   * Resolves with the invitation key that the remote peer uses, or with undefined if it uses none. Await it only if
+   * `keys` is not empty.
+   */
   readonly invitationKey = this.#key.promise
   /** Number of bytes of the multistream header received so far. */
   #opened = 0

@@ -71,7 +71,7 @@ export class MemberProof {
     return this.#matched !== undefined
   }
 
-  /** The secret that the remote peer has proved, once the exchange is done. */
+  /** The secret that the remote peer has proved to have. Undefined until the exchange is done. */
   get matched (): Uint8Array | undefined {
     return this.#matched
   }

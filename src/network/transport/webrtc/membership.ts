@@ -29,7 +29,7 @@ export interface MembershipOptions {
   readonly secret: Uint8Array | undefined
   /** Older secrets that are still accepted while the cluster rotates to `secret`. @default [] */
   readonly previous?: readonly Uint8Array[] | undefined
-  /** @default no invitation key is accepted */
+  /** Handles the connections that use an invitation key. @default no invitation key is accepted */
   readonly invitations?: InvitationListener | undefined
   readonly self: PeerId
   readonly watch: Pick<SecretWatch, 'report' | 'reportPrevious'>

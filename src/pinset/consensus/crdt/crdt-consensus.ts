@@ -109,7 +109,7 @@ export interface CrdtConsensus extends Consensus {
   readonly blocks: LocalBlocks
   readonly topic: string
   stats: () => ReplicaStats
-  /** Returns the number of blocks of other peers that this process has merged. */
+  /** Returns the number of blocks that this process has received from other peers and merged. */
   received: () => number
   /** Fetches the heads of a peer as if it had announced them. Does nothing unless that peer is trusted. */
   fetchHeads: (heads: readonly CID[], from: PeerId) => void

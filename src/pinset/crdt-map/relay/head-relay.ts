@@ -43,7 +43,7 @@ export type RelayStreams = Pick<
 >
 
 export interface HeadRelayOptions {
-  /** Each map needs its own protocol ID. The default is that of the pinset. */
+  /** The relay's protocol ID. Each map needs its own. Defaults to the ID that the pinset's map uses. */
   readonly protocol?: string | undefined
   /**
    * When the user last removed or replaced the state, as Unix time in ms. This peer's older announcements are ignored,

@@ -95,7 +95,7 @@ export class StoredMap<T extends object> {
   #dirty = false
   /** True after a failed batch, when the state in memory may be older than the store. */
   #stale = false
-  /** The error of the last batch, if it failed. */
+  /** The error of the last batch write to the store, if it failed. */
   #failure: Error | undefined
   #rebuilding = false
   /** The background repair of damaged records, if one is running. */
@@ -347,7 +347,10 @@ export class StoredMap<T extends object> {
     })
   }
 
-  /** If the last batch failed, tries a write that changes no data. Returns the error if that write also fails. */
+  /**
+   * Returns an error if the store cannot be written. After a failed batch, it tests the store with a write that changes
+   * no data, and returns the error of that write.
+   */
   async writeFailure (): Promise<Error | undefined> {
     return this.#failure && await this.setDirty().then(() => undefined, asError)
   }

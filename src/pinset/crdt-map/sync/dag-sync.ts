@@ -72,7 +72,7 @@ const bulkGap = 32
 const manyBlocks = { missing: 1_000, most: 1_000_000, here: 20_000 }
 
 export class DagSync {
-  /** IDs of missing blocks that an operator has given up. They are still requested, but without warnings. */
+  /** IDs of missing blocks whose loss an operator has accepted. They are still requested, but without warnings. */
   readonly abandoned = new Set<string>()
   readonly #map: BlockMerger
   readonly #exchange: BlockExchange

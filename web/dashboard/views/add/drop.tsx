@@ -38,7 +38,7 @@ interface DropTarget {
 
 let target: DropTarget | undefined
 
-/** Sends dropped files to the calling component instead of the Add view, for as long as it is shown. */
+/** Sends dropped files to `given` instead of the Add view, for as long as the calling component is mounted. */
 export function useDropTarget (given: DropTarget): void {
   useLayoutEffect(() => {
     target = given
@@ -51,7 +51,7 @@ export function useDropTarget (given: DropTarget): void {
 const hasFiles = (event: DragEvent): boolean => event.dataTransfer?.types.includes('Files') === true
 
 async function stageDropped (transfer: DataTransfer): Promise<void> {
-  // Reading a large folder takes time, during which the user may open another page.
+  // Capture the target now, because the user may open another page while a large folder is being read.
   const receiver = target
   try {
     const items = await itemsOfDrop(transfer)

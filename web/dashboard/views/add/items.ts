@@ -90,7 +90,7 @@ export async function itemsOfDrop ({ items, files }: DataTransfer): Promise<read
 export const together = (items: readonly UploadItem[], title: string): UploadItem =>
   itemOf(title, true, items.flatMap(({ entries }) => entries))
 
-/** Makes the paths of a folder's entries relative to that folder. Returns a file unchanged. */
+/** Strips the folder's own name from the paths of its entries. If the item is a file, returns it unchanged. */
 export function unwrapped (item: UploadItem): UploadItem {
   if (!item.isFolder) return item
   const entries = item.entries.map((entry) => ({ ...entry, path: entry.path.slice(item.title.length + 1) }))

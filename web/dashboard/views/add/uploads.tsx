@@ -65,7 +65,7 @@ function listed (all: readonly Upload[]): readonly Upload[] {
   return [...newest.filter(hasPriority), ...newest.filter((upload) => !hasPriority(upload))].slice(0, maxRows)
 }
 
-/** With `name`, lists only the unfinished and failed uploads to that name. */
+/** Lists the session's uploads. With `name`, lists only the unfinished and failed uploads to that name. */
 export function UploadList (
   { session, name }: { readonly session: Session, readonly name?: string }
 ): JSX.Element | null {

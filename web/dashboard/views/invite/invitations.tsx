@@ -100,8 +100,8 @@ export function Invitations (
   const [created, setCreated] = useState<CreatedInvitation>()
   const [isBusy, setBusy] = useState(false)
   const [failure, setFailure] = useState<{ readonly what: string, readonly error: unknown }>()
-  // The form works even if these requests fail. A session that may not invite gets the list of invitations after it has
-  // been unlocked.
+  // The form works even if the following requests fail. If the session lacks the right to invite, the list of
+  // invitations loads only after the user has entered the admin token.
   const [page, reloadPage] = useLoaded(
     session,
     'join page',

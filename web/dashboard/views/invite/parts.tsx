@@ -1,4 +1,4 @@
-/** The parts that both forms of the Invite dialog show. */
+/** Components of the Invite dialog that are used both with and without a member list. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'

@@ -1,4 +1,4 @@
-/** The actions on the page of a name. Each asks first where needed, and reports its outcome. */
+/** The actions on the page of a name. Each asks for confirmation where needed, and reports its outcome. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { type LinkInfo, linksApi } from '../../../../src/api/definitions/links.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
@@ -21,7 +21,7 @@ export interface NameProps {
   readonly state: NameState
 }
 
-/** Includes the seconds, because edits often follow each other within a minute. */
+/** The format of a version's date. It includes seconds, because edits often follow each other within a minute. */
 const dateFormat = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' })
 export const dateOf = (version: NameVersion): string => dateFormat.format(timeOfVersion(version))
 
@@ -32,7 +32,7 @@ async function thenShow (href: string, work: Promise<void>): Promise<void> {
   if (location.hash === before) redirect(href)
 }
 
-/** Adds files and folders to `folder`, which the current version has at `path`. */
+/** Uploads files and folders into the folder at `path` in the current version. `folder` is its existing listing. */
 export async function addItems (
   { session, state }: NameProps,
   path: Path,
@@ -51,7 +51,7 @@ export async function addItems (
   await queueUpload(session, { name: state.name, seen: state, kind: 'edit', item, note })
 }
 
-/** Lists the private links that work now. A tab has none. */
+/** Lists the private links that have not expired. Returns an empty list if the peer is a tab. */
 async function activeLinks ({ mode, client }: Session): Promise<readonly LinkInfo[]> {
   const links = mode === 'tab' ? [] : await unlessNotFound(toArray(clientOf(linksApi, client.json).links())) ?? []
   return links.filter(({ expired }) => !expired)
@@ -76,7 +76,10 @@ export async function removePath ({ session, state }: NameProps, path: Path): Pr
   toast({ text: `Removed ${title}` })
 }
 
-/** Publishes the content of a version again. For the current version, this only resolves the conflicts. */
+/**
+ * Makes a version current by publishing its content again. If it is already current, this only resolves the name's
+ * conflicts.
+ */
 export async function makeCurrent ({ session, state }: NameProps, version: NameVersion): Promise<void> {
   const { name } = state
   const question = version.cid === state.current.cid

@@ -40,7 +40,7 @@ function RetentionDialog ({ session, state, onClose }: NameProps & { readonly on
   const [days, setDays] = useState(daysBefore)
   const [failure, setFailure] = useState<unknown>()
   const [busy, setBusy] = useState(false)
-  // A period that is not a whole number of days stays as it is, unless the user edits it.
+  // The field shows whole days, so keep the exact retention period unless the user has edited that field.
   const [keep, keepFor] = [Number(count), days === daysBefore ? before.keepFor : Number(days) * day]
   const errorOf = (text: string, min: number, max: number): string | undefined =>
     /^\d+$/.test(text) && Number(text) >= min && Number(text) <= max
@@ -49,7 +49,7 @@ function RetentionDialog ({ session, state, onClose }: NameProps & { readonly on
   const [countError, daysError] = [errorOf(count, 1, maxVersions - 1), errorOf(days, 0, maxDays)]
   const warnings = [
     ...keep < before.keep || keepFor < before.keepFor ? ['Versions beyond the new limits will be removed.'] : [],
-    // The content stays the same, so nothing new becomes public.
+    // Omit the warning that the change becomes public, because the content stays the same.
     ...warningsOf({ ...state, current: { ...current, shared: false } })
   ]
   const submit = (event: Event): void => {

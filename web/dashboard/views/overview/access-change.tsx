@@ -78,7 +78,7 @@ const titleOf = (change: AccessChange): string =>
 export function ChangeDialog (
   { session, calls, change, onClose }: Pending & { readonly session: Session, readonly onClose: () => void }
 ): JSX.Element {
-  // The preview skips the checks, which can take long. The change itself runs them.
+  // `force` makes the preview skip the server's safety checks, which can be slow. They run when the change is applied.
   const [loaded, reload] = useLoaded(
     session,
     'preview',
@@ -99,7 +99,7 @@ export function ChangeDialog (
     const decisions = { members: idsWith('members'), readers: idsWith('readers'), unlisted: idsWith('unlisted'), force }
     void requestChange(calls, change, decisions).then(setResult, (error: unknown) => {
       setFailure(error)
-      // Another unlisted machine may have connected since the preview.
+      // Reload the preview, because another machine that is not on the member list may have connected since.
       reload()
     }).finally(() => setBusy(false))
   }

@@ -1,4 +1,4 @@
-/** The dialog that shows the member list, and starts changes of a role, the mode or the key. */
+/** The dialog that shows the member list, and lets the user change a machine's role, or the list's mode or key. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'

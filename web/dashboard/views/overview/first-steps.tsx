@@ -6,7 +6,7 @@ import { Badge, Button, LinkButton, Panel, plural } from '../../ui/index.ts'
 
 interface Props {
   readonly machines: readonly Machine[]
-  /** False in a tab peer, which cannot change the settings of a server. */
+  /** Whether to show the step that turns on alerts. False in a tab peer, which cannot change a server's settings. */
   readonly hasAlerts: boolean
   readonly onAddMachine: () => void
 }

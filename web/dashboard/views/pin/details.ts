@@ -119,7 +119,10 @@ export function usePinDetails (session: Session, cid: string): PinDetails {
   }
 }
 
-/** A copy that lacks space does not count, because its machine retries by itself when it has more. */
+/**
+ * Returns true if a copy failed with an error that a retry can fix. Lack of space does not count, because the machine
+ * retries by itself when it has more.
+ */
 export const hasRetryableError = ({ statuses }: PinDetails): boolean =>
   statuses.kind === 'loaded'
   && [...statuses.value.values()].some((info) =>

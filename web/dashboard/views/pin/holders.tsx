@@ -91,7 +91,7 @@ const columns: ReadonlyArray<Column<Row>> = [
   }
 ]
 
-/** Sorts the servers that need attention first, and tabs and peers without the pin last. */
+/** Returns a row's sort rank. Servers that need attention come first. Tabs and peers without the pin come last. */
 function rankOf ({ info, isTab, isUnreachable }: Row): number {
   if (info === undefined || isUnreachable) return 1
   const tone = toneOf(info.status)
@@ -137,7 +137,7 @@ function ProgressLine ({ progress }: { readonly progress: PinProgress }): JSX.El
   )
 }
 
-/** Returns the copies of a pin, or undefined until its statuses are loaded. */
+/** Returns the health and the copy counts of a pin, or undefined until its statuses are loaded. */
 export function useCopies (session: Session, pin: Pin, statuses: Loaded<Statuses>): Copies | undefined {
   const members = useMembers(session)
   const { inventory } = useChanges(pinListOf(session))

@@ -25,7 +25,7 @@ function usePageKeys (onKey: (key: string) => void): void {
 /** Returns the link to a path within the content. */
 export type HrefOf = (path: Path) => string
 
-/** Makes Escape lead to the parent folder, and from the top to the list of files. */
+/** Makes the Escape key open the parent folder or, at the root of the content, the list of files. */
 export function useEscapeUp (session: Session, path: Path, hrefOf: HrefOf): void {
   usePageKeys((key) => {
     if (key === 'Escape') location.hash = path.length === 0 ? pinListOf(session).href : hrefOf(path.slice(0, -1))

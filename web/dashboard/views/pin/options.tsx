@@ -29,7 +29,7 @@ function replicationText (pin: Pin): string {
   return min === max ? plural(min, 'copy', 'copies') : `${min} to ${max} copies`
 }
 
-/** An ordinary pin shows its type only if it is direct. */
+/** The label for each pin type. The label for `pin` is shown only for direct pins, hence "First block only". */
 const names: Readonly<Record<Pin['type'], string>> = {
   pin: 'First block only',
   'meta-pin': 'Sharded content',
@@ -84,7 +84,8 @@ export function PinFacts (
 export function EditDialog (
   { session, pin, onClose }: { readonly session: Session, readonly pin: Pin, readonly onClose: () => void }
 ): JSX.Element {
-  // Only the fields that the user changes are saved, so a concurrent change to the others is kept.
+  // Remember the pin as it was when the dialog opened. Only the fields that the user changes from this state are saved,
+  // so that concurrent changes to other fields are kept.
   const [before] = useState(pin)
   const [draft, setDraft] = useState(() => draftOf(pin))
   const [error, setError] = useState<OptionsError>()

@@ -17,7 +17,7 @@ import { Notice, Panel, plural, shorten, Table, useLoaded, ViewHead } from '../.
 const limit = 500
 
 interface RemovedFile extends RemovedPin {
-  /** The pin itself, or the versions of a name. */
+  /** The pins of this file: a single pin or, for a name, the versions that were removed together. */
   readonly pins: Pin[]
 }
 

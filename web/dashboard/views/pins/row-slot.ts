@@ -81,7 +81,7 @@ export class RowSlot {
     this.element.hidden = true
   }
 
-  /** Updates the row's content. With `isQuick`, writes only the name and its marks. */
+  /** Updates the row's content. With `isQuick`, used during fast scrolling, fills only the first `quickColumns`. */
   fill (next: RowText, isActive: boolean, isQuick: boolean): void {
     const shown = this.#shown
     this.cid = next.cid

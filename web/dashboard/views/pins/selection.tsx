@@ -53,7 +53,7 @@ export async function changeCopies (
   pin?: Pin
 ): Promise<void> {
   const edit = await openDialog<PinEdit>((end) => <CopiesDialog count={cids.length} pin={pin} onEnd={end} />)
-  // The files may leave the current filter, and must not stay selected out of sight.
+  // Clear the selection, because the changed files may no longer match the filter, and would stay selected but hidden.
   if (edit !== undefined && await setCopies(session, cids, edit, names)) pinListOf(session).clearSelection()
 }
 

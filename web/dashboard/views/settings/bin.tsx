@@ -22,7 +22,7 @@ export function Bin ({ session, settings: { values, storage }, onChanged }: BinP
   const bytes = storage?.bin
   if (bytes === undefined) return null
   const name = values.peername || 'this machine'
-  // The size is measured in the background, so a bin of 0 bytes may already hold a recent removal.
+  // Omit a size of 0. The size is measured in the background, so it may not include a recent removal yet.
   const size = bytes === 0 ? '' : ` (about ${formatBytes(bytes)})`
   const empty = async (): Promise<void> => {
     const isConfirmed = await confirm({

@@ -32,7 +32,7 @@ export function StorageForm ({ settings, save }: SectionProps): JSX.Element {
   const isChanged = text !== sizeText(limit)
   const wanted = !isChanged ? limit : lacksUnit(text) ? undefined : readSize(text)
   const fitting = stored === undefined || disk === undefined ? Infinity : stored + disk.free
-  // Older releases report only the stored bytes.
+  // Older releases report only the stored bytes, not `settings.storage`, so derive the usage from those bytes.
   const use = settings.storage
     ?? (stored === undefined ? undefined : { capacity: limit, used: stored, free: Math.max(0, limit - stored) })
   return (

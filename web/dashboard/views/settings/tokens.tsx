@@ -10,7 +10,7 @@ import { Select } from '../../ui/field.tsx'
 import { Button, confirm, CopyText, Dialog, Failure, Field, formatTime, Notice, useLoaded } from '../../ui/index.ts'
 import { useAction } from './section.tsx'
 
-/** A web app can have thousands of upload tokens. */
+/** The maximum number of tokens to list. A limit is needed because a web app can have thousands of upload tokens. */
 const maxShown = 20
 
 /** Lists of scopes, with their labels. */

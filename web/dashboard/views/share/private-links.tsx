@@ -11,7 +11,7 @@ import { Button, Field, formatTime } from '../../ui/index.ts'
 import { LinkCard } from './link-card.tsx'
 import type { ShareSectionProps } from './state.ts'
 
-/** The values are hours. */
+/** The expiry choices for a private link, as pairs of a lifetime in hours and a label. */
 const lifetimes = [
   ['1', 'In 1 hour'],
   ['24', 'In 1 day'],

@@ -14,9 +14,11 @@ import type { Session } from '../../session/session.ts'
 
 export interface ShareState {
   readonly info: SharingInfo
-  /** Set if links need the gateway, and this peer can turn it on. */
+  /**
+   * The gateway's state, for the offer to turn it on. Set only if links need the gateway and this peer can start it.
+   */
   readonly offer: GatewayState | undefined
-  /** The pin that a public link is for. For a name, this is its current version. */
+  /** The pin that a public link would share. For a name, this is its current version. */
   readonly pin: Shareable
   /** The CID under which the pin is public, if it is. */
   readonly publicCid: string | undefined
@@ -29,13 +31,13 @@ export interface ShareSectionProps extends ShareState {
   readonly item: Shareable
   readonly isBusy: boolean
   /**
-   * Runs a change, and reloads the state. Shows the warnings that `work` returns or, if it fails, its error with the
-   * text `failure`.
+   * Runs `work`, and reloads the state. On success, shows the warnings that `work` returns. On failure, shows the error
+   * together with the text `failure`.
    */
   readonly act: (failure: string, work: () => Promise<readonly string[]>) => void
 }
 
-/** Returns undefined if the connected peer does not support sharing. */
+/** Loads the sharing state of an item. Returns undefined if the connected peer does not support sharing. */
 export async function loadShareState (
   session: Session,
   item: Shareable,
@@ -63,7 +65,10 @@ export async function loadShareState (
   }
 }
 
-/** Looks for a shared file that makes the item public. This can take many seconds. */
+/**
+ * Returns a warning if the item is public because a shared file contains it, or notes if the search was incomplete. The
+ * search can take many seconds.
+ */
 export async function parentWarnings (
   session: Session,
   item: Shareable,

@@ -160,7 +160,8 @@ export class GossipGuard {
       intake = undefined
     }
     inner.pipePeerReadStream = async (peer, inbound) => {
-      // Keep the same object, because gossipsub compares it with the peer's current stream after an error.
+      // Modify `inbound` in place, because after an error gossipsub compares this object with the peer's current
+      // stream.
       if (intake !== undefined) {
         inbound.source = intake.frames(inbound.source, async (bytes) => {
           await this.#wait(this.#limitsOf(peer).bytes, bytes)

@@ -11,7 +11,7 @@ interface Internals {
   readonly services: { readonly identifyPush?: { _push?: Debounced } }
 }
 
-/** Call this after the libp2p node has stopped. */
+/** Clears the timers of identify push and of the address manager. Call this after the libp2p node has stopped. */
 export function clearLeftoverTimers (node: object): void {
   const { components, services: { identifyPush } } = node as Internals
   identifyPush?._push?.stop?.()

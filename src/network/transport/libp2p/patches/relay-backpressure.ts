@@ -5,7 +5,7 @@
 import type { Stream } from '@libp2p/interface'
 import { needMembers } from '../../private-members.ts'
 
-/** The sender's window is not renewed while more than this many bytes are queued. */
+/** The queue size in bytes above which the sender is paused, by not renewing its flow control window. */
 const highMark = 262_144
 /**
  * The circuit is reset if more than this many bytes are queued. Only WebRTC can reach this limit, because its streams
@@ -14,21 +14,24 @@ const highMark = 262_144
 const maxQueued = 16_777_216
 
 /**
- * These methods affect only the sender. `pause` would also hold back received bytes, which the library loses if the
- * sender closes the stream in the meantime.
+ * The stream methods that pause and resume only the remote sender. The public `pause` method is unsuitable: it also
+ * holds back bytes that have already arrived, and libp2p loses those if the sender closes the stream in the meantime.
  */
 interface Pausable {
   sendPause: () => void
   sendResume: () => void
 }
 
-/** The library passes the same `options` object to both methods, and a new one for each circuit. */
+/**
+ * The internal methods of the relay server that are patched. The server passes the same `options` object to both, and
+ * creates a new one for each circuit, so that object identifies the circuit.
+ */
 interface Internals {
   handleConnect: (hop: { readonly stream: { unwrap: () => Stream } }, options: object) => Promise<void>
   stopHop: (stop: unknown, options: object) => Promise<Stream | undefined>
 }
 
-/** Limits the bytes that have arrived on `from`, and that the library has not yet passed to `to`. */
+/** Applies backpressure to `from` when too many of its bytes are waiting to be forwarded to `to`. */
 function limitQueue (from: Stream, to: Stream): void {
   needMembers('libp2p', from, ['sendPause', 'sendResume'])
   const sender = from as Stream & Pausable
@@ -59,7 +62,7 @@ export function withBackpressure<Server extends object> (server: Server): Server
     return destination
   }
   inner.handleConnect = async (hop, options) => {
-    // The library unwraps the source's stream at the moment when it joins the two streams.
+    // Install the limits in `unwrap`, which the relay server calls just when it joins the two streams.
     const unwrap = (): Stream => {
       const [source, destination] = [hop.stream.unwrap(), destinations.get(options)]
       if (destination !== undefined) {
