@@ -35,8 +35,8 @@ export interface ContentTickets {
 }
 
 /**
- * Copies a request with the given authorization. It also sets `sec-fetch-site` to `none`, because the ticket proves
- * that the page may use the API even though the request names no origin.
+ * Copies a request, replacing its `authorization` header. Also sets `sec-fetch-site` to `none`, so that the copy passes
+ * the same-origin check: the request has no origin, but its ticket proves that the page may use the API.
  */
 function withAuthorization ({ method, url, headers, signal }: ApiRequest, authorization: string | null): ApiRequest {
   const replaced = new Map([['authorization', authorization], ['sec-fetch-site', 'none']])
@@ -54,7 +54,7 @@ export function contentTickets (clock: Clock = systemClock): ContentTickets {
   const tickets = new LruMap<string, Ticket>(maxTickets)
   return {
     route: handle(downloadsApi.ticket, ({ request, param }) => {
-      // The ticket is for the CID as it is written in the URL.
+      // Keep the CID as a string, because the ticket is valid only for URLs that spell the CID in exactly this way.
       const cid = param('cid')
       const authorization = request.headers.get('authorization')
       // A repeated request renews the same ticket, so that the URL of a playing video stays valid.

@@ -25,11 +25,20 @@ export interface ApiHost {
   readonly logger: ComponentLogger
   /** Returns the current credentials of an API that requires authentication. */
   readonly credentials: (section: 'restapi' | 'pinsvcapi') => Credentials
-  /** Returns true if this peer's gateway may have served pages, which must not be able to use the APIs. */
+  /**
+   * Returns true if this peer's gateway is or was enabled. Pages that it served must not be able to call the APIs, so
+   * CORS then accepts only exact origins, and no wildcards.
+   */
   readonly closedToGateway?: (() => boolean) | undefined
-  /** `cluster.allowed_api_hosts`. If it is set, the APIs without credentials are closed to the pages of other sites. */
+  /**
+   * The setting `cluster.allowed_api_hosts`. If it is set, an API that requires no credentials refuses requests from
+   * the pages of other sites.
+   */
   readonly allowedHosts?: readonly string[] | undefined
-  /** True if the peer uses kubo, whose gateway serves the pages of strangers from local origins. */
+  /**
+   * True if the peer uses kubo. Kubo's gateway serves untrusted pages from local origins, so an API that `allowedHosts`
+   * protects then ignores wildcards in its CORS origins.
+   */
   readonly usesKubo?: boolean | undefined
   /** Traces requests. Tracing is disabled if omitted. */
   readonly tracer?: Tracer | undefined

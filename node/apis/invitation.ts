@@ -102,7 +102,7 @@ export function joinAddresses (config: Config, peerId: string, interfaces: Inter
 /** Maximum number of addresses in an invitation, to keep it short enough to copy. */
 const maxInvited = 4
 
-/** Selects the addresses that an invitation contains from the result of `joinAddresses`. */
+/** Returns the addresses to put in an invitation: the first `maxInvited` of those that `joinAddresses` returned. */
 export const invitedAddresses = (addresses: readonly string[]): readonly Multiaddr[] =>
   addresses.slice(0, maxInvited).map((each) => multiaddr(each))
 

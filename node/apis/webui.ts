@@ -76,7 +76,7 @@ export const webUi = (folder: string): Pages => async ({ method, headers }, path
     type: contentTypeOf(file),
     etag: `"${createHash('sha256').update(content).digest('base64url').slice(0, 22)}"`,
     cacheControl: isHashed(file) ? 'public, max-age=31536000, immutable' : 'no-cache',
-    // A seekable body would not be compressed.
+    // Pass the body as a function instead of a `Seekable`, which supports ranges but would not be compressed.
     body: () => ({ body: content })
   }, headers).with(common)
 }

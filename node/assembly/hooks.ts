@@ -7,21 +7,26 @@ import type { LocalBlocks } from '../../src/model/blocks/block-exchange.ts'
 import type { Issuer } from '../invitations/issuer.ts'
 
 /**
- * The parts of features that the peer itself uses. They are needed before the peer exists, so a feature with hooks is
- * first prepared, and is attached once the peer runs.
+ * The objects and callbacks that features supply to the peer. They are needed to create the peer, so such a feature is
+ * set up in two steps: it is prepared before the peer exists, and attached once the peer runs.
  */
 export interface FeatureHooks {
   readonly list: MemberList
   /** Decides whether to admit the peers that connect with an invitation. */
   readonly issuer: Issuer
-  /** Creates the service that applies the member list from the first connection on. */
+  /**
+   * Creates the service that enforces the member list. It runs as part of the peer, to cover the first connection too.
+   */
   readonly enforceList: (context: PeerContext) => Startable
   /** The blocks that the embedded store serves on the public IPFS network. */
   readonly publicBlocks: LocalBlocks
-  /** Returns true for the CID of a version that retention must keep. */
+  /** Returns true if the version with this CID must not be pruned, because a private link may point to it. */
   readonly keepsVersion: (cid: string) => boolean
-  /** Returns which peers may receive allocations, or undefined if all may. */
+  /** Returns the policy that decides which peers may receive allocations, or undefined if all peers may. */
   readonly admission: () => Admission | undefined
-  /** Returns true if `peer` audits this peer. An auditor's first block is exempt from the upload limit. */
+  /**
+   * Returns true if `peer` audits this peer for rewards. The first block sent to an auditor is exempt from the upload
+   * limit.
+   */
   readonly isAuditor: (peer: PeerId) => boolean
 }

@@ -22,7 +22,7 @@ import type { RunOptions } from './run-options.ts'
 
 export interface Network {
   readonly transport: Libp2pTransport
-  /** Accepts the WebSockets of another listener, such as that of the join page. */
+  /** Passes WebSocket connections to libp2p from another HTTP server, such as the one that serves the join page. */
   readonly inlet: WebSocketInlet
   readonly limits: BandwidthLimits
   /** The transport with the bandwidth limits applied. */
@@ -36,7 +36,10 @@ export interface Network {
   readonly stateBlocks: ServedBlocks
 }
 
-/** Starts only the issuer of invitations. The peer starts and stops the transport, the monitor and the exchanges. */
+/**
+ * Creates the network components. Of these, it starts only `hooks.issuer`: the transport, the monitor and the block
+ * exchanges are started and stopped by the peer.
+ */
 export async function openNetwork (
   options: RunOptions,
   config: Config,

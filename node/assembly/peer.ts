@@ -34,9 +34,9 @@ export interface ServerComponents extends RunOptions, Storage, Network {
 
 export interface ServerPeer {
   readonly peer: ClusterPeer<Replication>
-  /** Records the history. It is created with the peer, because it wraps the hooks of the consensus. */
+  /** Records the cluster's history. It is created together with the peer, because it wraps the consensus hooks. */
   readonly recorder: Recorder
-  /** Requests the heads of a peer that need not be trusted. Returns undefined with Raft. */
+  /** Requests the CRDT heads of another peer, which need not be trusted. Returns undefined with Raft consensus. */
   readonly headsOf: (peer: PeerId) => Promise<readonly CID[] | undefined>
 }
 
@@ -49,7 +49,8 @@ export async function createServerPeer (
   const { initialConfig: config, logger, store, raft, ipfs, measures, tracing, knownAddresses } = components
   const { transport, monitor, lanes, exchange, stateBlocks } = components
   const resetAt = await readStateReset(components.folder)
-  // `clusterUsed`, `recorder`, `isWriter` and `isOutside` read `peer`, but only after it has started.
+  // `clusterUsed`, `recorder`, `isWriter` and `isOutside` refer to `peer`, which is declared below. This is safe,
+  // because they read it only after the peer has started.
   const clusterUsed = async (abort: AbortOptions): Promise<number> => {
     const { repoSize, reclaimable = 0n } = await peer.repoStat(abort)
     return Number(repoSize - reclaimable)

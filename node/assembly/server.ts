@@ -40,7 +40,8 @@ export async function startServer (
   const { connector, publicNode } = ipfs
   if (publicNode !== undefined) stack.defer(publicNode.stop)
   network.contentBlocks.add({ get: async (cid, call) => await connector.blockGetLocal(cid, call) })
-  // Content that was pinned for a previous cluster is protected until the user keeps or drops those pins.
+  // If this peer has left another cluster, wrap the connector so that the content of that cluster stays pinned until
+  // the user runs `join --keep-pins` or `join --drop-pins`.
   const former = await openFormerPins({ store, connector, clock: systemClock, log: logger.forComponent('service') })
 
   const components = { ...options, ...storage, ...network, ipfs, measures, tracing }

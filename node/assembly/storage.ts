@@ -16,15 +16,18 @@ export interface Storage {
   /** The configuration at the start. `RunOptions.config` returns the current one, which a reload can change. */
   readonly initialConfig: Config
   readonly store: Store
-  /** The disk space that is held back for a full disk. Undefined if the peer uses kubo. */
+  /**
+   * Reserved disk space that is released when a disk fills up, so that the databases can still write. Undefined if the
+   * peer uses kubo.
+   */
   readonly reserves: Reserves | undefined
   /** The addresses from `--bootstrap` and from the `peerstore` file. */
   readonly knownAddresses: readonly Multiaddr[]
-  /** Undefined if the peer uses CRDT consensus. */
+  /** The storage and the options for Raft. Undefined if the peer uses CRDT consensus. */
   readonly raft: Awaited<ReturnType<typeof prepareRaft>> | undefined
 }
 
-/** Checks that the configured consensus can use the folder's data before it opens any store. */
+/** Locks the folder, checks that the configured consensus can use the data in it, and then opens the datastore. */
 export async function openStorage (options: RunOptions, stack: StopStack): Promise<Storage> {
   const { folder, identity, logger, joinThrough } = options
   const config = options.config()

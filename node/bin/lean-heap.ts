@@ -30,9 +30,11 @@ const arenaLimit = 'MALLOC_ARENA_MAX'
 const poolSize = 'UV_THREADPOOL_SIZE'
 
 /**
- * Re-executes this process with V8 memory limits, keeping its process ID. `percent` is how far the old generation may
- * grow beyond the live data between collections. Does nothing if the user has set the size of the young generation, or
- * if the system lacks `execve`. `isSmall` suits a command with little live data, for which full collections are cheap.
+ * Re-executes this process with V8 memory limits, keeping its process ID. Does nothing if the user has set the size of
+ * the young generation, or if the system lacks `execve`.
+ *
+ * - `percent` is how far the old generation may grow beyond the live data between collections.
+ * - Set `isSmall` for a command with little live data, for which full collections are cheap.
  */
 export function leanHeap (percent = 100, { isSmall = false } = {}): void {
   // On Windows, `execve` exists, but prints a warning and throws.

@@ -4,12 +4,13 @@ import { join } from 'node:path'
 import { packageFolder } from '../package-folder.ts'
 import type * as Daemon from './daemon.ts'
 
-/** Loads the output of `buildDaemon` in node/build/build.ts. */
+/** Loads the daemon bundle, which `buildDaemon` in node/build/build.ts creates. */
 function loadBundle (): typeof Daemon {
-  // Make log lines and stack traces cite source files. An installed package is in a node_modules folder.
+  // Enable source maps, so that log lines and stack traces cite source files. `nodeModules` is needed because an
+  // installed pinswarm is itself in a node_modules folder.
   setSourceMapsSupport(true, { nodeModules: true })
   const daemon = createRequire(import.meta.url)(join(packageFolder(), 'dist/chunks/daemon.cjs')) as typeof Daemon
-  // Node.js would keep a new cache in memory until the process exits, and lose it if the process is killed.
+  // Write the compile cache now. Node.js would otherwise keep it in memory until exit, and lose it if it is killed.
   flushCompileCache()
   return daemon
 }

@@ -15,7 +15,7 @@ const isContainer = (): boolean =>
 /** Returns true if stdout and stderr are the same terminal, or the same pipe or file, as after `2>&1`. */
 function outIsErr (): boolean {
   if (isatty(1) || isatty(2)) return isatty(1) && isatty(2)
-  // Pipes have no inode numbers on Windows.
+  // The check below compares inode numbers, which pipes do not have on Windows.
   if (process.platform === 'win32') return false
   const [out, err] = [fstatSync(1, { bigint: true }), fstatSync(2, { bigint: true })]
   return out.ino !== 0n && out.ino === err.ino && out.dev === err.dev

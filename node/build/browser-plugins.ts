@@ -2,5 +2,5 @@ import type { Plugin } from 'vite'
 import { dedupe } from './dedupe.ts'
 import { substitutionsForBrowsers } from './substitutions.ts'
 
-/** Returns the plugins of every browser build: the library, the dashboard, the test pages and the size measurement. */
+/** Returns the plugins that all browser builds share: the library, the dashboard, the test pages and the size check. */
 export const browserPlugins = (): Plugin[] => [substitutionsForBrowsers, dedupe()]

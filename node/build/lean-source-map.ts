@@ -3,7 +3,8 @@ import { decode, encode } from '@jridgewell/sourcemap-codec'
 
 /**
  * Reduces a source map to one mapping for each line of pinswarm's own sources, because Node.js keeps about 100 bytes in
- * memory for each mapping. Node.js applies a mapping until the next one, even across lines of the bundle.
+ * memory for each mapping. Repeated mappings can be dropped even across lines of the bundle, because Node.js applies
+ * each mapping until the next one.
  */
 export function leanSourceMap (text: string): string {
   const map = JSON.parse(text) as { readonly sources: readonly string[], readonly mappings: string }
@@ -16,7 +17,7 @@ export function leanSourceMap (text: string): string {
       const position = index === undefined ? '' : `${index}:${line}`
       if (position === last) return []
       last = position
-      // A mapping without a source marks the start of a dependency.
+      // Where the code of a dependency starts, emit a mapping without a source, which ends the previous mapping.
       return [index === undefined ? [column] : [column, index, line, sourceColumn]]
     })
   )

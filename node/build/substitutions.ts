@@ -1,6 +1,7 @@
 /**
- * Defines the only differences between a bundle and the published packages. Each substitution affects a whole module or
- * file, and is noted in the SBOM. No build step changes the body of a function.
+ * Defines the substitutions that the build makes in dependencies, which are the only differences between the bundled
+ * and the published packages. Each one affects a whole module or file, and is noted in the software bill of materials
+ * (SBOM). No build step changes the body of a function.
  */
 import type { Plugin } from 'esbuild'
 import { readFile } from 'node:fs/promises'
@@ -17,7 +18,10 @@ export const substitutionNotes: Readonly<Record<string, string>> = {
 
 const name = 'substitutions'
 
-/** Helia's only entry point imports its network stack, which includes AutoTLS. */
+/**
+ * A stub that replaces Helia's network modules. Helia's only entry point imports them, so they would otherwise be
+ * bundled, along with AutoTLS.
+ */
 const heliaNetwork = {
   modules: /^@helia\/(?:bitswap|http|libp2p)$/,
   contents: 'export let withBitswap, withHTTP, withLibp2p'

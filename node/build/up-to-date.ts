@@ -9,7 +9,7 @@ import { join } from 'node:path'
 const root = join(import.meta.dirname, '../..')
 const sources = ['{src,node,web}/**', 'package.json', 'package-lock.json', 'tsconfig*.json', 'vite.config.ts']
 
-/** The files that record the sources of each output. */
+/** For each output, the file that holds the hash of the sources that it was built from. */
 const stamps = { code: join(root, 'dist/.code-sources'), dashboard: join(root, 'dist/.dashboard-sources') }
 export type Output = keyof typeof stamps
 export const wholePackage: readonly Output[] = ['code', 'dashboard']
@@ -29,7 +29,7 @@ export function isCurrent (outputs: readonly Output[]): boolean {
   return outputs.every((output) => existsSync(stamps[output]) && readFileSync(stamps[output], 'utf8') === hash)
 }
 
-/** Runs a build, and records the sources that it started with. An interrupted build leaves no record. */
+/** Runs a build, and then saves the hash that the sources had when it started. An interrupted build leaves no hash. */
 export async function recordBuild (outputs: readonly Output[], build: () => Promise<unknown>): Promise<void> {
   const hash = hashSources()
   for (const output of outputs) rmSync(stamps[output], { force: true })

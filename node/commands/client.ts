@@ -11,8 +11,8 @@ import { globalFlags } from './ctl/globals.ts'
 import type { Caller, ProgramStreams } from './ctl/program.ts'
 
 /**
- * The common options of the client commands. They may also follow the command, so `--host` omits its alias `-l`, which
- * would be ambiguous there.
+ * The options that all client commands share. They may also follow the command, where `-l` would be ambiguous, so
+ * `--host` does not have that alias here.
  */
 export const clientFlags = {
   host: { ...globalFlags.host, names: [], help: 'API address of another machine' },
@@ -85,6 +85,6 @@ async function runAs (
 export const runClient = async (args: readonly string[], streams: ProgramStreams): Promise<number> =>
   await runAs({ name: 'pinswarm', trailingFlags: { ...clientFlags, config } }, args, streams)
 
-/** Runs `pinswarm -c FOLDER ctl`: `ipfs-cluster-ctl`, against the peer in that folder. */
+/** Implements `pinswarm -c FOLDER ctl`, which runs `ipfs-cluster-ctl` against the peer in that folder. */
 export const runCtlInFolder = async (args: readonly string[], streams: ProgramStreams): Promise<number> =>
   await runAs({ name: ctlProgram.name }, args, streams)

@@ -2,7 +2,7 @@
 import type { Flag } from './cli/flags.ts'
 import { UsageError } from './cli/flags.ts'
 
-/** The replication factors. Both are -1 for all peers. */
+/** The minimum and maximum replication factors. `[-1, -1]` means a copy on every peer. */
 export type Copies = readonly [min: number, max: number]
 
 /** Parses `2`, `2-3` or `all`. */

@@ -23,9 +23,11 @@ export interface Definition<C, F extends Flags = Flags> {
   /** The text at the end of the help. */
   readonly notes?: string
   readonly flags?: F
-  /** Returns true if the command needs no running peer with these flags. */
+  /** Returns true if the command, given these flags, works without a running peer. */
   isOffline?(flags: Values<F>): boolean
-  /** Returns true if the command sends the admin token of the local folder with these flags. */
+  /**
+   * Returns true if the command, given these flags, authenticates with the admin token from the local peer's folder.
+   */
   needsAdmin?(flags: Values<F>): boolean
   /** Runs the command. If it returns a number, that number is the exit code. */
   run?(context: C & Input<F>): Promise<number> | Promise<void>
@@ -37,7 +39,7 @@ export interface Command<C = never, F extends Flags = Flags> extends Definition<
   readonly summary: string
   /** Subcommands by name. A name in angle brackets, such as `<clusterName>`, matches any word. */
   readonly commands?: Readonly<Record<string, Command<C>>>
-  /** Headings for the help, each with the names of its subcommands. The remaining subcommands follow them. */
+  /** Groups the subcommands in the help: maps each heading to command names. Ungrouped subcommands are listed last. */
   readonly sections?: Readonly<Record<string, readonly string[]>>
   /** The subcommand that runs if none is given. */
   readonly defaultCommand?: string
@@ -56,7 +58,7 @@ export interface Program<C = never> extends Command<C> {
   readonly hasExtendedSyntax?: boolean
   /** Accepts the global flags after the command, too. */
   readonly hasFlagsAnywhere?: boolean
-  /** The global flags that are accepted after the command, if only some are. */
+  /** The subset of the global flags that is also accepted after the command. */
   readonly trailingFlags?: Flags | undefined
   /** Ignores arguments to a command that takes none, as the Go implementation does. */
   readonly ignoresArguments?: boolean

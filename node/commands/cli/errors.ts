@@ -6,7 +6,10 @@ import { StepError, UsageError } from './flags.ts'
 import { UnknownFlagError } from './parse.ts'
 import { didYouMean, similarCommands, similarNames } from './suggest.ts'
 
-/** Returns `error: MESSAGE` for `pinswarm`. The other programs print `error STEP: REASON` or `error : MESSAGE`, as in Go. */
+/**
+ * Formats an error as `error: MESSAGE` for `pinswarm`. The other programs use the formats of the Go implementation:
+ * `error STEP: REASON` or `error : MESSAGE`.
+ */
 export function errorLine (program: string, error: unknown): string {
   if (isPinswarm(program)) return `error: ${errorText(error)}`
   return `error ${error instanceof StepError && error.doing !== '' ? '' : ': '}${errorText(error)}`
@@ -17,7 +20,7 @@ function unknownOption ({ flag, known }: UnknownFlagError): string {
   return `unknown option ${flag.length === 1 ? '-' : '--'}${flag}${didYouMean(similar.map((name) => `--${name}`))}`
 }
 
-/** Formats an error in the command line. `words` name the command whose help explains the correct usage. */
+/** Formats a usage error, followed by a pointer to `--help`. `words` is the command path, such as `['pin', 'add']`. */
 export function usageText (program: string, words: readonly string[], error: UsageError): string {
   const line = isPinswarm(program)
     ? errorLine(program, error instanceof UnknownFlagError ? unknownOption(error) : error)

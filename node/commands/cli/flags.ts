@@ -30,8 +30,8 @@ export interface Flag<T> {
   /** Parses one occurrence of the flag. `before` is the flag's value so far. Throws UsageError if `text` is invalid. */
   read(text: string, name: string, before: T): T
   /**
-   * Returns the flags that cannot be combined with this flag, by key. If a key has a value, the parser sets that flag
-   * to the value.
+   * Returns the flags that this flag replaces, by key. The user may not combine them with this flag. The parser sets
+   * each of them to the returned number, and leaves it unchanged if the entry is undefined.
    */
   replaces?(value: T): Readonly<Record<string, number | undefined>>
 }

@@ -15,7 +15,7 @@ export interface Help {
   readonly notes: string
 }
 
-/** The maximum width of a label. A longer one has its description on the next line. */
+/** The maximum width of the left column. A longer left cell has its description on the next line. */
 const maxLeft = 32
 
 /** Formats rows as two columns. If the left cell is too wide, the right cell starts on the next line. */

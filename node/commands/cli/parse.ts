@@ -27,7 +27,7 @@ export interface ParseOptions {
 }
 
 export class UnknownFlagError extends UsageError {
-  /** The given name and the accepted names, without leading dashes. */
+  /** The name of the unknown flag. Like the accepted names in `known`, it has no leading dashes. */
   readonly flag: string
   readonly known: readonly string[]
 

@@ -3,9 +3,9 @@
 /** The width of help texts, and of a terminal that does not report its size. */
 export const defaultColumns = 80
 
-/** A word with the spaces before it. A short quoted text, such as a command, counts as one word. */
+/** Matches a word with the spaces before it. A short quoted text, such as a command, counts as one word. */
 const word = / *(?:\(?(?:"[^"]{1,60}"|`[^`]{1,40}`)\S*|[^ ]+)/g
-/** The start of a line, up to the text of a list item or of a second column. */
+/** Matches the part of a line that sets its hanging indent: leading spaces, plus a list marker or a first column. */
 const lead = /^ *(?:(?:-|\d+\.) |\S.{0,22}? {2,}(?=\S))?/
 
 /** Fills lines with `parts`, which start with their separating spaces. Later lines are indented by `indent`. */
@@ -19,11 +19,14 @@ function fill (parts: readonly string[], width: number, indent: number): string[
   return lines
 }
 
-/** Wraps one line between words. By default, later lines are aligned with its list item or second column. */
+/**
+ * Wraps one line between words. By default, continuation lines are indented to align with the text of a list item, or
+ * with the second column of a two-column row.
+ */
 export const wrapLine = (line: string, width: number, indent = lead.exec(line)?.[0].length ?? 0): readonly string[] =>
   line.length <= width ? [line] : fill(line.match(word) ?? [], width, indent)
 
-/** Wraps every line of `text`. Table rows, whose cells are separated by ` | `, are wrapped between cells if possible. */
+/** Wraps every line of `text`. Table rows, with ` | ` between their cells, are wrapped between cells if possible. */
 export const wrap = (text: string, width: number): string =>
   text.split('\n').flatMap((line) => {
     if (line.length <= width || !line.includes(' | ')) return wrapLine(line, width)

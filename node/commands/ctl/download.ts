@@ -32,7 +32,7 @@ export interface Destination {
 
 /**
  * Applies the stored mode and mtime. The mode ignores the umask and is not applied to symlinks. Unlike kubo, this drops
- * setuid and setgid, with which a downloaded program would run with the rights of the user who downloaded it.
+ * the setuid and setgid bits, which would let a downloaded program run with the rights of the user who downloaded it.
  */
 async function restore (path: string, { kind, mode, mtime }: FileMetadata & Pick<RemoteNode, 'kind'>): Promise<void> {
   if (mode !== undefined && kind !== 'symlink') await chmod(onDisk(path), mode & 0o1777)

@@ -7,7 +7,7 @@ import type { CtlContext } from './command.ts'
 import { UsageError } from './command.ts'
 import { countBar, isInteractive, statusLine } from './progress.ts'
 
-/** Rethrows an error, and explains the 404 response of a peer that lacks the routes. */
+/** Rethrows an error. A 404 response means that the peer does not support `action`, and becomes a UsageError. */
 export function explainUnsupported (cause: unknown, action: string): never {
   if (!(cause instanceof Error && 'code' in cause && cause.code === 404)) throw cause
   throw new UsageError(

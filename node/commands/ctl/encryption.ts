@@ -9,7 +9,7 @@ import { chunksOf, fileError, type Totals } from './upload/files.ts'
 
 type Chunks = AsyncIterable<Uint8Array>
 
-/** age appends an authentication tag of 16 bytes to each chunk of 64 KiB. */
+/** The sizes in the age format, which appends an authentication tag of 16 bytes to each chunk of 64 KiB. */
 const [chunkBytes, tagBytes] = [65_536, 16]
 /** The maximum header size, enough for about 40,000 recipients. The age library itself buffers a header of any size. */
 const maxHeaderBytes = 4 * 2 ** 20
@@ -67,8 +67,8 @@ const streamOf = (chunks: AsyncGenerator<Uint8Array>): ReadableStream<Uint8Array
 export type Decrypt = (content: Chunks, name: string) => Chunks
 
 /**
- * Yields each chunk once it is authenticated. A truncated file is detected only at its end. Throws DecodeError, or the
- * error of `content`.
+ * Decrypts a file, and yields each chunk once it is authenticated. Truncation is detected only at the end of the file.
+ * Throws DecodeError if decryption fails, and rethrows any error from reading `content`.
  */
 export async function* decrypt (decrypter: Decrypter, content: Chunks, name: string): AsyncGenerator<Uint8Array> {
   let start = Buffer.alloc(0)
@@ -101,12 +101,15 @@ export async function* decrypt (decrypter: Decrypter, content: Chunks, name: str
       : 'it is not in the binary age format. Read it without --identity'
     throw new DecodeError(`cannot decrypt ${name}: ${reason}`, { cause })
   } finally {
-    // The library does not release its input after an invalid header.
+    // Close the input here, because the age library does not release it after an invalid header.
     await source.return(undefined)
   }
 }
 
-/** Reads key files as `age-keygen` writes them. Throws UsageError, whose message never quotes a file's content. */
+/**
+ * Reads key files in the format of `age-keygen`, and returns a function that decrypts with their keys. Throws
+ * UsageError for an invalid file, without quoting its content.
+ */
 export async function decryptionWith (paths: readonly string[]): Promise<Decrypt> {
   const decrypter = new Decrypter()
   for (const path of paths) {

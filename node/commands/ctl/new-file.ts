@@ -22,8 +22,8 @@ export function safeFileName (text: string): string {
 const isTaken = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) !== undefined
 
 /**
- * Lets `write` create a file or folder under a temporary name, and then moves it to `path`, which must not exist. After
- * a failure, the part of a folder that arrived is kept, because the rest may be lost for good.
+ * Calls `write` to create a file or folder under a temporary name, and then moves it to `path`, which must not exist.
+ * If the download of a folder fails, the partial folder is kept, because a retry may never get the missing content.
  */
 export async function createNew<T> (
   path: string,

@@ -26,7 +26,7 @@ export function printableJson<T extends Json> (value: T): T {
   return escape(value) as T
 }
 
-/** Formats a value as text. `isPlain` is `Output.isPlain`. */
+/** Formats a value as text. `isPlain` is true if the text is for a person at a terminal (see `Output.isPlain`). */
 type Format<T> = (value: T, isPlain: boolean) => string
 
 export class Output {

@@ -1,6 +1,4 @@
-/**
- * Loads the state of files and machines, from which `src/api/overview` derives the same answers as in the dashboard.
- */
+/** Loads the state of files and machines, and summarizes it with `src/api/overview`, which the dashboard also uses. */
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { healthApi } from '../../../src/api/definitions/health.ts'
 import { historyApi } from '../../../src/api/definitions/history.ts'
@@ -52,7 +50,8 @@ export async function loadMachines (
   const [members, metrics, storage] = await Promise.all([
     loadMembers(context),
     client.metrics('freespace', { signal }),
-    // The request fails while the peer's own IPFS node is down. The metrics then still show the free space of others.
+    // Ignore errors: this request fails while the peer's own IPFS node is down, but the `freespace` metrics still show
+    // the free space of the other machines.
     clientOf(healthApi, client, { signal }).storage({ peers: true }).catch(() => undefined)
   ])
   const spaces = spacesOf(

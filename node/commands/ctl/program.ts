@@ -40,7 +40,7 @@ export interface Caller {
   readonly findApi?: ((globals: Invocation<CtlContext>['globals']) => Promise<LocalApi | undefined>) | undefined
 }
 
-/** The commands whose output `pinswarm` wraps on a terminal. The others print paths, or their own tables. */
+/** The commands whose output `pinswarm` wraps to the terminal width. Other commands print paths or lay out tables. */
 const reports = new Set([
   'id',
   'peers',

@@ -23,7 +23,7 @@ export const exitCodes = {
   cancelled: 125
 } as const
 
-/** The commands that also exist in the Go `ipfs-cluster-ctl`, which prints API errors on stdout. */
+/** Matches the commands that also exist in the Go `ipfs-cluster-ctl`. As in Go, they print API errors on stdout. */
 const goCommands =
   /^(?:id|add|status|recover|version|peers (?:ls|rm)|pin (?:add|rm|update|ls)|health (?:graph|metrics|alerts|bandwidth)|ipfs gc)$/
 

@@ -20,7 +20,7 @@ export const selectionFlags = {
   after: text('CID', 'start after this CID, even if it is no longer pinned')
 } as const
 
-/** Returns the first filter or pagination flag that is set. */
+/** Returns the key of the first filter or pagination flag that is set, or undefined if none is. */
 export const givenSelection = (flags: Values<typeof selectionFlags>): string | undefined =>
   Object.keys(selectionFlags).find((key) => !['', '0'].includes(String(flags[key as keyof typeof selectionFlags])))
 

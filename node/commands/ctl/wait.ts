@@ -54,8 +54,8 @@ async function settledStatus (
 }
 
 /**
- * Returns a copy of the status in which the peers that have not found the content are `pinning` instead of `pin_error`,
- * because they keep trying. Passes their error messages to `report`.
+ * Returns a copy of the status with `pin_error` changed to `pinning` for each peer that has not found the content yet,
+ * because such a peer keeps trying. Passes the error messages of those peers to `report`.
  */
 function stillSearching (status: JsonObject, report: (reason: string) => void): JsonObject {
   const peers = Object.entries(asObject(status['peer_map'] ?? {}, 'peer_map')).map(([peer, value]) => {
@@ -70,9 +70,11 @@ function stillSearching (status: JsonObject, report: (reason: string) => void): 
 }
 
 /**
- * Waits until the pin reaches the target status on `limit` peers (0 for all). Throws WaitTimeoutError on timeout. Pass
- * false for `isAlone` when waiting for several pins at once, to hide the progress bar. Content that no peer has is an
- * error only if there is no timeout.
+ * Waits until the pin reaches the target status on `limit` peers (0 for all).
+ *
+ * - With a `timeout`, keeps waiting even if no peer has the content, and throws WaitTimeoutError when the time is up.
+ * - With a `timeout` of 0, content that no peer has is an error.
+ * - Pass false for `isAlone` when waiting for several pins at once, to hide the progress bar.
  */
 export async function waitUntil (
   { client, signal, err }: Pick<CommandContext<Flags>, 'client' | 'signal' | 'err'>,

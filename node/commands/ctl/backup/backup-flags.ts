@@ -8,7 +8,10 @@ export const backupFlags = {
   snapshot: { ...snapshotFlag, help: `with --backup, ${snapshotFlag.help}` }
 } as const
 
-/** Returns `isOffline` and `run` for a command that supports `--backup`. `run` gets the backup in its context. */
+/**
+ * Adds `--backup` support to a command: returns the `isOffline` and `run` members of its definition. If the flag is
+ * given, `run` receives the open backup as `context.backup`.
+ */
 export const readingBackup = <F extends typeof backupFlags>(run: (context: CommandContext<F>) => Promise<void>) => ({
   isOffline: ({ backup }: Values<typeof backupFlags>): boolean => backup !== undefined,
   run: async (context: CommandContext<F>): Promise<void> => {

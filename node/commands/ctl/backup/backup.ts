@@ -38,8 +38,8 @@ async function* selectedPins ({ client, flags, signal }: Context, cids: readonly
 }
 
 /**
- * Returns the cause and the remedy if the peer's pinset is incomplete: it has lost changes, or it does not catch up
- * within a few seconds.
+ * Returns a message with the cause and the remedy if the peer's pinset is incomplete, and undefined otherwise. The
+ * pinset is incomplete if the peer has lost changes, or does not catch up with the cluster within a few seconds.
  */
 async function whyIncomplete ({ client, signal, program }: Context): Promise<string | undefined> {
   if (!await hasFileList(client, signal)) return `${stillReceiving}. Follow it with "${program} health sync"`
@@ -80,8 +80,8 @@ async function write (context: Context, folder: string, names: readonly string[]
     const lists = await listFolderOf(folder)
     const earlier = await listsIn(lists)
     if (earlier.length === 0) context.err(`Starting a new backup in ${printable(resolve(folder))}\n`)
-    // If the pinset may be incomplete, the list is saved as a selection. A list with the scope `all` would hide the
-    // files of earlier snapshots.
+    // If the pinset may be incomplete, save the list with the scope `selection`, which extends the earlier lists. The
+    // scope `all` would supersede them, and so hide any files that this peer's pinset lacks.
     const list = await withStatus(
       context,
       () => `listing ${plural(listed, noun)}`,

@@ -39,7 +39,7 @@ export interface Tally {
   done: number
   /** The CIDs of the files that failed. */
   readonly failed: string[]
-  /** True if a list does not match its checksum, so that files may be missing from it or have wrong options. */
+  /** True if a file list does not match its checksum. Files may then be missing from it, or have wrong options. */
   hasDamagedList: boolean
 }
 

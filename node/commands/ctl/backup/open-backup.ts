@@ -94,7 +94,7 @@ export async function withBackup (
         snapshot[0]?.number
       }. To read another, add --snapshot with a number from "${program} restore --snapshots ${at}"`
     })).finally(() => {
-      // A damaged list may also be the reason why a file was not found.
+      // Report a damaged file list even if `use` threw, because the damage may be why a file was not found.
       if (isDamaged) throw damagedList()
     })
 }

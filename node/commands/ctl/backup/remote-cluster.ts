@@ -29,10 +29,10 @@ const fatalCodes = new Set<ErrorCode | undefined>([
   'untrusted_peer'
 ])
 
-/** Rethrows an error, as an IncompleteFileError if it concerns only one file. */
+/** Rethrows an error. An API error that affects only one file is wrapped in an IncompleteFileError. */
 export function rethrow (cause: unknown, describe = (error: ApiError): string => error.message): never {
   if (!(cause instanceof ApiError)) throw cause
-  // An upload fails this way if its body cannot be read from the backup.
+  // If the body of an upload could not be read from the backup, the client has wrapped that error. Unwrap it.
   if (cause.cause instanceof IncompleteFileError) throw cause.cause
   if (cause.code === 404) {
     throw new UsageError(
@@ -46,7 +46,7 @@ export function rethrow (cause: unknown, describe = (error: ApiError): string =>
 
 export const stillReceiving = 'this machine is still receiving the file list'
 
-/** Returns false if the peer lacks changes, and does not receive them within a few seconds. */
+/** Waits a few seconds for the peer's pinset to catch up with the cluster. Returns false if it still lacks changes. */
 export const hasFileList = async (client: JsonClient, signal: AbortSignal): Promise<boolean> =>
   await catchesUp(async () => await clientOf(healthApi, client, { signal }).sync().catch(rethrow), systemClock, {
     signal

@@ -39,7 +39,7 @@ async function* groupsOf (files: AsyncIterable<BackupFile>): AsyncGenerator<File
   for (const versions of names.values()) yield inRestoreOrder(versions)
 }
 
-/** Returns the notes about restored versions. `source` is the part of a command that selects the snapshot. */
+/** Returns the notes to print about restored versions. `source` is `FOLDER --snapshot N`, for suggested commands. */
 function versionNotes (
   { program }: CtlContext,
   { skipped, separate, returned, conflicts, expiring }: Omit<RestoredName, 'wasShared'>,
@@ -130,7 +130,9 @@ export async function restoreFiles (
     failed: failed.length,
     expiring: versions.expiring.length
   }
-  /** Formats a count of files with the verb that follows it. */
+  /**
+   * Formats a count of files followed by a verb, such as `2 files were`. `one` and `many` are the forms of the verb.
+   */
   const some = (count: number, one: string, many: string, adjective = ''): string =>
     plural(count, `${adjective}${noun} ${one}`, `${adjective}${noun}s ${many}`)
   const changes = result.restored === 0 && counts.repaired > 0

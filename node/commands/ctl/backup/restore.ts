@@ -28,7 +28,10 @@ const restoreFlags = {
 } as const
 type Context = CommandContext<typeof restoreFlags>
 
-/** Lists the names that select a pin. A published name selects all of its versions. */
+/**
+ * Lists the arguments that select this pin by name. For a version, they include the published name, which selects all
+ * of its versions.
+ */
 function argumentsOf (pin: Pin): readonly string[] {
   const [published, label] = [versionOf(pin)?.name, labelOf(pin)]
   return [
@@ -47,7 +50,7 @@ async function selectionOf ({ args: [, ...names], flags }: Context, snapshot: re
   if (names.length === 0 && filter === undefined) return { selects: () => true, isRequested: () => false }
   const conditions = pinSelection(selectionQuery(filter ?? {})) ?? {}
   const wanted = new Set(names.map((text) => isName(text) ? text.normalize() : parseCid(text)))
-  // A name that looks like a CID never selects a file.
+  // Ignore a pin's name if it looks like a CID, because such an argument always means the CID.
   const keysOf = (pin: Pin): string[] => [
     pin.cid.toString(),
     ...argumentsOf(pin).map((text) => text.normalize()).filter((text) => wanted.has(text) && isName(text))

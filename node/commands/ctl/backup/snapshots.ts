@@ -7,7 +7,9 @@ import { type FileList, listsIn, snapshotAt } from '../../../features/backup/fil
 import { type CtlContext, DamageError, nounOf, UsageError } from '../command.ts'
 import { withTag } from '../lookup/resolve.ts'
 
-/** Returns an argument that selects this file or version, even if others have its name. */
+/**
+ * Returns `NAME@TAG`, which selects this file or version even if its name is not unique, or the CID if it has no name.
+ */
 export const labelOf = (pin: Pin): string =>
   pin.name === '' ? pin.cid.toString() : withTag(versionOf(pin) ?? { name: pin.name, cid: pin.cid.toString() })
 
@@ -31,7 +33,10 @@ export async function chooseSnapshot (folder: string, number: number): Promise<r
 /** Returns the number of files in the longest list of a snapshot. A sum would be wrong, because lists can overlap. */
 export const sizeOf = (snapshot: readonly FileList[]): number => Math.max(0, ...snapshot.map(({ count }) => count))
 
-/** Compares the file counts of two snapshots. A drop by over half suggests that the cluster was rebuilt or emptied. */
+/**
+ * Returns true if the file count of an earlier snapshot is over twice that of a later one, which suggests that the
+ * cluster was rebuilt or emptied.
+ */
 export const isMuchLarger = (earlier: number, later: number): boolean => earlier > 2 * later
 
 /** Prints a warning if earlier snapshots have over twice as many files as this one. */

@@ -102,8 +102,8 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
 }
 
 /**
- * Adapts the request if the peer's release would ignore some of its options. `entries` is undefined if the input can be
- * read only once.
+ * Adapts the request for an older peer that would ignore some of its options. `entries` is undefined if the input can
+ * be read only once.
  */
 async function forPeer (
   context: CommandContext<typeof flags>,
@@ -196,7 +196,8 @@ them. It never shortens the file's life: without --expire-in, the file no longer
         }\n`
       )
     }
-    // Encrypted content is different each time, so it has no earlier pin whose options could be kept.
+    // Do not ask to keep the options of an existing pin when encrypting: the ciphertext differs each time, so no such
+    // pin exists.
     const keep = isPinswarm && !given.noPin && encryption === undefined
       ? { keepOptions: true, keepName: given.name === '' }
       : {}
@@ -206,7 +207,8 @@ them. It never shortens the file's life: without --expire-in, the file no longer
       size === undefined ? undefined : entriesOf(sources, signal, { isUpload: false })
     )
     const bar = uploadBar(size, err, given.quiet || given.quieter)
-    // The peer reports an entry when it has hashed it. Only the end of the response shows that it is stored.
+    // Only JSON output is printed as the entries arrive. The peer reports an entry as soon as it has hashed it, but
+    // only the end of the response confirms that the entry is stored.
     const isStreamed = out.encoding === 'json' && !given.noStream
     const added: JsonObject[] = []
     const roots = new Map<string, string>()
@@ -236,14 +238,14 @@ them. It never shortens the file's life: without --expire-in, the file no longer
       : []
     err([...notes, walk.warnings()].join(''))
     if (out.isPlain && existing.size === 0 && sources.length === 1) {
-      // The note is optional: a token may lack the scope to list pins.
+      // Ignore errors, because the note is optional and the token may lack the scope to list pins.
       err(await sameNameNote(context, pinName, asText(last['cid'], 'cid')).catch(() => ''))
     }
     // Print the CIDs before waiting for the pin, because the content is added even if the wait times out.
     if (given.wait && !given.noPin) {
       for (const cid of new Set([...roots.values(), asText(last['cid'], 'cid')])) {
-        // Content that is already stored in shards never gets the status `pinned`. The add request has already checked
-        // the peers that hold it.
+        // Do not wait for content that is already stored in shards, because it never gets the status `pinned`. The add
+        // request has already checked the peers that hold it.
         if (existing.get(cid)?.sharded === true) continue
         await waitUntil(context, cid, 'pinned', Math.max(0, given.replicationMin), given.waitTimeout)
       }

@@ -57,7 +57,7 @@ async function orphansOf (
       if (out.encoding === 'text') await out.text(`${cid} | not in the pinset${drop ? ' | moved to the bin' : ''}\n`)
     }
   } catch (error) {
-    // Earlier releases lack the route.
+    // Ignore a 404 response, because earlier releases lack the route for orphaned pins.
     if (!(error instanceof Error && 'code' in error && error.code === 404)) throw error
   }
   return cids

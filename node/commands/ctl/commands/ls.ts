@@ -31,7 +31,7 @@ type Context = CommandContext<typeof flags>
 
 /** A pin, or an entry inside a pin. An entry inherits the copy count and the date of its pin. */
 interface Item {
-  /** The argument that selects it in other commands. */
+  /** The displayed name, which other commands accept as an argument to select this item. */
   readonly name: string
   readonly cid: string
   readonly kind: InventoryFile['kind'] | 'symlink'
@@ -74,7 +74,10 @@ async function noFilesText ({ client, signal, program }: Context): Promise<strin
     : `No files yet. To add one, run: ${program} add FILE\n`
 }
 
-/** Adds the sizes and copies, which Go peers do not report, and sorts by name with the newest version first. */
+/**
+ * Converts pins to items, sorted by name and then newest first. Adds the sizes and the copy counts from the peer's
+ * inventory, which Go peers do not have.
+ */
 async function itemsOf ({ client, signal, backup }: Context, pins: readonly NamedPin[]): Promise<readonly Item[]> {
   const api = clientOf(replicationApi, client, { signal })
   const files = new Map<string, InventoryFile | undefined>(pins.map(({ cid }) => [cid, undefined]))
@@ -89,7 +92,8 @@ async function itemsOf ({ client, signal, backup }: Context, pins: readonly Name
       const { cid, time, version, published } = pin
       const item = { cid, name: selectorOf(pin), time, kind: stored?.kind ?? null, size: stored?.size ?? null, stored }
       if (version === undefined) return item
-      // The inventory describes the content of the current version only.
+      // The inventory has the kind and size of the content only for a current version, which it marks with `named`. For
+      // any other version, use the size from the version record.
       const content = stored?.named === undefined ? { kind: null, size: version.size } : {}
       return {
         ...item,
@@ -168,7 +172,7 @@ class Listing {
     }
   }
 
-  /** Lists everything below a folder. One unreadable folder does not hide the others. */
+  /** Lists everything below a folder. If a folder cannot be read, reports the error and continues. */
   async *#descend (folder: Item): AsyncGenerator<Item> {
     try {
       yield* this.#open(folder, folder.cid, true)

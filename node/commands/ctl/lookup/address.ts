@@ -40,8 +40,8 @@ export function siteAddress (name: string | undefined, info: SharingInfo | undef
 }
 
 /**
- * Returns the address of a shared version. `info` holds the sharing settings of the contacted peer, and is undefined if
- * the token may not read them.
+ * Returns the URL of a shared version, with notes for the user. `info` holds the sharing settings of the contacted
+ * peer, and is undefined if the token may not read them.
  */
 export function addressOf ({ name, content }: NameVersion, info: SharingInfo | undefined): Address {
   const site = siteAddress(name, info)

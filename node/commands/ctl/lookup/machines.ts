@@ -25,7 +25,7 @@ function isPeerId (text: string): boolean {
 /** Returns the name of a machine, or an empty string if it has only the placeholder name, which is hard to type. */
 const nameOf = ({ id, name }: Machine): string => name === machineName(id) ? '' : name
 
-/** Returns a function that gives the shortest argument that selects one of these machines. */
+/** Returns a function that maps one of these machines to the shortest command-line argument that identifies it. */
 export function machineSelectors (machines: readonly Machine[]): (machine: Machine) => string {
   const named = (machine: Machine) => ({ name: nameOf(machine), cid: machine.id })
   const selectorOf = selectorsOf(machines.map(named))

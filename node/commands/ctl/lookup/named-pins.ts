@@ -37,24 +37,24 @@ export const versionPin = (version: NameVersion): NamedPin => ({
 })
 
 /**
- * Returns the path of the content that the user stored. For a version, this is `content` below the root, because the
- * root also holds the version record.
+ * Returns the path of the content that the user stored. For a version, the path ends in `/content`, because the root of
+ * a version holds both the content and the version record.
  */
 export const storedPath = ({ cid, version }: NamedPin): string =>
   `/ipfs/${cid}${version === undefined ? '' : '/content'}`
 
 /**
- * Merges the versions among the pins of one name into a single entry. The client parses the version records itself, so
- * this also works through a Go peer.
+ * Takes pins that have the same name, and merges those that are versions into one entry for the published name. The
+ * client parses the version records itself, so this also works through a Go peer.
  */
 async function combined (listed: readonly JsonObject[]): Promise<readonly NamedPin[]> {
-  // These modules are slow to load, and most commands never see a version.
+  // Import these modules on demand, because they are slow to load and most commands never see a version.
   const [{ hasUnknownFormat, versionOf }, { pinFromJson }] = await Promise.all([
     import('../../../../src/content/versions/record.ts'),
     import('../../../../src/model/pin/pin-json.ts')
   ])
   const pins = listed.map((pin) => pinFromJson(pin))
-  // If a later release has written the name, its current version is unknown.
+  // If a record has the format of a later release, the current version is unknown, so treat all pins as ordinary pins.
   const versions = pins.some(hasUnknownFormat) ? [] : pins.map((pin) => pin.maxDepth < 0 ? versionOf(pin) : undefined)
   const published = stateOf(versions.filter((version) => version !== undefined))
   const others = listed.filter((_, at) => versions[at] === undefined).map(namedPinOf)
@@ -87,7 +87,7 @@ export async function* namedPins (
   for await (const pin of query(context, ofVersions)) if (pin.published !== undefined) yield pin
 }
 
-/** Describes a CID, which need not be pinned. */
+/** Looks up the pin of a CID. If the CID is not pinned, returns an entry without a name or a date. */
 export async function pinOf ({ client, signal, backup }: PinSource, cid: string): Promise<NamedPin> {
   for await (const pin of backup?.listPins({}) ?? []) if (pin['cid'] === cid) return namedPinOf(pin)
   const pin = backup === undefined ? await client.allocation(cid, { signal }).catch(absent) : undefined

@@ -23,7 +23,10 @@ export async function printVersions (
   await out.value(versions.map(versionJson.encode), () => `${printable(summary)}\n`)
 }
 
-/** Returns the arguments of `pin restore` that select these versions, and none that were removed before them. */
+/**
+ * Returns the arguments for a `pin restore` command that restores exactly these versions, and no versions that were
+ * removed earlier.
+ */
 async function undoArguments (
   { client, signal }: CtlContext,
   name: string,

@@ -1,4 +1,4 @@
-/** Resolves the names of removed files, and warns about the private links that a restore cannot bring back. */
+/** Resolves the names of removed files. Also warns before a removal revokes private links, which cannot be restored. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { linksApi } from '../../../../src/api/definitions/links.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
@@ -89,7 +89,7 @@ export async function cidsToErase (context: CtlContext, args: readonly string[])
 export async function warnOfLinks (context: CtlContext, pins: readonly string[]): Promise<void> {
   if (!isForPerson(context)) return
   const cids = new Set(pins.map((pin) => pin.replace('/ipfs/', '')))
-  // The removal must also work on a peer without private links, and with a token that may not list them.
+  // Ignore errors, because the removal must also work if the peer has no private links or the token may not list them.
   const links = await toArray(clientOf(linksApi, context.client, context).links()).catch(() => [])
   const { length } = links.filter(({ cid, expired }) => cids.has(cid) && !expired)
   if (length > 0) {

@@ -48,7 +48,10 @@ export async function requireName (context: CtlContext, text = ''): Promise<Name
   )
 }
 
-/** Returns true if the version may have been written. A reverse proxy reports a lost response with 502 or 504. */
+/**
+ * Returns true if a failed request may still have created the version. Code 0 means no valid response, and a reverse
+ * proxy reports a lost response with 502 or 504.
+ */
 const isOutcomeUnknown = ({ code, errorCode }: ApiError): boolean =>
   [0, 502, 504].includes(code) || errorCode === 'outcome_unknown'
 
@@ -70,7 +73,7 @@ export async function sendVersion (
         .finally(bar?.clear)
     } catch (error) {
       if (!(error instanceof ApiError) || !isOutcomeUnknown(error)) throw error
-      // A local file could not be read, so the upload ended early.
+      // Do not retry if the upload ended early because a local file could not be read.
       if (error.cause instanceof UsageError) throw error.cause
       if (attempt === maxAttempts) {
         err(`The version may have been published. Check it with "${program} name log".\n`)

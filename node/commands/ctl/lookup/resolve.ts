@@ -26,7 +26,7 @@ type Named = Pick<NamedPin, 'name' | 'cid' | 'published'>
 export interface Target {
   /** A content path: `/ipfs/<CID>[/path]`. */
   readonly path: string
-  /** Set if the argument was a name. */
+  /** The pin that the argument selects. Set only if the argument was a name. */
   readonly pin?: NamedPin | undefined
   /** Reads `path` and the paths below it. Set only if the token cannot read content by CID. */
   readonly reader?: Pick<JsonClient, 'content'> | undefined
@@ -43,11 +43,16 @@ export const namesNote = 'Only pinswarm accepts a NAME. `pinswarm ls` lists the 
 /** The prefix that distinguishes a published name from a file with the same name. */
 export const publishedPrefix = '/name/'
 const tagged = new RegExp(`^(.*)@([a-z\\d]{${tagLength},})$`, 'is')
-/** Each query by name scans the pinset on the peer. For more names than this, one complete listing is cheaper. */
+/**
+ * The maximum number of names to query one by one. Each query scans the pinset on the peer, so for more names, one
+ * complete listing is cheaper.
+ */
 const maxQueries = 8
 const maxCandidates = 20
 
-/** Returns false for a CID, a content path, a gateway URL and an empty argument. */
+/**
+ * Returns true if an argument is a name, which is anything but a CID, a content path, a gateway URL or an empty string.
+ */
 export function isName (text: string): boolean {
   try {
     readContentName(text)
@@ -66,7 +71,7 @@ const needsTag = (name: string): boolean => name === '' || name.endsWith('/') ||
 export const withTag = ({ name, cid }: Pick<NamedPin, 'name' | 'cid'>, length = tagLength): string =>
   `${name}@${cid.slice(-length)}`
 
-/** Returns a function that gives the shortest argument that selects one of these pins. */
+/** Returns a function that maps one of these pins to the shortest command-line argument that identifies it. */
 export function selectorsOf (pins: readonly Named[]): (pin: Named) => string {
   const uses = new Map<string, number>()
   for (const pin of pins) {
@@ -80,7 +85,10 @@ export function selectorsOf (pins: readonly Named[]): (pin: Named) => string {
   }
 }
 
-/** Lists the meanings of `NAME` or `NAME@TAG`, with normalized names. A name may itself contain an @. */
+/**
+ * Lists the ways to parse an argument as a name and a tag, with the names in Unicode form NFC. `a@TAG` has two, because
+ * a name may itself contain an @.
+ */
 export function meaningsOf (text: string): ReadonlyArray<{ readonly name: string, readonly tag: string }> {
   const [, name, tag = ''] = tagged.exec(text.normalize()) ?? []
   return [...text === '' ? [] : [{ name: text.normalize(), tag: '' }], ...name === undefined ? [] : [{ name, tag }]]
@@ -100,13 +108,19 @@ export const withoutPrefix = (text: string): string =>
 const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
   tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => cid.endsWith(tag))
 
-/** If a backup's snapshot lacks the version with this tag, adds the versions from the earlier snapshots. */
+/**
+ * When reading a backup, extends a published name with its versions from earlier snapshots, unless it already has a
+ * version with this tag.
+ */
 async function withEarlierVersions ({ backup }: PinSource, pin: NamedPin, tag: string): Promise<NamedPin> {
   if (backup === undefined || pin.published === undefined || taggedPins(pin, tag).length > 0) return pin
   return { ...pin, published: await backup.withEarlier(pin.published) }
 }
 
-/** Looks up all names at once. A name may contain slashes, so the longest one that exists is used. */
+/**
+ * Finds the pins that match each argument in `texts`. Names may contain slashes, so `a/b` can be a name, or the path
+ * `b` in the pin `a`. The longest name that exists is used.
+ */
 export async function matchNames (
   context: PinSource,
   texts: readonly string[],
@@ -123,7 +137,7 @@ export async function matchNames (
     }
   }
   for (const { name, tag } of wanted) {
-    // A restore may have stored a version as a file named NAME@TAG. Earlier snapshots are then not searched for it.
+    // Skip the search of earlier snapshots if a file is literally named NAME@TAG, as a restored version may be.
     if ((byName.get(`${name}@${tag}`) ?? []).length > 0) continue
     const pins = byName.get(name) ?? []
     for (const [at, pin] of pins.entries()) pins[at] = await withEarlierVersions(context, pin, tag)
@@ -134,7 +148,8 @@ export async function matchNames (
       segments
     }))
     const { segments = [] } = matches.find(({ pins }) => pins.length > 0) ?? {}
-    // If two names differ only in a final slash, several splits of the argument have the same path segments.
+    // Collect the pins of every split that leaves the same path. There are several if two names differ only in a final
+    // slash, such as `a` and `a/`.
     return [text, {
       segments,
       pins: matches.flatMap((each) => each.segments.length === segments.length ? each.pins : [])
@@ -161,7 +176,7 @@ export function onlyPin (
   if (pins.length === 1) return newest
   const selectorOf = selectorsOf(pins)
   const argumentOf = (pin: NamedPin): string => {
-    // The name alone would select the current version.
+    // A specific version always needs its tag, because the name alone would select the current version.
     const isOneVersion = pin.version !== undefined && pin.published === undefined
     return quoted([isOneVersion ? publishedPrefix + withTag(pin) : selectorOf(pin), ...segments].join('/'))
   }
@@ -176,7 +191,7 @@ export function onlyPin (
   )
 }
 
-/** Converts a match to a content path. Throws as `onlyPin` does. */
+/** Converts a match to a content path. Throws UsageError unless the match has exactly one pin. */
 export function targetOf (context: NameContext, text: string, match: Match): Target {
   const pin = onlyPin(context, text, match)
   return { path: [storedPath(pin), ...match.segments].join('/'), pin }
@@ -205,7 +220,7 @@ export async function resolveTargets (context: NameContext, args: readonly strin
   })
 }
 
-/** Resolves arguments for reading, as `resolveTargets` does. It also works with an upload token. */
+/** Like `resolveTargets`, but also works with an upload token, which can read only its own published names. */
 export const resolveReadable = async (context: NameContext, args: readonly string[]): Promise<readonly Target[]> =>
   await resolveTargets(context, args).catch(async (error: unknown) => {
     const { isForbidden, nameReader, ownNames } = await import('./upload-token.ts')
@@ -223,8 +238,8 @@ export const resolveReadable = async (context: NameContext, args: readonly strin
   })
 
 /**
- * Resolves the names of whole pins to CIDs, and passes these and all other arguments to `parse`. Throws UsageError
- * unless every argument has exactly one meaning.
+ * Resolves arguments that must refer to whole pins, not to paths inside them. `parse` receives the CID of each name,
+ * and any other argument unchanged. Throws UsageError unless every argument has exactly one meaning.
  */
 export async function resolvePins (
   context: NameContext,

@@ -22,7 +22,10 @@ export async function* ownNames (
   }
 }
 
-/** Returns a reader for the paths that begin with the `storedPath` of a version. It requests them by name. */
+/**
+ * Returns a reader for the content of a version, which requests it by name instead of by CID. Each path passed to the
+ * reader must start with `storedPath(pin)`.
+ */
 export const nameReader = (client: JsonClient, pin: NamedPin): Pick<JsonClient, 'content'> => ({
   content: async (path, options) => {
     const { signal, timeout } = { ...options }

@@ -14,8 +14,8 @@ import type { LocalContent } from './local-content.ts'
 export interface HashedContent {
   readonly root: Linked
   /**
-   * The blocks of all folders, by CID. A large folder has thousands of blocks, and most of them are the same as in its
-   * previous version.
+   * The blocks of all folders, by CID. A large folder has thousands of blocks, most of them unchanged from its previous
+   * version, so the comparison reads them from this map instead of downloading them.
    */
   readonly folderBlocks: ReadonlyMap<string, Uint8Array>
 }
@@ -40,7 +40,7 @@ export async function hashContent (
     signal.throwIfAborted()
     bytes += block.bytes.length
     bar?.update(bytes)
-    // Small files are read synchronously, so Ctrl-C is noticed only if the event loop gets a turn.
+    // Yield to the event loop regularly, so that Ctrl-C is noticed although small files are read synchronously.
     return ++blocks % 256 === 0 ? setImmediate() : undefined
   }
   const folderBlocks = new Map<string, Uint8Array>()
@@ -60,14 +60,17 @@ export function changesFrom (
 ): AsyncIterable<Change> {
   const blockGet: BlockGet = async (cid, options) => folderBlocks.get(cid.toString()) ?? await download(cid, options)
   const { entriesOf } = storedTree(root.cid, blockGet)
-  // Only the blocks of local folders were kept, so every other local CID is a file.
+  // `folderBlocks` has every local folder, so a local CID that is not in it is a file.
   return changesBetween(
     stored && storedTree(stored, blockGet),
     { root: root.cid, entriesOf: async (cid) => folderBlocks.has(cid.toString()) ? await entriesOf(cid) : undefined }
   )
 }
 
-/** Returns the edit that makes the changes, or undefined if the stored content is not a folder that can be edited. */
+/**
+ * Converts changes to the paths to remove and to upload. Returns undefined if the stored content is not a folder that
+ * can be edited.
+ */
 export function editOf (changes: readonly Change[]): Edit | undefined {
   const [remove, selection] = [[] as string[], new Set<string>()]
   for (const { change, path, isFolder } of changes) {

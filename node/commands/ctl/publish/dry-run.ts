@@ -28,7 +28,7 @@ function conclude (
   err('This was a dry run, so nothing was published.\n')
 }
 
-/** Lists the differences of local content from the current version. Without `isReadable`, lists all files as added. */
+/** Prints how local content differs from the current version. If `isReadable` is false, lists all files as added. */
 export async function previewLocal (
   context: PublishContext,
   { name, content, totals, options }: Upload,

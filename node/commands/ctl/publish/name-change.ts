@@ -23,7 +23,7 @@ async function republish (
     ...overrides,
     replaces: headsOf(state).map((head) => head.cid)
   }
-  // A path through the root of the version tells the server which peers hold the content.
+  // Refer to the content through the version's root CID, which is pinned, so that the server can find its holders.
   const source = { kind: 'path', path: `/ipfs/${cid}/content` } as const
   await reportVersion(context, await sendVersion(context, state.name, () => source, options), state)
 }

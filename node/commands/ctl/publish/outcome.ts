@@ -18,11 +18,11 @@ import type { VersionFlags } from './flags.ts'
 
 export interface Outcome extends PublishResult {
   readonly uploaded?: Totals
-  /** Omitted if the earlier version cannot be read. */
+  /** The number of changed files, by type of change. Omitted if the earlier version cannot be read. */
   readonly changes?: ChangeCounts | undefined
 }
 
-/** Prints the result, and then waits for the copies if the flags ask for it. `before` is the earlier state, if known. */
+/** Prints the result and, with `--wait`, waits for the copies. `before` is the name's earlier state, if known. */
 export async function reportVersion (
   context: PublishContext & { readonly flags: VersionFlags },
   { version, changed, uploaded = { files: 0, bytes: 0 }, changes }: Outcome,

@@ -51,7 +51,9 @@ function nameOf ({ flags: { name, site } }: Context): string {
   return parseName(name ?? `${sitePrefix}${site}`)
 }
 
-/** Detects an upload token, which can read its names but cannot compare or edit their content. */
+/**
+ * Returns true if the client uses an upload token, which can read its names but cannot compare or edit their content.
+ */
 const isUploadOnly = async ({ client, signal }: Context, name: string): Promise<boolean> =>
   name.startsWith('users/') && await client.version({ signal }).then(() => false, isForbidden)
 
@@ -109,7 +111,9 @@ async function publishPath (context: Context, name: string, path: string): Promi
   await reportVersion(context, { ...result, changes }, before.state)
 }
 
-/** Walks the source, and reports what the version leaves out or will not serve. */
+/**
+ * Opens and checks the local content. Warns about the files that will be left out, or that the gateway will not serve.
+ */
 async function inspect (context: Context, name: string, path: string, state: NameState | undefined) {
   const { flags, err } = context
   const allowed = allowedHidden(flags, state)

@@ -1,4 +1,6 @@
-/** Publishes local content: only its differences from the current version if that is possible, and otherwise all of it. */
+/**
+ * Publishes local content. Uploads only its differences from the current version if possible, and otherwise all of it.
+ */
 import { CID } from 'multiformats/cid'
 import { ApiError } from '../../../../src/api/errors.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
@@ -17,20 +19,20 @@ import { blocksBelow } from './versions.ts'
 export interface Upload {
   readonly name: string
   readonly content: LocalContent
-  /** The totals of all of the content. */
+  /** The file count and the size of the whole content, including any files that need not be uploaded. */
   readonly totals: Totals
   readonly options: PublishOptions
 }
 
 export interface UploadResult extends PublishResult {
   readonly uploaded: Totals
-  /** Set if the content was compared with the version that it replaces. */
+  /** The counts of changed files. Set only if the content was compared with the version that it replaces. */
   readonly changes?: ChangeCounts
 }
 
-/** The maximum number of comparisons with the current version, if other clients keep changing the name. */
+/** The maximum number of attempts to upload only the differences, if other clients keep changing the name meanwhile. */
 const maxComparisons = 3
-/** The error codes that mean that the server could not read a block. Block store errors have no code. */
+/** The error codes with which the server reports an unreadable block. `undefined` covers errors of its block store. */
 const readFailures = new Set<ErrorCode | undefined>(['content_unavailable', 'no_provider', 'timeout', undefined])
 
 /**
@@ -98,7 +100,7 @@ async function uploadChanges (
   return undefined
 }
 
-/** Publishes the content. Without `base`, uploads all of it. */
+/** Publishes the content. If `base` (the current state of the name) is given, tries to upload only the changes. */
 export async function uploadVersion (context: PublishContext, upload: Upload, base?: NameState): Promise<UploadResult> {
   const { name, content, totals, options } = upload
   const edited = base && await uploadChanges(context, upload, base)

@@ -18,7 +18,7 @@ interface IgnoreFile {
   readonly text: string
 }
 
-/** Compiles gitignore patterns. Without `allowRelativePaths`, the library would reject a file named `...`. */
+/** Compiles gitignore patterns. `allowRelativePaths` stops the `ignore` package from rejecting a file named `...`. */
 const rulesOf = (patterns: readonly string[]): Ignore =>
   ignore({ ignoreCase: false, allowRelativePaths: true }).add(patterns)
 
@@ -26,14 +26,18 @@ async function readIgnoreFile (path: string): Promise<IgnoreFile> {
   const bytes = await readFile(path).catch((cause: unknown) => {
     throw fileError('open', path, cause)
   })
-  // A NUL byte indicates UTF-16. In any other file, bytes that are not valid UTF-8 are preserved, as in file names.
+  // Decode the file as UTF-16 if it contains a NUL byte. Otherwise read it as UTF-8, but preserve invalid bytes, as is
+  // done for file names.
   return { path, text: bytes.includes(0) ? decodeText(bytes, path) : nameOfBytes(bytes).replace(/^\uFEFF/, '') }
 }
 
-/** A carriage return ends a line only in a file without line feeds, because macOS has files named `Icon\r`. */
+/**
+ * Splits an ignore file into lines. A lone carriage return ends a line only in a file without line feeds, because a
+ * pattern may contain one: macOS has files named `Icon\r`.
+ */
 const linesOf = ({ text }: IgnoreFile): readonly string[] => text.split(text.includes('\n') ? /\r?\n/ : '\r')
 
-/** The patterns of one option, relative to a source. */
+/** One `--exclude` or `--ignore-file` option, with its patterns made relative to the file or folder being uploaded. */
 interface Option {
   /** The option as the user gave it. */
   readonly label: string
@@ -44,8 +48,9 @@ interface Option {
 
 function fileOption (file: IgnoreFile, sources: readonly string[]): Option {
   const folders = locationsOf(dirname(file.path))
-  // If the source `app` has a subfolder `app`, the line `app/x` in `app/.gitignore` means `app/app/x`. Reading it
-  // relative to the working folder would also exclude `app/x`.
+  // Lines are normally also read relative to the working folder. Skip that if the ignore file is inside a source that
+  // has an entry of its own name: the line `app/x` in `app/.gitignore` means `app/app/x`, and must not also exclude
+  // `app/x`.
   const isAmbiguous = sources.some((source) =>
     folders.some((folder) => relativeInside(source, folder) !== undefined) && existsSync(join(source, basename(source)))
   )
@@ -59,14 +64,17 @@ function argumentOption (text: string, source: string): Option {
   const literal = literalReadings(text, source)
   // A `**/` segment does not count as a wildcard, because `**/drafts` means the same as `drafts`.
   const hasWildcard = /[*?]/.test(text.replaceAll(/(?<=^|\/)\*\*\//g, ''))
-  // Only an ordinary wildcard pattern may match nothing without a warning. `{a,b}` is probably a mistake, because
-  // gitignore does not expand braces.
+  // A wildcard pattern such as `*.log` may match nothing without a warning, unless it is probably a mistake:
+  // - It contains `{a,b}`, which gitignore does not expand.
+  // - It would exclude the whole source.
+  // - It starts with a folder that does not exist.
   const isDoubtful = !hasWildcard || /\{.*,.*\}/.test(text) || coversSource || !hasFolder(text, source)
   return {
     label: `--exclude ${JSON.stringify(text)}`,
-    // A path that exists is not also read as a pattern, or `posts/[id].html` would exclude `posts/i.html` too.
+    // If the text is an existing path with a `[`, use it only literally. As a pattern, `posts/[id].html` would also
+    // exclude `posts/i.html`.
     patterns: literal.length > 0 && text.includes('[') ? literal : [...patterns, ...literal],
-    // An existing path never causes a warning, although it matches nothing if another pattern excludes its parent.
+    // Never warn about an existing path, even if it matches nothing because another pattern excludes its parent.
     mustMatch: isDoubtful && literal.length === 0 && !text.startsWith('!')
   }
 }
@@ -75,11 +83,11 @@ export class Exclusions {
   readonly #arguments: readonly string[]
   readonly #files: readonly IgnoreFile[]
   /**
-   * The patterns as the user wrote them, applied relative to the source. A negated pattern that is relative to another
-   * folder cannot override them.
+   * The patterns exactly as the user wrote them, relative to the source. They are checked separately, so that a negated
+   * pattern that was interpreted relative to another folder cannot override them.
    */
   readonly #plain: Ignore
-  /** Maps the label of each option to false while the option still needs a match in some source. */
+  /** Maps the label of each option to true once it has matched a path in any source, or if it need not match. */
   readonly #isSatisfied = new Map<string, boolean>()
 
   static async read ({ exclude, ignoreFile }: ExclusionFlags): Promise<Exclusions> {
@@ -89,7 +97,7 @@ export class Exclusions {
   private constructor (exclude: readonly string[], files: readonly IgnoreFile[]) {
     this.#arguments = exclude
     this.#files = files
-    // The arguments come last, so that they override the files.
+    // The `--exclude` patterns come last, so that they override the ignore files.
     this.#plain = rulesOf([...files.flatMap(linesOf), ...exclude])
   }
 

@@ -1,6 +1,6 @@
 /**
- * Keeps the options of an existing pin on the client's side. Go peers and pinswarm up to 0.3.0 ignore `keep-options`,
- * and 0.4.0 always replaces the expiry.
+ * Emulates `keep-options` in the client, so that adding content again keeps the options of its existing pin. Go peers
+ * and pinswarm up to 0.3.0 ignore that parameter, and 0.4.0 always replaces the expiry.
  */
 import type { CID } from 'multiformats/cid'
 import type { AddRequest } from '../../../../src/api/client/query.ts'

@@ -26,12 +26,12 @@ import { type OwnFolder, ownFolderOf } from './own-folders.ts'
 export interface WalkOptions {
   /** Returns true for each entry below the source to include. A directory that is left out is not read. */
   readonly includes: (found: Found) => boolean
-  /** Skip unreadable entries inside directories. Undefined if the command has no such flag. */
+  /** True to skip unreadable entries inside directories. Undefined if the command has no `--skip-unreadable` flag. */
   readonly skipUnreadable?: boolean | undefined
   readonly preserveMode?: boolean | undefined
   readonly preserveMtime?: boolean | undefined
   readonly onUnreadable?: ((reason: string) => void) | undefined
-  /** Called for a folder that pinswarm or kubo writes. It is left out, unless it is the source itself. */
+  /** Called for a data folder of pinswarm or kubo. Such a folder is left out, unless it is the source itself. */
   readonly onOwnFolder?: ((found: Found, folder: OwnFolder) => void) | undefined
 }
 
@@ -73,7 +73,7 @@ export interface Found {
 const kindOf = (entry: Pick<Stats, 'isFile' | 'isDirectory' | 'isSymbolicLink'>): Found['kind'] =>
   entry.isFile() ? 'file' : entry.isDirectory() ? 'directory' : entry.isSymbolicLink() ? 'symlink' : 'other'
 
-/** Reports an entry that could not be read if it may be skipped, and throws otherwise. */
+/** Handles an unreadable entry: reports it to `onUnreadable` if it may be skipped, and throws otherwise. */
 function skip ({ relative }: Found, cause: unknown, { skipUnreadable, onUnreadable }: WalkOptions): void {
   if (relative === '') throw cause
   if (skipUnreadable !== true) {

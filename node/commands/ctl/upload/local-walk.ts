@@ -29,7 +29,7 @@ export interface WalkPolicy extends Pick<WalkOptions, 'skipUnreadable'> {
 }
 
 export interface ReadOptions {
-  /** The only paths to read, with all of their parents. They are relative to the source. @default all */
+  /** Restricts the walk to these paths, relative to the source. The set must include their parents. @default all */
   readonly selection?: ReadonlySet<string> | undefined
   /** Set this to false for a walk that uploads nothing. Such a walk does not report files that change. @default true */
   readonly isUpload?: boolean
@@ -52,7 +52,7 @@ export class LocalWalk {
   readonly hidden = new Map<string, Found>()
   /** The entries that a pattern has left out so far, by their full path. */
   readonly excluded = new Map<string, Found>()
-  /** The sources that are themselves the folder of a peer or of kubo, and have its private key. */
+  /** The paths of the sources that are data folders of a peer or of kubo, and therefore contain a private key. */
   readonly withKeys = new Set<string>()
   readonly hasAttributes: boolean
   readonly #options: Pick<WalkOptions, 'preserveMode' | 'preserveMtime' | 'skipUnreadable'>
@@ -77,7 +77,10 @@ export class LocalWalk {
     this.#exclusions = exclusions
   }
 
-  /** Opens a file or folder. If `path` is the target of a symbolic link, `given` is the path that the user wrote. */
+  /**
+   * Opens the file or folder at `path`. If the caller has resolved a symbolic link, `given` is the path as the user
+   * wrote it, against which the exclusion patterns are resolved.
+   */
   open (path: string, given = path): LocalSource {
     const isExcluded = this.#exclusions.below(given)
     const optionsOf = ({ selection }: ReadOptions = {}): WalkOptions => ({
@@ -114,7 +117,9 @@ export class LocalWalk {
     ].map((line) => `${printable(line.toWellFormed())}\n`).join('')
   }
 
-  /** Throws if files changed while they were uploaded. `subject` names the result. */
+  /**
+   * Throws if files changed while they were uploaded. The message starts with `subject`, such as "the added content".
+   */
   requireUnmodified (subject: string, remedy = ''): void {
     if (this.#modified.size === 0) return
     throw new Error(

@@ -1,6 +1,6 @@
 /**
- * Recognizes the folders that pinswarm and kubo write. An upload of one would give its private key to every member, or
- * store the cluster's content again each time.
+ * Recognizes the data folders of pinswarm and kubo. Uploading one would reveal its private key to every member, or
+ * store the cluster's own content again with each upload.
  */
 import { open } from 'node:fs/promises'
 import { withHandle } from '../../../system/files.ts'
@@ -28,7 +28,10 @@ const ownFolders: readonly OwnFolder[] = [
 const startOf = async (path: string | Buffer): Promise<string> =>
   await withHandle(open(path), async (file) => (await file.read()).buffer.toString()).catch(() => '')
 
-/** Identifies a folder by the names of its files and links. `pathOf` returns the path of one of them. */
+/**
+ * Returns the kind of data folder that contains these `files`, or undefined for an ordinary folder. `files` holds the
+ * names of the folder's files and symlinks, and `pathOf` converts such a name to a path.
+ */
 export async function ownFolderOf (
   files: ReadonlySet<string>,
   pathOf: (name: string) => string | Buffer

@@ -7,7 +7,7 @@ import { existsSync, lstatSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { basename, dirname, isAbsolute, join, posix, relative, resolve, sep } from 'node:path'
 
-/** A reading is one interpretation of a pattern, such as relative to the working folder. */
+/** The possible interpretations ("readings") of a user's pattern, such as relative to the working folder. */
 export interface Readings {
   readonly patterns: readonly string[]
   /** True if a reading was dropped, because it would exclude the whole source. */
@@ -59,14 +59,17 @@ function spellingsOf (pattern: string): readonly string[] {
   return [...new Set(all.map((text) => text.normalize().replace(/(?<![\\\s])\s+$/, '')))]
 }
 
-/** Reads a pattern relative to each of `bases` and `sources`, and as an absolute path if it starts with `/` or `~/`. */
+/**
+ * Returns the readings of a pattern, each converted to be relative to the source. The pattern is interpreted relative
+ * to each folder in `bases` and `sources`, and also as an absolute path if it starts with `/` or `~/`.
+ */
 export function patternReadings (line: string, bases: readonly string[], sources: readonly string[]): Readings {
   const negation = line.startsWith('!') ? '!' : ''
   const patterns = new Set<string>()
   let coversSource = false
   for (const text of line.startsWith('#') ? [] : spellingsOf(line.slice(negation.length))) {
     patterns.add(text)
-    // Without a slash before its end, a pattern already matches at every depth.
+    // A pattern with no slash, or only a final one, matches at every depth, so it needs no conversion.
     if (!/\/[^/]/.test(text)) continue
     const suffix = text.endsWith('/') ? '/' : ''
     const absolute = [
@@ -86,21 +89,24 @@ export function patternReadings (line: string, bases: readonly string[], sources
 const pathFrom = (base: string, text: string): string =>
   resolve(base, text.startsWith('~/') ? join(homedir(), text.slice(2)) : text)
 
-/** Returns true if the folder before the first wildcard exists in the working folder or in the source. */
+/**
+ * Returns true if the folder part of a pattern, such as `docs/` in `docs/*.md`, exists in the working folder or in the
+ * source. Only the part before the first wildcard is checked.
+ */
 export function hasFolder (text: string, source: string): boolean {
   const folder = /^[^*?[]*\//.exec(text)?.[0] ?? ''
   return ['.', source].some((base) => existsSync(pathFrom(base, folder)) || existsSync(resolve(base, `./${folder}`)))
 }
 
 /**
- * Reads an argument as the path of an entry that exists. It may pass through links, and have characters that are special
- * in a pattern, as `pages/[id].html` does.
+ * Interprets an argument as a literal path, and returns patterns for the existing entries that it names inside the
+ * source. The path may pass through symlinks, and contain pattern characters, as `pages/[id].html` does.
  */
 export function literalReadings (text: string, source: string): readonly string[] {
   return ['.', source].flatMap((base) => {
     try {
       const path = pathFrom(base, text)
-      // With its final slash, the path exists only if it is a folder or a link to one.
+      // Throw if the path does not exist. Keep a final slash, so that such a path must be a folder or a link to one.
       lstatSync(text.endsWith('/') ? path + sep : path)
       const real = lstatSync(path).isSymbolicLink()
         ? join(realpathSync.native(dirname(path)), basename(path))

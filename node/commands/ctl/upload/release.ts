@@ -3,7 +3,8 @@ import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { type CtlContext, UsageError } from '../command.ts'
 
 /**
- * `older` means the Go implementation, or pinswarm up to 0.3.0. `unknown` means that the credentials lack read access.
+ * The release of the contacted machine. `older` means the Go implementation, or pinswarm up to 0.3.0. `unknown` means
+ * that the credentials lack read access.
  */
 export type Release = 'current' | '0.4.0' | 'older' | 'unknown'
 
@@ -21,7 +22,7 @@ export async function releaseOf ({ client, signal }: CtlContext): Promise<Releas
   }
 }
 
-/** Throws if the machine runs one of the `lacking` releases, which would drop the modes and times. */
+/** Throws if `release` is in `lacking`, the releases that would not store the file modes and modification times. */
 export function requireAttributes ({ err }: CtlContext, release: Release, lacking: readonly Release[]): void {
   if (release === 'unknown') {
     err('warning: without the scope read, it is unknown whether this machine stores modes and times\n')

@@ -60,7 +60,7 @@ export interface Source {
   readonly name: string
   /** Identifies the file regardless of the path used to reach it. */
   readonly identity: string
-  /** Undefined for stdin and URLs. */
+  /** The local file or folder. Undefined for stdin and URLs. */
   readonly local?: LocalSource
 }
 

@@ -1,4 +1,4 @@
-/** Creates, lists and cancels the invitations of the folder's running peer. */
+/** Creates, lists and cancels invitations, through the API of the peer that runs in the local folder. */
 import type { ClientOf } from '../../../../src/api/client/client-of.ts'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import type {
@@ -42,8 +42,8 @@ export async function createInvitation (
 }
 
 /**
- * Offers to restrict an open cluster, if this peer is a manager and the command runs on a terminal. If the cluster has
- * unlisted machines, there is no offer, and the user must run `peers mode` instead.
+ * Offers to switch the member list from the mode `open` to `restricted`, if this peer is a manager and the command runs
+ * on a terminal. If the cluster has unlisted machines, there is no offer, and the user must run `peers mode` instead.
  */
 export async function offerToRestrict (context: ServiceContext, config: Config): Promise<void> {
   const { stdin, outIsTerminal, err } = context

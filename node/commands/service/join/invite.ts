@@ -312,8 +312,8 @@ function checkCombination (flags: InviteFlags): void {
 }
 
 /**
- * Returns true if the invitation should contain an invitation key instead of the cluster secret. Scripts may use one
- * invitation many times, so they get a key only if they request one.
+ * Returns true if the invitation should contain an invitation key instead of the cluster secret. A script may reuse one
+ * invitation many times, so it gets a key only if it passes `--uses`, `--expires` or `--public`.
  */
 const wantsKey = ({ program, outIsTerminal }: ServiceContext, { cluster }: Config, flags: InviteFlags): boolean =>
   hasTerms(flags)

@@ -17,7 +17,7 @@ import { urlOf } from '../urls.ts'
 export interface LinkOptions {
   readonly role: JoinRole
   readonly withSecret: boolean
-  /** An invitation whose key replaces the secret. */
+  /** An invitation that the peer has issued. Links contain its key, which is an alternative to the cluster secret. */
   readonly issued?: CreatedInvitation | undefined
   /** URL of a separately hosted dashboard. Defaults to the dashboard that this peer serves. */
   readonly url?: string | undefined

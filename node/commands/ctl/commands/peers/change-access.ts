@@ -1,4 +1,4 @@
-/** Changes a role or the mode of the member list. Before the mode changes, it asks about each unlisted peer. */
+/** Changes a role or the mode of the member list. Before a mode change, prompts the user about each unlisted peer. */
 import { raceSignal } from 'race-signal'
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import {

@@ -13,9 +13,9 @@ import { isInteractive, statusLine } from '../../progress.ts'
 import { WaitTimeoutError } from '../../wait.ts'
 
 /**
- * The delay between status requests is at least this multiple of a request's duration, because each request scans the
- * pinset. The shorter of the last two durations is used, because a request that starts a long check also waits for that
- * check.
+ * The minimum delay between status requests, as a multiple of the duration of a request. It limits the load on the
+ * peer, which scans the pinset for each request. The shorter of the last two durations is used, because a single
+ * request can be unusually slow if it starts a long check and waits for it.
  */
 const restFactor = 4
 

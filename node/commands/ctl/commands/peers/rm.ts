@@ -16,7 +16,7 @@ import { resolveMachine } from '../../lookup/machines.ts'
 import { isInteractive, statusLine } from '../../progress.ts'
 import { changeRole, decisionFlags } from './change-access.ts'
 
-/** Runs `remove`, and shows the progress of the checks that it waits for. */
+/** Waits for `remove`, and meanwhile shows the progress of verifying the copies on the other peers. */
 async function withProgress (
   { err }: CtlContext,
   status: (signal: AbortSignal) => Promise<DrainStatus>,
@@ -42,7 +42,7 @@ async function withProgress (
   }
 }
 
-/** Returns true if a server is online that cannot check its blocks: a Go peer or an earlier release. */
+/** Returns true if any online server can only report pin status, not verify blocks: a Go peer or an earlier release. */
 const hasStatusOnlyServers = async ({ client, signal }: CtlContext): Promise<boolean> =>
   (await client.metrics('ping', { signal })).some((metric) => {
     const { kind, verifies } = profileOfPing(decodePingValue(asText(asObject(metric, 'metric')['value'], 'value')))

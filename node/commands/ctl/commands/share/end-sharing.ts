@@ -16,7 +16,7 @@ import { type CtlContext, isForPerson } from '../../command.ts'
 import { failOn } from '../../lists/lists.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks } from './targets.ts'
 
-/** Revokes private links. Returns the IDs that the peer accepted, and the servers that have not confirmed them. */
+/** Revokes private links. Returns the revoked IDs, and the servers that have not confirmed a revocation. */
 async function revoke (context: CtlContext, ids: Iterable<string>) {
   const { client, signal, out } = context
   const [revoked, servers] = [new Set<string>(), new Set<string>()]
@@ -32,8 +32,9 @@ async function revoke (context: CtlContext, ids: Iterable<string>) {
 }
 
 /**
- * Returns `parents`, which maps each item that is still public to a shared pin that contains it, and `missing`, the
- * items whose path does not exist.
+ * Finds the items that are still public because they are inside another shared pin. Returns:
+ * - `parents`, which maps each such item to a shared pin that contains it
+ * - `missing`, the items whose path does not exist
  */
 async function sharedParents (context: CtlContext, items: readonly Shareable[]) {
   const parents = new Map<Shareable | undefined, Shareable>()
@@ -60,7 +61,7 @@ const stillLinked = ({ program }: CtlContext, item: Shareable, link: LinkInfo): 
 
 async function printResult (context: CtlContext, target: Shareable, changed: boolean): Promise<void> {
   const path = innerPath(target) === '' ? undefined : target.path
-  // Scripts expect the CID of a whole file.
+  // For scripts, print the CID instead of the title if the target is a whole file, and not a path or a published name.
   const showsCid = path === undefined && publishedName(target) === undefined && !isForPerson(context)
   await context.out.value(
     { cid: target.cid, path, changed },
@@ -82,7 +83,7 @@ export async function endSharing (
   const links = await linksOf(context, info)
   const notes = ['Copies that were already downloaded or cached remain.']
 
-  /** The targets that the peer accepted, and whether they were shared. */
+  /** Maps each target that the peer did not refuse to true if it had a public or private link. */
   const results = new Map<Shareable, boolean>()
   for (const target of targets) {
     await attempt(context, titleOf(target), async () => {
@@ -106,7 +107,8 @@ export async function endSharing (
   const active = links.filter(({ id, expired }) => !revoked.has(id) && !expired)
   let [done, failed] = [0, targets.length - results.size]
   for (const [target, changed] of results) {
-    // A link to another version may open a path that this version lacks.
+    // Find a private link that still opens the target. If the target's path does not exist, only links to other
+    // versions count, because those versions may have the path.
     const link = active.find((each) =>
       (contains(each, target) || contains(target, each)) && !(missing.has(target) && each.cid === target.cid)
     )

@@ -73,7 +73,8 @@ async function listPublic (context: CtlContext, info: SharingInfo): Promise<void
   for await (const pin of client.allocations({ filter: 'all', signal })) {
     if (asObject(pin['metadata'] ?? {}, 'metadata')[shareKey] !== pin['cid']) continue
     const [cid, name] = [asText(pin['cid'], 'cid'), asText(pin['name'], 'name')]
-    // A replaced version is still marked as shared in its metadata, but only earlier releases still serve it.
+    // Skip versions here, and list their names below. A replaced version is still marked as shared in its metadata, but
+    // a peer that supports private links no longer serves it. Earlier releases do.
     if (info.private_links === true && name.startsWith(versionPrefix)) hasNames = true
     else await print(cid, name)
   }
@@ -102,7 +103,7 @@ async function listPrivate (context: CtlContext, info: SharingInfo, targets: rea
   await out.text([...table(['FILE', 'ID', 'EXPIRES', 'LABEL', 'CREATED BY'], rows)].join(''))
 }
 
-/** Makes a pin public, and prints its link. Returns the notes about it. */
+/** Makes a pin public, and prints its link. Returns the notes that the caller should print. */
 async function sharePublicly (
   { client, out, program, signal }: CtlContext,
   info: SharingInfo,
@@ -111,7 +112,7 @@ async function sharePublicly (
   const name = publishedName(pin)
   const cid = await makePublic(client, pin, { signal }).catch((cause: unknown) => {
     if (name === undefined || errorCodeOf(cause) !== 'hidden_file') throw cause
-    // The peer's error suggests an option that `share` lacks, so the message adds a command that accepts the option.
+    // The peer's error suggests `--allow-hidden`, which `share` lacks, so append a command that accepts that option.
     throw new SharingRefusedError(`${errorText(cause)} with: ${program} name set ${quoted(name)} --share`, { cause })
   })
   const [shared, site] = [{ cid, name: pin.name }, siteAddress(name, info)]
@@ -119,7 +120,7 @@ async function sharePublicly (
   return [...info.announce === undefined ? [] : [announceNote], ...site?.notes ?? linkNotes(info)]
 }
 
-/** Creates a private link, and prints it. Returns the notes about it. */
+/** Creates a private link, and prints it. Returns the notes that the caller should print. */
 async function sharePrivately (
   context: CtlContext,
   info: SharingInfo,

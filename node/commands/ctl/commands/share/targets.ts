@@ -42,7 +42,9 @@ export function requireLinks ({ private_links }: SharingInfo): void {
 export const linksOf = async ({ client, signal }: CtlContext, info: SharingInfo): Promise<readonly LinkInfo[]> =>
   info.private_links === true ? await toArray(clientOf(linksApi, client, { signal }).links()) : []
 
-/** Resolves the public link of a name or a site. Returns undefined for any other argument. */
+/**
+ * Resolves the public URL of a published name or a site to its current version. Returns undefined for other arguments.
+ */
 async function linkedName ({ client, signal }: CtlContext, text: string): Promise<Shareable | undefined> {
   const url = /^https?:\/\//.test(text) && isName(text) ? URL.parse(text) : null
   if (url === null) return undefined
@@ -66,7 +68,7 @@ export async function targetsOf (context: CtlContext, args: readonly string[]): 
   return linked.flatMap((target) => target ?? others.shift() ?? [])
 }
 
-/** Runs the work for one argument. If the peer refuses it, prints the reason and returns false. */
+/** Runs `work`. If the peer refuses a request, prints the reason after `subject`, and returns false. */
 export async function attempt ({ err }: CtlContext, subject: string, work: () => Promise<void>): Promise<boolean> {
   try {
     await work()

@@ -10,7 +10,10 @@ import { namesNote, withoutPrefix } from '../../lookup/resolve.ts'
 import { endSharing } from './end-sharing.ts'
 import { printNotes, targetsOf } from './targets.ts'
 
-/** Returns the ID of a link that is given by its ID or URL. The token is never sent to the peer. */
+/**
+ * Returns the ID of a private link, given its ID or URL. The ID is derived locally from the token in the URL, so the
+ * token is never sent to the peer.
+ */
 async function idOf (link: string): Promise<string> {
   const token = tokenIn(link)
   if (token !== undefined) return shortId(await idOfToken(token))
@@ -42,7 +45,7 @@ names it, and exits with 1.`,
   }
 })
 
-/** Ends the public link of a name, which is all that a token without the scope `read` can do. */
+/** Ends only the public link of a name, for a token that lacks the scope `read` and so cannot check for other links. */
 async function unshareUnchecked (context: CtlContext, name: string): Promise<void> {
   const { client, out, signal } = context
   const changed = (await nameCalls(client).unshare(name, { signal })).length > 0
