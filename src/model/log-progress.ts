@@ -20,7 +20,7 @@ export interface LogProgress {
 
 /**
  * The states of a peer that lacks changes which an online, trusted server has applied:
- * - `catching_up`: the peer has lacked some changes for a minute, since it started, or since a write failed.
+ * - `catching_up`: the changes have been missing for a minute, or the peer has just started, or a write has failed.
  * - `behind`: the peer has applied none of the missing changes for a minute.
  */
 export const lagStates = ['catching_up', 'behind'] as const

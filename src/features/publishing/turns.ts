@@ -1,6 +1,6 @@
 /**
- * Lets the updates of a name take turns. A client that only backs off can starve, because the client that won the last
- * round starts the next one first, and never notices that others are waiting.
+ * Lets the updates of a name take turns. With backoff alone, a client can starve: the client whose update succeeded
+ * starts its next update first, and never notices that other clients are waiting.
  */
 import { backoffTime } from '../../base/async/backoff.ts'
 import { KeyedLock } from '../../base/async/keyed-lock.ts'
@@ -9,11 +9,14 @@ import type { AbortOptions, Clock } from '../../base/component.ts'
 import { replaces, stateOf } from '../../content/versions/history.ts'
 import { HeadsChangedError, type NameState, type NameVersion } from '../../content/versions/names.ts'
 
-/** How long an update keeps its turn after its first refusal, in ms. The time doubles with each attempt. */
+/**
+ * How long an update keeps its turn after it was first refused because the name's heads had changed, in ms. The time
+ * doubles with each attempt.
+ */
 const firstReservation = 2000
 /** The longest time for which one update can delay other updates of the same name, in ms. */
 const longestTurn = 20_000
-/** From this attempt on, an update ignores what other servers publish during its turn. */
+/** The attempt number from which an update ignores the versions that other servers publish during its turn. */
 const isolatedFrom = 5
 
 /** Returns the part of a name's state that a publish takes into account. */
@@ -26,7 +29,7 @@ export interface Attempt extends AbortOptions {
 }
 
 interface Reservation {
-  /** The heads that the client received with its refusal. */
+  /** The heads of the name that were sent to the client when its last attempt was refused. */
   readonly heads: readonly NameVersion[]
   readonly endTurn: () => void
   readonly stopTimer: () => void
@@ -35,9 +38,9 @@ interface Reservation {
 const everything: View = (state) => state
 
 /**
- * Returns a view that hides the versions that other servers published after `heads`, because other servers do not wait
- * for this server's turns. The hidden versions are not replaced and become conflicts, as if they had arrived a little
- * later.
+ * Returns a view that hides the versions that other servers published after `heads`. Other servers do not wait for this
+ * server's turns, so they could otherwise make every attempt fail. The update does not replace the hidden versions:
+ * they become conflicts, as if they had arrived just after it.
  */
 const asOf = (heads: readonly NameVersion[], self: string): View => (state) =>
   stateOf(
@@ -58,8 +61,8 @@ export class UpdateTurns {
   }
 
   /**
-   * Runs `publish` when it is the request's turn. If the heads have changed, the turn is reserved for the next attempt.
-   * A request without `attempt` does not wait.
+   * Runs `publish` when it is the request's turn. If `publish` throws HeadsChangedError, the request keeps the turn for
+   * its next attempt. A request without `attempt` runs without waiting for a turn.
    */
   async run<T> ({ name, request, attempt, signal }: Attempt, publish: (view: View) => Promise<T>): Promise<T> {
     if (attempt === undefined) return await publish(everything)

@@ -53,14 +53,17 @@ const dailyKey = (prefix: string): string => `/names/daily/${encodeURIComponent(
 export class UploadQuotas {
   readonly #components: PinEditorComponents
   readonly #accounts = new Map<string, Account>()
-  /** Keeps a version from entering the pinset while the owner's versions are being counted. */
+  /** One lock per owner. It keeps a new version from entering the pinset while the owner's usage is being counted. */
   readonly #locks = new KeyedLock()
 
   constructor (components: PinEditorComponents) {
     this.#components = components
   }
 
-  /** Runs an upload within a quota. An announced `size` is reserved at once, but is not trusted. */
+  /**
+   * Runs an upload within a quota. The `size` that the client announces is reserved at once, but the bytes that
+   * actually arrive are checked too.
+   */
   async run (
     quota: Quota,
     { size = 0, signal }: AbortOptions & { readonly size?: number | undefined },
@@ -80,7 +83,10 @@ export class UploadQuotas {
     }
   }
 
-  /** Counts a new upload, and measures the owner's versions, which other servers and retention also change. */
+  /**
+   * Counts a new upload against the daily limit, and recomputes the bytes that the owner stores. The stored total can
+   * be outdated, because other servers and retention also add or remove versions.
+   */
   async #admit (account: Account, prefix: string, { signal }: AbortOptions): Promise<void> {
     account.daily ??= await this.#load(prefix)
     const today = this.#today(account)

@@ -1,4 +1,7 @@
-/** Checks this peer's copies for peers that want to give up theirs: one pin at a time, at the speed of the disk. */
+/**
+ * Checks this peer's copy of a pin on request, so that another peer can safely give up its own copy. Checks run one pin
+ * at a time, as fast as the disk allows.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { pauseFor, withAnySignal } from '../../base/async/signals.ts'
@@ -33,7 +36,10 @@ const longestWait = 5000
 /** The maximum number of waiting checks. Untrusted peers can fill half of the queue. */
 const maxQueued = 512
 const maxRemembered = 10_000
-/** An untrusted peer cannot make this peer read a pin more often than this, in ms. */
+/**
+ * The minimum time in ms for which a result is reused for untrusted peers, so that they cannot make this peer read a
+ * pin more often.
+ */
 const untrustedAge = 3_600_000
 
 export class CopyChecker implements Startable {
@@ -56,7 +62,8 @@ export class CopyChecker implements Startable {
     this.#unsubscribe = tracker.onChange(({ cid, status }, progress) => {
       const key = cid.toString()
       if (progress !== undefined) this.#fetching.set(key, true)
-      // A change of the pin's options passes through these statuses without touching a block.
+      // Keep the evidence in these statuses: a pin also passes through them when only its options change, which touches
+      // no block.
       if (status === 'pinning' || status === 'pin_queued') return
       if (status !== 'pinned') this.#discard(key)
       else if (this.#fetching.has(key)) this.#record(key, hashesOnFetch)
@@ -85,7 +92,7 @@ export class CopyChecker implements Startable {
     if (known !== undefined) return { state: known, bytes: 0 }
     const job = this.#enqueue(cid, hash, isTrusted)
     if (job === undefined) return { state: 'checking', bytes: 0 }
-    // If the running check has already taken long, waiting would only delay the caller.
+    // Wait only until the running check is `longestWait` old. If it takes longer, waiting would just delay the caller.
     const wait = (this.#current?.startedAt ?? 0) + longestWait - monotonicTime(clock)
     if (wait > 0) await withAnySignal([job.ended.signal, signal], async (ended) => await pauseFor(clock, wait, ended))
     const state = job.isVoid ? 'missing' : await this.#stateOf(cid, hash, since, { signal })

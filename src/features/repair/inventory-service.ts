@@ -13,7 +13,10 @@ import type { HostComponents, PeerHost } from './peer-host.ts'
 import type { ReplicationCaveat } from './reconciler/report.ts'
 
 export interface InventoryComponents extends HostComponents {
-  /** `wasLagging` is true if this peer lagged when the result was computed. */
+  /**
+   * Returns the reasons why a result may be wrong. `wasLagging` is true if this peer lacked changes of the pinset when
+   * the result was computed.
+   */
   readonly caveats: (wasLagging?: boolean) => readonly ReplicationCaveat[]
   readonly checkPinset: () => Promise<void>
 }
@@ -96,11 +99,15 @@ export class InventoryService {
     yield* ((this.#last && this.#table) ?? await this.#current()).changedSince(since)
   }
 
-  /** Drops the table if it is no longer used, and the sizes of removed pins. Must be called periodically. */
+  /**
+   * Drops the file table if it is no longer used, and deletes the stored sizes of removed pins. Must be called
+   * periodically.
+   */
   expire (): void {
     const isBusy = this.#scanning !== undefined || this.#measuring !== undefined
     if (!isBusy && this.#host.monotonic() - this.#requestedAt >= idleTime) this.#table = this.#last = undefined
-    // The reconciler stores sizes too. Without a table, nothing else would delete them.
+    // Prune the stored sizes here while there is no table. The reconciler stores sizes too, and nothing else would
+    // delete them.
     const { sizes, monotonic } = this.#host
     if (this.#table !== undefined || !sizes.hasGrown || monotonic() - this.#prunedAt < this.#timing.day) return
     const { consensus: { log: { pinset } }, log } = this.#components

@@ -26,7 +26,7 @@ import { activeAmong } from './reconciler/reconciler.ts'
 import { ShardLists } from './shard-lists.ts'
 
 export interface HostComponents extends Omit<ReplicationComponents, 'membership' | 'announce' | 'onLagChange'> {
-  /** Returns true if changes have been missing for the grace period. @default false */
+  /** Returns true if changes of the pinset have been missing for the grace period. @default false */
   readonly isGapOverdue?: (() => boolean) | undefined
   /** Returns true while this peer has not run long enough to know all other peers. @default false */
   readonly isStarting?: (() => boolean) | undefined
@@ -34,7 +34,7 @@ export interface HostComponents extends Omit<ReplicationComponents, 'membership'
   readonly draining?: (() => ReadonlySet<string>) | undefined
 }
 
-/** The number of pins whose holders are asked for evidence at once. */
+/** The maximum number of pins whose holders are asked to check their blocks at the same time. */
 const concurrentChecks = 16
 
 function bytesOf (metric: Metric | undefined): number {
@@ -78,7 +78,10 @@ export class PeerHost implements ReconcilerHost {
     })
   }
 
-  /** A peer that times out is not asked again for a while, or else it would delay every batch of repairs. */
+  /**
+   * Requests the kinds and sizes of pins from a peer. A peer that times out is not asked again for a while, because it
+   * would delay every batch of repairs.
+   */
   async #describe (peer: string, cids: readonly string[], options: AbortOptions): Promise<readonly string[]> {
     const id = peerIdFromText(peer)
     const started = this.monotonic()
@@ -132,8 +135,9 @@ export class PeerHost implements ReconcilerHost {
   isStarting = (): boolean => this.#components.isStarting?.() === true
 
   /**
-   * Returns the CIDs of the pins whose content a server has. It finds retained copies, which may be too large to check
-   * in time, and other content that is not garbage collected yet.
+   * Returns the CIDs of those `pins` whose content is on some server. It looks for content that is not garbage
+   * collected yet, and also reads each server's list of retained copies, because those may be too large to check in
+   * time.
    */
   locate: NonNullable<ReconcilerHost['locate']> = async (pins, options) => {
     const components = this.#components
@@ -173,7 +177,7 @@ export class PeerHost implements ReconcilerHost {
         ? bytesOf(metric('freespace'))
         // A peer whose space is unknown must still be able to receive replicas.
         : Math.max(1, available)
-      // A peer without free space stops publishing its disk metric.
+      // Treat an online peer without a valid disk metric as full, because a full peer stops publishing that metric.
       const free = presence.online && metricNames.includes(disk) && !hasRoom.has(presence.id) ? 0 : left
       const operator = admission?.operatorOf(presence.id)
       return {
@@ -235,8 +239,9 @@ export class PeerHost implements ReconcilerHost {
     try {
       const id = peerIdFromText(peer)
       const stat = await timedCall(this.#components, id, 'IPFSConnector.RepoStat', {}, options)
-      // A storage budget makes the free space smaller than the repository allows. Without a budget, the metric
-      // is ignored, because its age would make the capacity, and so the quota, vary with every transfer.
+      // Only the `freespace` metric reflects a storage budget, so use it for peers that may have one. Ignore it for
+      // other peers: it lags behind `RepoStat`, so the capacity computed from both, and with it the peer's quota, would
+      // fluctuate with every transfer.
       const mayHaveBudget = monitor.latestPing(id)?.partial === true || !profileOf(monitor, id).verifies
       const free = mayHaveBudget ? monitor.latestValid('freespace').find((metric) => metric.peer.equals(id)) : undefined
       const available = freeSpaceOf(stat)
@@ -260,8 +265,8 @@ export class PeerHost implements ReconcilerHost {
   isCurrent = (): boolean => this.isSynchronized() && !this.#isAhead()
 
   /**
-   * Returns true if changes have been missing for the grace period. A gap does not count if another server has the
-   * missing changes, because this peer must then wait for them.
+   * Returns true if changes of the pinset have been missing for the grace period. Returns false if another server has
+   * the missing changes, because this peer must then wait for them.
    */
   hasGap = (): boolean =>
     this.#components.isGapOverdue?.() === true && this.#components.lag?.() === undefined && !this.#isAhead()

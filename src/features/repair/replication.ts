@@ -87,7 +87,7 @@ export class Replication implements ReplicationService {
     this.drains = new Drains({
       ...components,
       lacksChanges: async () => {
-        // The changes may have arrived since the last periodic check.
+        // Check again before reporting lag, because the changes may have arrived since the last periodic check.
         if (this.lagWatch.lag !== undefined) await this.lagWatch.check()
         return this.lagWatch.lag !== undefined
       },
@@ -143,8 +143,8 @@ export class Replication implements ReplicationService {
   }
 
   /**
-   * The counts of the last periodic check. Undefined until the pings of other peers have had time to arrive, and while
-   * they would come from a peer that lags.
+   * The number of pins in each state at the last periodic check. Undefined until the pings of other peers have had time
+   * to arrive, and while the report comes from a peer that lags.
    */
   get counts (): ReplicationReport['counts'] | undefined {
     return this.#counts
@@ -176,8 +176,8 @@ export class Replication implements ReplicationService {
       'PinTracker.Check': async (request, call) => await this.copies.check(request, call),
       'Replication.Report': async (isFresh) => {
         const report = await this.#ownReport(isFresh)
-        // After this error, the caller makes its own report. A caveat is not enough, because an earlier release would
-        // ignore it.
+        // Reject an outdated report, so that the caller makes its own. Returning it with a caveat is not enough,
+        // because an earlier release would ignore the caveat.
         if (isOutdated(report)) throw outdatedError()
         return JSON.stringify(replicationJson.encode(report))
       },
@@ -264,8 +264,9 @@ export class Replication implements ReplicationService {
   }
 
   /**
-   * Adapts the report of another server. Without a reconciler, the report gets this peer's repair mode, missing changes
-   * and caveats. This peer's caveat `pinset_lost` is added even if there is a reconciler.
+   * Merges this peer's state into the report of another server. With an active reconciler, only this peer's caveat
+   * `pinset_lost` is added. Without one, the report gets all of this peer's caveats, its repair mode and its number of
+   * missing changes.
    */
   #adopt (report: ReplicationReport): ReplicationReport {
     const own = this.#caveats().filter((caveat) => report.reconciler === undefined || caveat === 'pinset_lost')
@@ -305,8 +306,7 @@ export class Replication implements ReplicationService {
     try {
       const text = await timedCall(this.#components, peerIdFromText(from), 'Replication.Report', isFresh, { signal })
       report = replicationJson.decode(parseJson(text), 'report')
-      // A report based on pings means that the holders refuse that server's requests. This peer may find out more
-      // itself.
+      // Discard a report that is based on pings. The holders refuse that server's requests, but may accept this peer's.
       if (report.basis === 'pings') report = undefined
     } catch (error) {
       signal.throwIfAborted()
@@ -352,7 +352,7 @@ export class Replication implements ReplicationService {
     }
   }
 
-  /** Updates the caveats about this peer's pinset. */
+  /** Checks whether this peer's pinset lags or has lost changes, so that `#caveats` is up to date. */
   async #checkPinset (): Promise<void> {
     await this.lagWatch.check()
     await this.pinsetLoss.check()
@@ -362,7 +362,10 @@ export class Replication implements ReplicationService {
     return this.#host.monotonic() - this.#startedAt < startupPings * this.#components.options.monitorPingInterval
   }
 
-  /** `wasLagging` marks a result that is older than the changes which this peer has applied since. */
+  /**
+   * Returns the reasons why a result may be wrong. Pass `wasLagging` if the result was computed while this peer lagged:
+   * it then gets `catching_up`, even if this peer has caught up since.
+   */
   #caveats (wasLagging = false): readonly ReplicationCaveat[] {
     const others = this.#host.presence().filter(({ id, light }) => !light && id !== this.#host.self)
     const starting = this.#isStarting()

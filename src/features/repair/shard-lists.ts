@@ -12,12 +12,14 @@ type Components = Pick<PeerContext, 'connector' | 'consensus' | 'clock'>
 
 /** Timeout in ms for fetching a list of shards. After a failure, none is fetched for ten times as long. */
 const listTimeout = 3000
-/** Lists with more shards are not cached, but read again for each scan. This bounds the memory. */
+/**
+ * The maximum number of shards in a cached list, which bounds the memory. Longer lists are read again for each scan.
+ */
 const maxCachedShards = 100
 
 export class ShardLists {
   readonly #components: Components
-  /** The shards of cluster DAGs, which stay known if the storage fails. */
+  /** Caches the shards by the CID of their cluster DAG, so that they stay known even if the storage fails. */
   readonly #lists = new LruMap<string, readonly CID[]>(1000)
   #listFailedAt = -Infinity
 

@@ -23,7 +23,10 @@ export interface Region {
   readonly servers: readonly PeerId[]
   /** Keys at less than this distance from the one that was looked up belong on the same servers. */
   readonly radius: bigint
-  /** Describes why these servers are not enough. They get the records, but the announcement must be repeated. */
+  /**
+   * An error message, set if too few servers responded. The `servers` still get the provider records, but the
+   * announcement must be repeated.
+   */
   readonly shortfall?: string | undefined
 }
 

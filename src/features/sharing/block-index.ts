@@ -14,7 +14,10 @@ import type { Pin } from '../../model/pin/pin.ts'
 
 /** `<prefix><multihash>/<codec>/<CID of the pin>`, with an empty value. */
 const blockPrefix = '/public/block/'
-/** `<prefix><CID of the pin>`, written after the pin's blocks. The value is the indexed depth, or empty if incomplete. */
+/**
+ * `<prefix><CID of the pin>`, written after the entries of the pin's blocks. The value is the depth to which the pin
+ * was indexed, or empty if only some of its blocks are indexed.
+ */
 const pinPrefix = '/public/pin/'
 
 const empty = new Uint8Array()
@@ -68,7 +71,7 @@ export class BlockIndex {
     await this.#store.batch([...operations, { type: 'put', key: `${pinPrefix}${root}`, value }])
   }
 
-  /** Indexes the blocks to which one block of a pin links. */
+  /** Indexes the blocks that `block` links to, as part of `pin`. */
   async addLinks (pin: CID, block: Block): Promise<void> {
     if (!mayHaveLinks(block.cid)) return
     const keys: string[] = []

@@ -57,8 +57,8 @@ export class Exposure {
   }
 
   /**
-   * Returns the normalized path in a pin and, if the path exists, its CID. If the pin is a version of a name, the path
-   * must be within `content`.
+   * Resolves a path within a pin. Returns the normalized path and, if it exists, its CID. If the pin is a version of a
+   * name, the path must be inside the version's folder `content`.
    */
   async resolve (pin: Pin, given: string, options: AbortOptions): Promise<{ path: string, content?: CID }> {
     const segments = given.split('/').filter((segment) => segment !== '')
@@ -119,7 +119,8 @@ export class Exposure {
     const startedAt = clock.now()
     let unchecked = 0
     for await (const { root, pin, followsLinks } of this.sharedPins(options)) {
-      // The index of a sharded file has only the blocks that were requested so far.
+      // Skip the pins that the index covers. Always walk a sharded file, because its index has only the blocks that
+      // were requested so far.
       if (!followsLinks || (pin.type !== 'meta-pin' && await this.#index.has(pin))) continue
       const read = this.#readerOf(pin)
       await walkDag(root, async (cid, abort) => {
@@ -131,14 +132,17 @@ export class Exposure {
       }, { ...options, maxDepth: -1, concurrency: 8 }).catch(() => unchecked++)
       options.signal?.throwIfAborted()
     }
-    // The index is read last, so that it has every pin that was skipped above.
+    // Read the index only now, so that it includes every pin that the loop above skipped as already indexed.
     const pins = await Promise.all(
       cids.map(async (cid) => (await content.access(cid, 'shared', options))?.pin ?? found.get(blockKey(cid)))
     )
     return { pins, unchecked }
   }
 
-  /** Reads only from the cluster, because a request to the public network would reveal a private CID. */
+  /**
+   * Returns a function that reads blocks only from the cluster, because a request to the public network would reveal a
+   * private CID.
+   */
   #readerOf ({ allocations: from }: Pin): BlockGet {
     const { connector, members, clock } = this.#components
     return async (cid, options) =>

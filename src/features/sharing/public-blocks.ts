@@ -17,8 +17,8 @@ export interface PublicBlocksComponents {
 const blockTimeout = 30_000
 
 /**
- * Serves the local blocks of public pins. No single peer holds a sharded file, so its missing blocks are passed on from
- * the other peers, without being stored.
+ * Returns a block source that serves the local blocks of public pins. No single peer holds a whole sharded file, so for
+ * such a file, it also relays blocks from the other peers without storing them.
  */
 export const publicBlocks = (
   { content, connector, members, clock }: PublicBlocksComponents,

@@ -52,7 +52,10 @@ const maxQueued = 10_000
 const isRecursive = ({ type, maxDepth }: Pin): boolean => maxDepth < 0 || type === 'meta-pin'
 const isDirect = (pin: Pin): boolean => pin.maxDepth === 0 && !isRecursive(pin)
 
-/** Returns true for the root and the record of a version. Sharing a version makes only its content public. */
+/**
+ * Returns true if `cid` is the root block or the record block of a version. These blocks stay private, because sharing
+ * a version makes only its content public.
+ */
 function isVersionBlock (pin: Pin, cid: CID): boolean {
   const version = versionOf(pin)
   if (version === undefined) return false
@@ -130,20 +133,20 @@ export class PublicContent implements Startable {
   }
 
   /**
-   * Renews the permission of a running download of a version. A new version does not end the download, but the removal
-   * of the pin or its mark does. Returns undefined in that case, and for a pin that is not a version.
+   * Renews the permission for a running download of a version. Publishing a newer version does not end the download.
+   * Returns undefined if the pin was removed, is no longer marked as shared, or is not a version.
    */
   async renewed (granted: Access, options: AbortOptions = {}): Promise<Access | undefined> {
     const pin = await this.#markedPin(granted.pin.cid, options)
     return pin && versionOf(pin) && { ...granted, pin }
   }
 
-  /** Calls the listener with the old and the new content when a shared name changes. */
+  /** Adds a listener for changes of shared names. It is called once with the old content, and once with the new. */
   onNameChange (listener: (content: CID) => void): void {
     this.#nameListeners.add(listener)
   }
 
-  /** Yields the roots that a listener serves, in chunks. Includes those that this peer does not hold. */
+  /** Yields the public root CIDs for a `serve` mode, in chunks. Includes those that this peer does not hold. */
   async *roots (serve: Serve, options: AbortOptions): AsyncGenerator<readonly CID[]> {
     for await (const pins of this.#components.pinset.listed(options)) {
       const served = serve === 'all' ? pins : pins.filter((pin) => isShared(pin) && !isVersion(pin))
@@ -152,7 +155,7 @@ export class PublicContent implements Startable {
     yield (await this.#names.all()).map(({ content }) => CID.parse(content))
   }
 
-  /** Returns true if the CID is one of `roots`, and this peer holds its content or the pin is sharded. */
+  /** Returns true if `roots` yields the CID, and either this peer holds its content or the pin is sharded. */
   async holds (cid: CID, serve: Serve, options: AbortOptions): Promise<boolean> {
     for (const pin of await this.#namesWith(cid, options)) if (await this.#holds(pin, options)) return true
     const pin = await this.#publicPin(cid, serve, options)

@@ -17,8 +17,8 @@ export class SharedNames {
   readonly #byName = new Map<string, NameVersion>()
   readonly #byContent = new Map<string, Set<NameVersion>>()
   /**
-   * The CID of the current version of each name that has a version with the share mark. Removing the current version
-   * changes what is public.
+   * The CID of the current version, for each name that has any version marked as shared. It is tracked even if that
+   * version is not shared itself, because its removal can make a shared version current.
    */
   readonly #currentCids = new Map<string, string>()
   readonly #namesByCid = new Map<string, string>()
@@ -32,7 +32,7 @@ export class SharedNames {
     this.#onChange = onChange
   }
 
-  /** Marks the names that an added, changed or removed pin affects as stale. Returns true if there is such a name. */
+  /** Marks a name as stale if an added, changed or removed pin affects it. Returns true if any name was marked. */
   changed (cid: CID, pinName = ''): boolean {
     const names = [
       this.#namesByCid.size === 0 ? undefined : this.#namesByCid.get(cid.toString()),
@@ -48,7 +48,7 @@ export class SharedNames {
     return this.#byName.get(name)
   }
 
-  /** Returns the current versions of the shared names that have this content, in either CID version. */
+  /** Returns the current versions of the shared names whose content is `cid`. CIDv0 and CIDv1 count as equal. */
   async withContent (cid: CID): Promise<readonly NameVersion[]> {
     await this.refresh()
     return [...this.#byContent.get(nodeOf(cid)) ?? []]
@@ -88,7 +88,8 @@ export class SharedNames {
     if (current !== undefined) {
       this.#currentCids.set(name, current.cid)
       this.#namesByCid.set(current.cid, name)
-      // Check the pin again, because `changed` could not map its CID to this name while the name was being read.
+      // Check that the pin still exists. If it was removed while the name was being read, `changed` missed the removal,
+      // because it could not map the CID to this name yet.
       if (await this.#pinset.get(CID.parse(current.cid)) === undefined) this.#stale.add(name)
     }
     this.#serve(name, current?.shared === true ? current : undefined)

@@ -2,7 +2,7 @@
 import type { NameVersion } from '../../content/versions/names.ts'
 import { versionPrefix } from '../../content/versions/syntax.ts'
 
-/** A pin, or with `path`, a file or folder in it. */
+/** Content that can be shared: a whole pin or, if `path` is set, a file or folder in the pin. */
 export interface Shareable {
   readonly cid: string
   readonly name: string
@@ -38,7 +38,10 @@ export const contains = (outer: Shareable, inner: Shareable): boolean =>
   fileKey(outer) === fileKey(inner)
   && (innerPath(outer) === '' || `${innerPath(inner)}/`.startsWith(`${innerPath(outer)}/`))
 
-/** Returns the query that sets the name and type of a download, if its title looks like a file name. */
+/**
+ * Returns the URL query `?filename=…`, which sets the name and type of a download. Returns an empty string unless the
+ * item's title looks like a file name.
+ */
 export function fileNameQuery (item: Shareable): string {
   const file = titleOf(item).replace(/^.*\//s, '').toWellFormed()
   return /\.[a-z][a-z\d]{1,4}$/i.test(file) ? `?filename=${encodeURIComponent(file)}` : ''

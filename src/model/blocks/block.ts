@@ -92,9 +92,9 @@ const dataKey = 0x0a
 export const hasPbLinks = ({ cid, bytes }: Block): boolean => cid.code === dagPb.code && bytes[0] !== dataKey
 
 /**
- * Returns true if the `Data` field fills the whole block, which leaves no room for links. Only the first 5 bytes are
- * needed. Even if these bytes are unverified, a damaged node with links is mistaken for a leaf only if the damage
- * produces both the `Data` tag and the exact length.
+ * Returns true if a DAG-PB block is a leaf: its `Data` field fills all `size` bytes, which leaves no room for links.
+ * `start` needs only the first 5 bytes of the block. They may be unverified, because a damaged node with links is
+ * mistaken for a leaf only if the damage produces both the `Data` tag and the exact length.
  */
 export function isPbLeaf (start: Uint8Array, size = start.length): boolean {
   let length = 0

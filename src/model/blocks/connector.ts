@@ -20,14 +20,20 @@ export interface RepoStat {
   readonly repoSize: bigint
   /** Storage limit in bytes. */
   readonly storageMax: bigint
-  /** The part of `repoSize` that the store deletes by itself when it needs the space: garbage and the bin. */
+  /**
+   * The bytes of `repoSize` that the store frees by itself when it needs space: garbage, and the content of removed
+   * pins that it keeps restorable (the bin).
+   */
   readonly reclaimable?: bigint | undefined
   /** The part of `reclaimable` that belongs to removed pins. Undefined if the store has no bin. */
   readonly binSize?: bigint | undefined
 }
 
 export interface UnpinOptions extends AbortOptions {
-  /** The pin has left the pinset, so the embedded store moves its content to the bin. @default false */
+  /**
+   * True if the pin was removed from the pinset. The embedded store then moves its content to the bin.
+   * @default false
+   */
   readonly isRemoved?: boolean | undefined
 }
 
@@ -54,7 +60,7 @@ export interface Block {
   readonly bytes: Uint8Array
   /** True if this process computed the CID from the bytes. This flag is never sent to other peers. @internal */
   readonly isVerified?: boolean | undefined
-  /** On the first block of an upload, the size in bytes that its sender expects. @internal */
+  /** The expected size of the whole upload in bytes. Set only on the first block of an upload. @internal */
   readonly uploadSize?: number | undefined
 }
 
@@ -83,8 +89,8 @@ export interface ResolveOptions extends AbortOptions {
   /** Whether the embedded store may request missing blocks on the public IPFS network. @default false */
   external?: boolean | undefined
   /**
-   * The root of the DAG that is being read. Its providers probably have the block too, and its local pin is damaged if
-   * the block is missing.
+   * The root of the DAG that the requested block belongs to. Providers of the root probably have the block too. If the
+   * root is pinned locally and the block is missing, that pin is damaged.
    */
   root?: CID | undefined
   /** Called while a slow fetch makes progress, if the connector can observe that. */

@@ -51,7 +51,7 @@ export class UnreadablePinError extends Error {
   }
 }
 
-/** The embedded store would grow beyond its storage limit. */
+/** Thrown if a write would make the embedded store exceed its storage limit. */
 export class StorageFullError extends Error {
   override name = 'StorageFullError'
   readonly errorCode?: ErrorCode = 'out_of_space'

@@ -92,7 +92,7 @@ export interface RemainingCopy {
   /** The peer name, or an empty string if it is unknown. */
   readonly name: string
   readonly reason: typeof remainingReasons[number]
-  /** The cause and the remedy. */
+  /** A message for the user that explains why the content may remain, and what to do about it. */
   readonly message: string
 }
 
@@ -105,11 +105,11 @@ export interface EraseResult {
 }
 
 export interface OrphanOptions extends AbortOptions {
-  /** Moves the pins to the bin. Fails while the pinset is not synchronized. @default false */
+  /** Moves the orphaned pins to the bin. Fails while the pinset is not synchronized. @default false */
   readonly drop?: boolean | undefined
 }
 
-/** A pin of any type, with its content. */
+/** A request to import a pin of any type, together with its content. */
 export interface PinImport {
   readonly pin: Pin
   /** The total size of the blocks in bytes. It is used to choose the peers that store the pin. */
@@ -133,7 +133,11 @@ export interface BackupAccess {
   readonly pinImport: (request: PinImport, options?: AbortOptions) => Promise<ImportResult>
 }
 
-/** Content in the embedded store that no record refers to. @internal */
+/**
+ * The root of unclaimed content: blocks in the embedded store that its pin database does not know, as after that
+ * database was restored from an old backup.
+ * @internal
+ */
 export interface UnclaimedRoot {
   readonly cid: CID
   /** The bytes of its stored blocks. */
@@ -142,7 +146,7 @@ export interface UnclaimedRoot {
   readonly isComplete: boolean
 }
 
-/** The result of accepting a loss on one server. @internal */
+/** The result of `Recovery.acceptLoss` on one server. @internal */
 export interface AcceptedLoss {
   readonly peer: string
   readonly name: string
@@ -163,7 +167,7 @@ export interface ForceOptions extends AbortOptions {
 /** @internal */
 export interface Recovery {
   readonly unclaimed: (options: AbortOptions) => AsyncIterable<UnclaimedRoot>
-  /** Turns this peer's unclaimed blocks into garbage. */
+  /** Releases this peer's unclaimed blocks, so that garbage collection may delete them. */
   readonly releaseUnclaimed: (options: ForceOptions) => Promise<void>
   /**
    * Gives up the lost blocks of a pin on all online servers. Yields a result for each server that had lost blocks, or
@@ -189,7 +193,7 @@ export interface PinEditing {
    * advances as results are consumed.
    */
   pinRestore: (pins: readonly CID[] | RemovedSelection, options?: RestoreOptions) => AsyncIterable<RestoreResult>
-  /** Deletes the content and the records of removed pins on every peer. A CID that is in the pinset fails. */
+  /** Deletes the content and the records of removed pins on every peer. Fails for a CID that is still in the pinset. */
   pinErase?: ((cids: readonly CID[], options?: AbortOptions) => AsyncIterable<EraseResult>) | undefined
   /** Lists the pins of this peer's embedded store that are not in the pinset. Lists nothing with kubo. */
   orphanedPins?: ((options?: OrphanOptions) => AsyncIterable<CID>) | undefined

@@ -1,4 +1,4 @@
-/** The options of a pin whose content is added again. */
+/** Decides which options an existing pin keeps when its content is added again. */
 import type { PinOptions } from './pin.ts'
 
 type Kept = Pick<PinOptions, 'name' | 'metadata' | 'origins' | 'replicationFactorMin' | 'replicationFactorMax'>
@@ -7,7 +7,9 @@ type Kept = Pick<PinOptions, 'name' | 'metadata' | 'origins' | 'replicationFacto
 export const laterExpiry = (one: number | undefined, other: number | undefined): number | undefined =>
   one === undefined || other === undefined ? undefined : Math.max(one, other)
 
-/** The reason for `ExistingPin.keptExpiry`. It completes "the file is …". */
+/**
+ * Explains why a requested expiry was not applied (`ExistingPin.keptExpiry`). Completes the sentence "the file is …".
+ */
 export const keptExpiryReason = 'already stored permanently or with a later expiry'
 
 /** Returns the warning about an add whose expiry was not applied. */

@@ -36,9 +36,9 @@ export interface DrainReconciler {
   active: () => string | undefined
   /** Lists the pins of the whole cluster that cannot be repaired. */
   blocked: (options: AbortOptions) => AsyncIterable<BlockedPin>
-  /** Returns true if the history of the pinset has a gap, so that no holder is removed. */
+  /** Returns true if the history of the pinset has a gap. The reconciler then removes no holders from pins. */
   hasGap: () => boolean
-  /** Returns true if the active reconciler is new, and removes no holder yet. */
+  /** Returns true if the reconciler has only recently become active, and does not remove holders from pins yet. */
   isPaused: () => Promise<boolean>
   requestScan: () => void
 }
@@ -50,7 +50,9 @@ export interface DrainsComponents extends SurveyComponents, Pick<DrainRemovalCom
 }
 
 const maxListed = 100
-/** How long evidence is kept after a removal, in ms, so that the client can query what the removal relied on. */
+/**
+ * How long the results of copy checks are kept after a peer's removal, in ms, so that the client can still query them.
+ */
 const evidenceGrace = 30_000
 
 export class Drains implements Startable {
@@ -60,7 +62,9 @@ export class Drains implements Startable {
   readonly #tasks: TaskGroup
   /** Two concurrent removals could each rely on the replicas of the other peer. */
   readonly #removals = new Mutex()
-  /** The evidence for the removal of each peer, by peer ID. */
+  /**
+   * For each peer that is to be removed, the evidence that other servers have intact copies of its pins. By peer ID.
+   */
   readonly #evidence = new Map<string, DrainEvidence>()
   #removing: string | undefined
 
@@ -195,14 +199,14 @@ export class Drains implements Startable {
   }
 
   /**
-   * Names a few pins whose last replica a peer may hold, even if it is offline. The check relies on statuses, because a
-   * revocation cannot wait until all copies are hashed.
+   * Returns the CIDs of a few pins whose last replica may be on `peer`, as text for a message. The peer may be offline.
+   * Relies on the statuses that other holders report, because revoking a peer cannot wait until all copies are hashed.
    */
   async lastReplicasOn (peer: PeerId, options: AbortOptions): Promise<string> {
     return await firstCids(new DrainSurvey(this.#components, peer, options).lastReplicas())
   }
 
-  /** Starts to replace the replicas of a peer that was revoked. */
+  /** Records that a revoked peer was removed, which starts the replacement of its replicas. */
   async recordRemoval (peer: PeerId): Promise<void> {
     await this.#record(peer, 'removed')
   }
@@ -217,8 +221,8 @@ export class Drains implements Startable {
   }
 
   /**
-   * Runs `remove` for a peer that a Go peer removes. Unlike `leave`, it requires that other servers have checked their
-   * copies.
+   * Runs `remove` when a Go peer has requested the removal of `peer`. Unlike `leave`, it requires that other servers
+   * have checked the blocks of their copies.
    */
   async removeForGo (peer: PeerId, remove: () => Promise<void>): Promise<void> {
     await this.#whileRemoving(peer, async () => await this.#removeInTime(peer, remove, false))

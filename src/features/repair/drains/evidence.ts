@@ -1,7 +1,7 @@
 /**
- * Collects evidence for the removal of one peer: in the background, it asks other servers to hash the copies on which
- * the removal relies. The evidence lasts as long as this object, unless a holder restarts. A holder that finds damage
- * later no longer reports `pinned`.
+ * Collects evidence that one peer can be removed safely: in the background, it asks other servers to hash their copies
+ * of that peer's pins. A result stays valid as long as this object exists, unless its holder restarts. It needs no
+ * expiry, because a holder that finds damage later stops reporting the status `pinned`.
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -20,7 +20,10 @@ export class DrainEvidence implements Evidence {
   readonly since: number
   /** When a removal last used this evidence, in monotonic time. */
   usedAt = -Infinity
-  /** The number of pins that only Go peers or earlier releases confirmed in the last survey. */
+  /**
+   * The number of pins in the last survey that were confirmed only by a reported status, without a check of their
+   * blocks. Go peers and earlier releases can only confirm pins in this way.
+   */
   statusOnly = 0
   /** The CIDs that were allocated to the peer during its drain. */
   readonly allocated = new FingerprintSet()
@@ -39,7 +42,7 @@ export class DrainEvidence implements Evidence {
     this.since = monotonicTime(components.clock)
   }
 
-  /** Undefined unless evidence is being collected. */
+  /** The progress of the running collection, or undefined if none is running. */
   get progress (): Verification | undefined {
     const bytes = [...this.#reading.values()].reduce((sum, each) => sum + each, 0)
     return this.#tasks.isRunning('collect') ? { ...this.#counts, bytes } : undefined
@@ -47,7 +50,10 @@ export class DrainEvidence implements Evidence {
 
   isHashed = (holder: PeerId, cid: string): boolean => this.#hashed.get(this.#processOf(holder))?.has(cid) === true
 
-  /** Collects the evidence that is missing, unless that is already under way. The `ignored` servers do not count. */
+  /**
+   * Collects the missing evidence, unless a collection is already running. Copies on the `ignored` servers do not
+   * count.
+   */
   async collect (ignored: ReadonlySet<string>): Promise<void> {
     await this.#tasks.singleFlight('collect', async () => await this.#collect(ignored))
   }

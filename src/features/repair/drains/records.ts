@@ -9,11 +9,11 @@ import { maxDrainRecords, methodSchemas } from '../../../network/rpc/method-sche
 import type { DrainRecord } from '../../../network/rpc/methods.ts'
 
 /**
- * The states of a record. The peer is draining in all of them except `gone` and `ended`. Between records with the
- * same time, the later state wins.
+ * The states of a drain record. The peer is draining in all of them except `gone` and `ended`. If two records have the
+ * same time, the state that comes later in this list wins.
  * - `draining`: an operator started a drain.
  * - `leaving`: the peer was removed from a CRDT cluster, but is a member until it stops.
- * - `removed`: the peer was removed, and pins may still name it.
+ * - `removed`: the peer was removed, and pins may still be allocated to it.
  * - `ended`: the drain was cancelled, or is no longer needed.
  * - `gone`: the peer was removed from a CRDT cluster, and needs no drain. Earlier releases skip this state.
  */

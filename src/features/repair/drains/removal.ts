@@ -31,7 +31,10 @@ export class DrainRefusedError extends Error {
 
 /** The number of pins that a refusal names. */
 const maxNamed = 3
-/** The maximum number of rounds of checks. Pins that arrive during a round need another round. */
+/**
+ * The maximum number of rounds in which other servers hash their copies before a removal. Pins that are added during a
+ * round need another round.
+ */
 const maxRounds = 5
 export const enableRepair = 'run "pinswarm service replication enable"'
 
@@ -46,7 +49,9 @@ export async function firstCids (
   return cids.join(', ')
 }
 
-/** Has other servers hash their copies of the peer's pins. Returns a few of the pins that have no other intact copy. */
+/**
+ * Asks other servers to hash their copies of the peer's pins. Returns a few of the pins that have no other intact copy.
+ */
 async function lastAfterChecks (
   components: DrainRemovalComponents,
   peer: PeerId,
@@ -73,7 +78,10 @@ const unknownPins = (peer: PeerId): DrainRefusedError =>
     `peer ${peer.toString()} may hold pins that this peer does not know yet. Try again when "health sync" shows no missing changes`
   )
 
-/** Rejects if the peer is running and holds the last replica of a pin. With `byStatus`, no blocks are checked. */
+/**
+ * Rejects if the peer is running and holds the last replica of a pin. With `byStatus`, the statuses that other holders
+ * report are trusted, and their blocks are not checked.
+ */
 export async function requireOtherReplicas (
   components: DrainRemovalComponents,
   peer: PeerId,
@@ -143,13 +151,13 @@ export async function removeSafely (
   await afterRemoval(components, peer)
 }
 
-/** Tells the other servers of a removal, and drains the peer if pins still name it. Never rejects. */
+/** Tells the other servers of a removal, and drains the peer if pins are still allocated to it. Never rejects. */
 export async function afterRemoval (components: DrainRemovalComponents, peer: PeerId): Promise<void> {
   const { repairs, draining, record, log, consensus } = components
   try {
     const isHolder = repairs() && await new DrainSurvey(components, peer, {}).anyAllocated() !== undefined
     if (isHolder) await record(peer, 'removed')
-    // With Raft, the log tells the other servers.
+    // Only CRDT needs a `gone` record. With Raft, the other servers learn of the removal from the log.
     else if (consensus.name === 'crdt' && !components.options.followerMode) await record(peer, 'gone')
     else if (draining().has(peer.toString())) await record(peer, 'ended')
   } catch (error) {

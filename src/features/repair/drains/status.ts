@@ -16,7 +16,7 @@ export type BlockedPinCode =
 export interface BlockedPin {
   readonly cid: string
   readonly reason: string
-  /** Undefined if the status comes from pinswarm 0.3.0. */
+  /** The reason in machine-readable form. Undefined if the status comes from pinswarm 0.3.0. */
   readonly code?: BlockedPinCode | undefined
 }
 
@@ -51,11 +51,17 @@ export interface DrainStatus {
   readonly unconfirmed: number | undefined
   /** True if the drain cannot complete, because changes of the pinset have been missing for the grace period. */
   readonly hasGap?: boolean | undefined
-  /** True if the pins stay allocated to the peer for now, because the reconciler is new and removes no replicas yet. */
+  /**
+   * True if the pins stay allocated to the peer for now, because the reconciler has only recently become active and
+   * removes no replicas yet.
+   */
   readonly removalsPaused?: boolean | undefined
   /** Set while other servers hash their copies. The pins that they have not checked yet count as unconfirmed. */
   readonly verification?: Verification | undefined
-  /** The number of pins that only Go peers or earlier releases confirm, which report a status but check no blocks. */
+  /**
+   * The number of pins whose other copies are confirmed only by a reported status. Their holders are Go peers or
+   * earlier releases, which cannot check blocks.
+   */
   readonly statusOnly?: number | undefined
   /** The number of pins that cannot leave the peer at present. It includes those that no other server confirms. */
   readonly blocked: number

@@ -35,7 +35,7 @@ interface Copy extends BlockedPin {
 type Obstacle = Omit<BlockedPin, 'cid'>
 
 const notHashed: Obstacle = { code: 'not_hashed', reason: 'no other server has hashed its copy yet' }
-/** The time in ms that one survey spends on requests for evidence, summed over the requests. */
+/** The maximum time in ms that one survey spends asking holders to hash their copies, summed over all requests. */
 const checkBudget = 4000
 const anyCid = CID.parse('bafkqaaa')
 
@@ -45,7 +45,10 @@ const isResponse = (error: unknown): boolean =>
 
 export class DrainSurvey {
   readonly holders: Holders
-  /** The number of pins that this survey has found confirmed only by Go peers or earlier releases. */
+  /**
+   * The number of pins found so far whose other copies are confirmed only by a reported status. Their holders are Go
+   * peers or earlier releases, which cannot check blocks.
+   */
   statusOnly = 0
   readonly #counted = new FingerprintSet()
   readonly #components: SurveyComponents
@@ -106,8 +109,9 @@ export class DrainSurvey {
   }
 
   /**
-   * Yields the pins that the peer may hold, and that no other server confirms. The `ignored` servers do not count. With
-   * `evidence`, a pin for which only the evidence is missing is yielded with the code `not_hashed`.
+   * Yields the pins whose last replica may be on the peer, because no other server confirms a copy. Copies on the
+   * `ignored` servers do not count. With `evidence`, a copy must also be hashed: a pin whose other copies are reported
+   * but not hashed yet is yielded with the code `not_hashed`.
    */
   async *lastReplicas (ignored: ReadonlySet<string> = new Set(), evidence?: Evidence): AsyncGenerator<BlockedPin> {
     const checked = mapInOrder(this.copies(ignored), async (copy) => ({
@@ -119,7 +123,9 @@ export class DrainSurvey {
     }
   }
 
-  /** Counts a pin of `moved` in `statusOnly` if none of its holders can check its blocks. */
+  /**
+   * Adds to `statusOnly` the pins that were moved off the peer (`moved`), if none of their holders can check blocks.
+   */
   async noteUnchecked (moved: FingerprintSet): Promise<void> {
     const unable = new Set([...this.#online].flatMap(([id, peer]) => this.holders.verifies(peer) ? [] : id))
     if (unable.size === 0) return
@@ -132,7 +138,8 @@ export class DrainSurvey {
   }
 
   /**
-   * Returns a message that names the holder, if a pending audit keeps the reconciler from taking a pin from the peer.
+   * Returns a message if the pin cannot leave the peer because another holder has yet to pass an audit. The message
+   * names that holder.
    */
   awaitedAudit ({ cid, allocations }: PinJson): string | undefined {
     const admission = this.#components.admission?.()
@@ -147,7 +154,7 @@ export class DrainSurvey {
 
   async *#pins (): AsyncGenerator<readonly PinJson[]> {
     const { consensus: { log: { pinset } }, clock, membership } = this.#components
-    // A wrong clock must not make pins look expired.
+    // If the clock is unreliable, treat no pin as expired.
     const now = membership.isClockReliable() ? clock.now() : -Infinity
     for await (const pins of pinset.listed(this.#options)) yield pins.filter((pin) => needsReplicas(pin, now))
   }
@@ -203,8 +210,8 @@ export class DrainSurvey {
   }
 
   /**
-   * Returns true if a pin still needs evidence. It needs none if a holder that has hashed the pin still has it, or if
-   * the draining peer itself lacks the content.
+   * Returns true if another holder still has to hash its copy of a pin. That is unnecessary if a holder has already
+   * hashed the pin and still has it, or if the draining peer itself lacks the content.
    */
   async needsEvidence (copy: Copy, { isHashed }: Evidence): Promise<boolean> {
     const hashed = copy.others.filter((peer) => isHashed(peer, copy.cid))
@@ -230,8 +237,8 @@ export class DrainSurvey {
   }
 
   /**
-   * Requests evidence for a pin at once, unless this survey has used up `checkBudget`. New pins thus need no further
-   * round of checks. If pins kept arriving, such rounds would never end.
+   * Asks the other holders to hash a pin now, unless this survey has used up `checkBudget`. Otherwise each new pin
+   * would need another round of checks, and the rounds would never end while pins keep arriving.
    */
   async #checkNow ({ cid, others, code, reason }: Copy, { since, add }: Evidence): Promise<Obstacle | undefined> {
     const { clock } = this.#components

@@ -15,7 +15,7 @@ interface Entry extends Pick<AssessedFile, 'stored'> {
   kind: InventoryFile['kind']
   size: InventoryFile['size']
   assessment: Assessment
-  /** The holders of this pin. The assessment of a name can include those of its other versions. */
+  /** The holders of this pin only. For a name, `assessment.holders` can also include the holders of other versions. */
   holders: readonly string[]
   named: InventoryFile['named']
   version: number

@@ -18,8 +18,8 @@ export interface AssessedPin extends Pick<InventoryFile, 'named'> {
 const rank = ({ state }: Assessment): number => fileStates.indexOf(state)
 
 /**
- * Returns the assessment of a name with versions in a worse state than the current one. The worst version decides, but
- * a name is unavailable only if its current version is unavailable.
+ * Combines the assessment of a name's current version with those of its versions in a `worse` state. The worst state
+ * wins, but the name is unavailable only if its current version is. Returns undefined if `worse` is empty.
  */
 function combine (current: Assessment, worse: readonly Assessment[]): Assessment | undefined {
   if (worse.length === 0) return undefined
@@ -27,7 +27,10 @@ function combine (current: Assessment, worse: readonly Assessment[]): Assessment
   return worst.state === 'unavailable' ? { ...worst, state: 'at_risk' } : worst
 }
 
-/** Marks the versions among pins that have the same pin name. Pins without a valid record stay ordinary files. */
+/**
+ * Takes pins that have the same pin name, and marks the current version as the file and the other versions as its
+ * parts. Pins without a valid version record stay ordinary files.
+ */
 export function asOneFile (pins: readonly AssessedPin[]): readonly AssessedPin[] {
   const state = stateOfPins(pins.map(({ pin }) => pin))
   if (typeof state !== 'object') return pins

@@ -33,8 +33,8 @@ export interface InventoryFile {
     readonly versions: number,
     readonly conflicts: number,
     /**
-     * The number of versions whose state is worse than that of the current one. If there are any, the file has the
-     * copies and the state of the worst, with `at_risk` in place of `unavailable`.
+     * The number of versions that are in a worse state than the current version. If there are any, the file's `copies`
+     * and `state` are those of the worst version, except that `unavailable` is reported as `at_risk`.
      */
     readonly degraded: number
   } | undefined
@@ -64,7 +64,7 @@ export interface InventoryPeer extends FileTotal {
   readonly fetching: number
   /** The number of files whose copy on this peer is missing with the reason `error` or `full`. */
   readonly failed: number
-  /** The part of `failed` that does not fit on this peer. Absent before 0.4.0. */
+  /** The number of `failed` files that do not fit on this peer. Absent before 0.4.0. */
   readonly full?: number | undefined
   /**
    * The files that this peer stores: the files that it should hold, minus `fetching` and `failed`. For a sharded file,
@@ -73,7 +73,7 @@ export interface InventoryPeer extends FileTotal {
   readonly held?: FileTotal | undefined
 }
 
-/** `files` counts ordinary and sharded pins that have not expired, and each name once. */
+/** The totals of all files in the cluster. `files` counts unexpired ordinary and sharded pins, and each name once. */
 export interface Inventory extends FileTotal {
   /** The server that made the inventory. A browser tab forwards requests to a server. */
   readonly source: string
@@ -90,8 +90,8 @@ export interface Inventory extends FileTotal {
   /** The number of safe files that have only one copy, which their minimum allows. */
   readonly single_copy: number
   /**
-   * The lowest and, if it differs, the highest number of copies among the safe files that have more than one copy.
-   * Absent before 0.4.0.
+   * The range of copy counts among the safe files that have more than one copy: `[lowest, highest]`, or a single number
+   * if both are equal. Absent before 0.4.0.
    */
   readonly safe_copies?: readonly number[] | undefined
   /** The number of servers that the source knows, including those that are offline. Absent before 0.4.0. */

@@ -35,7 +35,7 @@ function add (total: Total, { files, bytes }: Total): void {
 
 export interface AssessedFile extends Measurement {
   readonly assessment: Assessment
-  /** The bytes that each holder stores, if they differ from `size`, as for shards and their root. */
+  /** The bytes that each holder stores. Set only where that differs from `size`: for shards and for their root. */
   readonly stored?: number | undefined
 }
 

@@ -1,6 +1,7 @@
 /**
- * Watches the changes of the pinset that no peer supplies, because their author failed before any peer had fetched
- * them. An operator can give up such changes. Other servers learn of that decision through `Replication.Gaps`.
+ * Tracks gaps in the history of the pinset: changes that no peer can supply, because their author failed before any
+ * peer had fetched them. An operator can give up such changes. Other servers learn of that decision through the RPC
+ * method `Replication.Gaps`.
  */
 import { type AbortOptions, errorText, monotonicTime } from '../../../base/component.ts'
 import { prefixRange, type Store } from '../../../base/store/store.ts'
@@ -48,7 +49,10 @@ export class HistoryGaps {
     }
   }
 
-  /** Must be called periodically. */
+  /**
+   * Updates the list of missing blocks, and gives up the stalled ones that other servers have given up. Must be called
+   * periodically.
+   */
   async update (options: AbortOptions): Promise<void> {
     const { consensus, clock } = this.#components
     const now = monotonicTime(clock)

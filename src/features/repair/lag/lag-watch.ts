@@ -1,7 +1,7 @@
 /**
  * Detects that this peer lacks changes of the pinset that other servers have applied. In a busy cluster, every peer
- * lacks the latest changes. The watch therefore remembers one position of each server as a goal, and measures how long
- * this peer takes to reach that goal.
+ * lacks the latest changes, so a direct comparison would always show lag. Instead, the watch takes each server's
+ * position (the changes that it has applied) as a goal, and measures how long this peer takes to reach that goal.
  */
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { type AbortOptions, errorText, monotonicTime, type Startable } from '../../../base/component.ts'
@@ -18,11 +18,14 @@ export interface LagWatchComponents extends PositionComponents, Pick<PeerContext
 interface Goal {
   readonly position: ServerPosition
   readonly since: number
-  /** True if nothing shows that this peer keeps up: it has just started, or needed too long for the previous goal. */
+  /**
+   * True if this peer counts as lagging until it reaches this goal, because it has just started, or took too long to
+   * reach the previous goal.
+   */
   readonly isDoubtful: boolean
 }
 
-/** The time in ms that a peer may need for a change. It does not scale with the grace period. */
+/** How long a peer may take to apply a change before it counts as lagging, in ms. Independent of the grace period. */
 const allowedLag = 60_000
 /** The intervals between checks, in ms. The short one applies after the start, and while this peer lags. */
 const [shortInterval, longInterval] = [1000, 15_000]
@@ -87,8 +90,8 @@ export class LagWatch implements Startable {
     const { positions } = this
     const now = monotonicTime(this.#components.clock)
     const [isFirst, mayFetch] = [!this.#hasReachedAny, now - this.#fetchedAt >= longInterval]
-    // The changes of a server that has left may be lost for good. They count as lag only while this peer cannot write,
-    // and so could not store them anyway.
+    // Normally, drop the goals of servers that have left, because their changes may be lost for good. Keep those goals
+    // while this peer cannot write, because it could not store the changes anyway.
     const former = cannotWrite ? Array.from(this.#goals.values(), ({ position }) => position) : []
     const latest = new Map([...former, ...positions.ofServers(cannotWrite)].map((each) => [each.peer.toString(), each]))
     const goals = new Map<string, Goal>()
@@ -117,13 +120,14 @@ export class LagWatch implements Startable {
     const goals = [...this.#goals.values()]
     const isOverdue = goals.some(({ since }) => now - since >= allowedLag)
     const progress = consensus.progress()
-    // A single Raft voter has no goals, but may have committed entries that it cannot apply.
+    // A write failure counts as lag if changes are waiting. Check the local progress too, because the only voter of a
+    // Raft cluster has no goals, but may have committed entries that it cannot apply.
     const isBlocked = failure !== undefined && (goals.length > 0 || !isSynchronized(progress))
     if (!isOverdue && !isBlocked && !goals.some(({ isDoubtful }) => isDoubtful)) return undefined
     return {
       state: isOverdue && now - this.#progress.at >= allowedLag ? 'behind' : 'catching_up',
       missing: goals.reduce((most, { position }) => Math.max(most, position.applied - progress.synced), 1),
-      // A small write may succeed between the failures of larger ones.
+      // Keep the previous cause until this peer makes progress: a small write may succeed while larger ones still fail.
       cause: failure === undefined ? hasProgressed ? undefined : this.#lag?.cause : causeOf(failure)
     }
   }

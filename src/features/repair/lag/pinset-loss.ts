@@ -27,7 +27,8 @@ export class PinsetLoss implements Startable {
   readonly #tasks = new TaskGroup()
   #isActive = false
   /**
-   * The last orphan found: a stored pin that the pinset lacks. While it remains an orphan, no other pins are listed.
+   * The last orphan found: a stored pin that the pinset lacks. It is checked first, so that the stored pins need not be
+   * listed again while it remains an orphan.
    */
   #orphan: CID | undefined
 
@@ -41,7 +42,7 @@ export class PinsetLoss implements Startable {
 
   async start (): Promise<void> {
     const { store, consensus } = this.#components
-    // Raft keeps its pinset in another database.
+    // The marker does not apply to Raft, which keeps its pinset in another database.
     this.#isActive = consensus.name !== 'raft' && await store?.has(key) === true
   }
 

@@ -23,10 +23,10 @@ interface Announcement {
   readonly ping: PingValue | undefined
 }
 
-/** How long an announcement counts, in ms. Some peer repeats every head within about half of this time. */
+/** How long announced heads stay valid, in ms. Every head is announced again by some peer in about half this time. */
 const announcementLifetime = 300_000
 const maxAnnouncers = 4096
-/** The number of trailing characters of the topic that distinguish the pinsets on one network. */
+/** The length of a log ID. The ID is the end of the pubsub topic, and tells apart the pinsets on one network. */
 const logIdLength = 8
 
 export class Positions {
@@ -38,13 +38,13 @@ export class Positions {
   }
 
   /**
-   * Records the heads that peers announce, because Go peers report no other position. Returns a function that stops the
-   * recording.
+   * Starts to record the CRDT heads that peers announce, which is the only way to learn the position of a Go peer.
+   * Returns a function that stops the recording.
    */
   listen (): () => void {
     const { transport, consensus, monitor, clock } = this.#components
     if (!isCrdt(consensus)) return () => {}
-    // The validator of the consensus passes only the valid announcements of trusted peers.
+    // Messages need no checks here: the consensus's pubsub validator passes only valid announcements of trusted peers.
     return transport.pubsub.subscribe(consensus.topic, ({ from, data }) => {
       const heads = decodeBroadcast(data).slice(0, maxPositionHeads)
       this.#announcements.set(from.toString(), { heads, at: monotonicTime(clock), ping: monitor.latestPing(from) })
@@ -62,7 +62,7 @@ export class Positions {
   /** Returns a value that changes whenever this peer applies a change from another peer. */
   progress (): string {
     const { consensus } = this.#components
-    // While Raft restores a snapshot, only the number of pins grows.
+    // With Raft, include the number of pins, because nothing else changes while a snapshot is being restored.
     return isCrdt(consensus)
       ? String(consensus.received())
       : `${consensus.progress().synced} ${consensus.log.pinset.count()}`
@@ -73,11 +73,12 @@ export class Positions {
     const { self, transport, consensus, consensus: { trust }, monitor } = this.#components
     const { log } = this.own()
     const { synced, known } = consensus.progress()
-    // A Go voter reports no position, so one is assumed. This peer learns of entries only from the leader, and learns
-    // of none while a failed write pauses Raft.
+    // Go peers report no Raft position, so assume that they have every entry that this peer knows of. A failed write
+    // pauses Raft, and this peer then learns of no new entries from the leader, so assume that they are one entry
+    // ahead.
     const assumed = isCrdt(consensus) ? undefined : { log, applied: cannotWrite ? synced + 1 : known, heads: [] }
     const pinging = new Map(monitor.latestValid('ping').map(({ peer }) => [peer.toString(), peer]))
-    // With a wrong clock, the pings of connected servers seem to have expired.
+    // Include the connected peers, because a wrong clock can make their pings look expired.
     const online = new Map([...pinging, ...transport.connectedPeers().map((peer) => [peer.toString(), peer] as const)])
     return [...online].flatMap(([id, peer]) => {
       const ping = monitor.latestPing(peer)
@@ -95,8 +96,8 @@ export class Positions {
     const { consensus } = this.#components
     const { synced, wanted } = consensus.progress()
     if (!isCrdt(consensus)) return synced >= applied
-    // The count of applied changes reveals two cases that the heads hide: the server has blocks below the heads that
-    // this peer lacks, or it has more heads than a position can list.
+    // Compare the numbers of applied changes first, because the heads alone miss two cases: this peer has the heads but
+    // lacks blocks below them, or the server has more heads than a position can list.
     if (synced < applied && (wanted > 0 || heads.length >= maxPositionHeads)) return false
     const own = consensus.stats().heads
     return await hasHeads(consensus, heads.filter((head) => !own.some(({ cid }) => cid.equals(head))), options)

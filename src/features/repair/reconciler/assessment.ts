@@ -37,8 +37,9 @@ export interface Assessment {
 }
 
 /**
- * Returns the minimum of a pin with factor -1: 2 if there are that many servers that store all such pins, and otherwise
- * 1. Offline servers count. Tabs, servers with a storage budget and peers that are not accepted do not.
+ * Returns the minimum number of copies for a pin with replication factor -1: 2 if at least two servers store all such
+ * pins, and otherwise 1. Offline servers count, but tabs, servers with a storage budget and peers that fail
+ * `isAccepted` do not.
  */
 export function everywhereMinimum (
   peers: ReadonlyArray<{ readonly id: string, readonly light: boolean, readonly partial?: boolean | undefined }>,
@@ -102,8 +103,8 @@ export function assessShards (shards: readonly Assessment[]): Assessment {
 }
 
 /**
- * `data` is any DAG that is not UnixFS. A `part` is a shard, a cluster DAG, or a version of a name other than the current
- * one. Parts are left out of all totals.
+ * The kinds of entries in the inventory. `data` is any DAG that is not UnixFS. A `part` is a shard, a cluster DAG, or a
+ * version of a name other than the current one. Parts do not count as files in the totals.
  */
 export const fileKinds = ['file', 'folder', 'data', 'part'] as const
 export type FileKind = typeof fileKinds[number]

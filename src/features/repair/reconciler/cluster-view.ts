@@ -1,6 +1,6 @@
 /**
- * Combines pings, downtime and status responses into the assessment of each pin, which every health report shows, and
- * into the states of replicas, which are the input of `plan`.
+ * Combines pings, downtime and status responses into two results: the assessment of each pin, which health reports
+ * show, and the state of each replica, which is the input of `plan`.
  */
 import type { AbortOptions } from '../../../base/component.ts'
 import type { StatusRequests } from '../../../cluster/holders/holder-status.ts'
@@ -30,7 +30,7 @@ export interface Transfer {
   readonly isRepair: boolean
 }
 
-/** The corrections to a layout that follow from the sizes of pins. See `PinSizes`. */
+/** The values from `PinSizes` that make a layout account for the sizes of pins, and not only for their number. */
 interface SizeSums {
   readonly extraLoads: ReadonlyMap<string, number>
   readonly extraTotal?: number
@@ -60,7 +60,10 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   draining: ReadonlySet<string> = new Set()
   /** The number of pins allocated to each holder. */
   loads = new Map<string, number>()
-  /** For each shard whose minimum is lower than the minimum of a root that lists it, the minimum of that root. */
+  /**
+   * Raised minimums, by the CID of a shard. A shard that is listed by a root with a higher minimum than its own must
+   * meet the minimum of that root.
+   */
   floors: ReadonlyMap<string, number> = new Map()
   /** The number of allocations, without those beyond a pin's maximum. */
   total = 0
@@ -72,8 +75,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   #holdersOfAll: readonly string[] = []
   #minimumOfAll = 1
   /**
-   * The peers that the last poll queried, and the peers that it also asked to list the pins that they have skipped.
-   * Undefined if only pings are used.
+   * The peers that the last poll queried (`asked`), and those of them that were also asked for the pins that they have
+   * skipped (`withSkipped`). Undefined if only pings are used.
    */
   #poll: { readonly asked: ReadonlySet<string>, readonly withSkipped: ReadonlySet<string> } | undefined
   /**
@@ -83,7 +86,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   readonly #assessments = new Map<string, Assessment>()
   /** With rewards, the known peers and holders that are neither admitted nor trusted. They are treated as draining. */
   #strangers: ReadonlySet<string> = new Set()
-  /** The inputs of `summary` that can change between scans, as of the last call of `differsFrom`. */
+  /** A fingerprint of the peers' state at the last call of `differsFrom`, which avoids recomputing `summary`. */
   #compared: string | undefined
   #refreshedAt = 0
   /** How long the local peer has been connected to another server, or undefined if it is not. */
@@ -125,7 +128,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     this.downtime.advance(elapsed, new Set([...this.#servers, ...this.loads.keys()]), (peer) => this.isUp(peer))
   }
 
-  /** Starts a scan by asking the holders for the pins that they lack. Without `requests`, only pings count. */
+  /** Starts a scan by asking the holders which pins they lack. Without `requests`, the scan relies on pings alone. */
   async poll (requests: StatusRequests | undefined, options: AbortOptions): Promise<void> {
     this.refresh()
     if (requests === undefined) {
@@ -142,7 +145,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     this.refresh()
   }
 
-  /** See `StatusLog.visit`. */
+  /** Records that the scan found a pin. Returns true if its replicas must be checked. See `StatusLog.visit`. */
   visit (pin: PinJson): boolean {
     return this.statuses.visit(pin, this.#holdersOfAll)
   }
@@ -174,9 +177,9 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   }
 
   /**
-   * Assesses the parts of sharded content. A shard that is shared with another root must also meet the minimum of this
-   * root. If that minimum is higher than the shard's own, it is added to `floors`. `isOwn` is true if an assessment
-   * differs from the one that the part gets as a separate pin.
+   * Assesses the parts of sharded content. A shard can belong to several roots, and must meet the minimum of `root` as
+   * well as its own. If the minimum of `root` is higher, it is recorded in `floors`. In the result, `isOwn` is true if
+   * the assessment is specific to `root`, and differs from the one that the part gets as a separate pin.
    */
   async assessParts (
     root: PinJson,
@@ -190,8 +193,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       if (part === undefined) return { assessment: missingShard, isOwn: true }
       const min = this.minimumOf(root)
       if (part.type === 'clusterdag-pin') {
-        // Every server holds the list of shards, but that must not make every server a holder of the file. The list
-        // therefore counts only if it lacks copies.
+        // Include this pin, the list of shards, only if it lacks copies. Every server holds the list, so including it
+        // always would make every server a holder of the file.
         const assessment = this.assess(part)
         const isShort = ['unavailable', 'at_risk'].includes(assessment.state) && assessment.copies < min
         return isShort ? { assessment, isOwn: false } : []
@@ -217,7 +220,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   #reasonOf (cid: string, peer: string): MissingReason | undefined {
     const { kind, hasFailed = false } = this.statuses.problemsOf(cid)?.get(peer) ?? {}
     const ofPeer = this.problemOf(peer)
-    // Even if a peer's listing was incomplete, the problems that it did list are known.
+    // A problem of the whole peer takes precedence, unless the peer responds and has listed a problem with this pin.
+    // That entry is reliable even if the peer's listing was incomplete.
     if (ofPeer !== null && (kind === undefined || kind === 'outdated' || !this.#isResponsive(peer))) return ofPeer
     if (this.#host.audit?.(peer, cid) === 'failed') return 'error'
     if (kind === 'absent' && this.peers.get(peer)?.lag === 'behind') return 'error'
@@ -279,7 +283,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     const outgoing = Map.groupBy(transfers, ({ replaces }) => replaces)
     const peers = Array.from(this.peers, ([id, peer]) => ({
       ...peer,
-      // A peer that lags would not learn of a new replica.
+      // A peer that lags counts as unresponsive, because it would not learn of a new replica.
       responsive: this.#isResponsive(id) && peer.lag === undefined,
       leaving: this.draining.has(id) || (!this.isUp(id) && this.downtime.of(id) >= this.#timing.grace),
       stable: this.downtime.isStable(id),
@@ -313,8 +317,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   }
 
   /**
-   * Summarizes the state of the peers that affects the assessments. Tabs and followers that come and go rarely change
-   * the summary.
+   * Returns a string that changes when the peers change in a way that affects the assessments. It rarely changes when
+   * tabs and followers come and go.
    */
   summary (): string {
     const lagOf = (peer: string): string | undefined => this.peers.get(peer)?.lag
@@ -328,7 +332,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     return [this.#minimumOfAll, Math.min(2, sound), ...this.draining, ...problems, ...lags].join()
   }
 
-  /** Returns true if the peers have changed since the last call, and no longer match this summary. */
+  /** Returns true if the peers have changed since the last call, and `summary()` no longer returns the given value. */
   differsFrom (summary: string | undefined): boolean {
     const inputs: unknown[] = [this.peers.size, this.#holdersOfAll.length, this.#host.isStarting?.(), ...this.draining]
     for (const { id, online, storageFailed, awaited, lag } of this.peers.values()) {

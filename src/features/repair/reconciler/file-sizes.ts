@@ -57,7 +57,7 @@ export class FileSizes {
   }
 
   async stored (cids: readonly string[], options: AbortOptions): Promise<ReadonlyArray<Measurement | undefined>> {
-    // The store is only a cache, so a read error must not stop a repair.
+    // Ignore read errors: the store is only a cache, and its failure must not stop a repair.
     const values = await this.#host.store.getMany(cids.map((cid) => prefix + cid), options).catch(() => [])
     const decoder = new TextDecoder()
     return values.map((value) => value && measurementOf(decoder.decode(value)))

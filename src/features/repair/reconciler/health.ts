@@ -18,7 +18,7 @@ export interface Findings
 export const healthyCount = (replicas: readonly Replica[]): number =>
   replicas.filter(({ state }) => state === 'healthy').length
 
-/** Returns the states that follow from a pin's assessment, which is all of them except `reappeared`. */
+/** Returns the replication states of a pin. Never returns `reappeared`, which does not follow from an assessment. */
 export function statesOf (
   { state, copies, holders }: Assessment,
   isUnverified: boolean,
@@ -26,7 +26,8 @@ export function statesOf (
 ): ReplicationState[] {
   const states: ReplicationState[] = []
   if (state !== 'safe') states.push('under_replicated')
-  // Nothing is known about sharded content whose list of shards cannot be read.
+  // Sharded content whose list of shards cannot be read is `unknown` and has no holders. Do not count it as
+  // unavailable.
   if (copies === 0 && (state !== 'unknown' || holders.length > 0)) states.push('unavailable')
   if (decision?.rule === 'blocked') states.push('blocked')
   if (isUnverified) states.push('unverified')

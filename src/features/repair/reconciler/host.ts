@@ -76,13 +76,13 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, ConflictSource, S
   mayReconcile: () => boolean
   /** Returns true if the pinset is fully synchronized and the local clock is not ahead. */
   isCurrent: () => boolean
-  /** Returns true if the pinset is not current only because of changes that nobody has supplied for the grace period. */
+  /** Returns true if `isCurrent` is false only because of changes that no peer has supplied for the grace period. */
   hasGap?: (() => boolean) | undefined
   /** Returns the CIDs of those pins whose content an online server has, whether it is a holder or not. */
   locate?: ((pins: readonly PinJson[], options: AbortOptions) => Promise<ReadonlySet<string>>) | undefined
   /**
-   * Asks the holders to check their blocks before another copy is removed. If it returns `checking`, the caller must
-   * call it again.
+   * Asks the holders to check their blocks before another copy is removed. The result `checking` means that the checks
+   * are still running, and that the caller must call this method again.
    */
   verify?:
     | ((cid: string, holders: readonly string[], options: AbortOptions) => Promise<'confirmed' | 'checking' | 'failed'>)

@@ -26,7 +26,10 @@ export class NameSurvey {
     }
   }
 
-  /** Records the allocations of a version. A peer that has failed to store it must not attract the other versions. */
+  /**
+   * Records the peers that a version is allocated to. Peers that have failed to store it are left out, so that they are
+   * not preferred for the other versions of the name.
+   */
   allocate (pin: PinJson, peers: readonly string[]): void {
     const problems = this.#statuses.problemsOf(pin.cid)
     this.#holders.set(pin, peers.filter((peer) => problems?.get(peer)?.hasFailed !== true))

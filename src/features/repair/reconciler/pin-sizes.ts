@@ -1,6 +1,6 @@
 /**
- * Looks up the sizes of the pins that the reconciler decides on, and adds them up for each peer. It keeps no size once
- * its pin is no longer in use, so that its memory does not grow with the number of ordinary pins.
+ * Looks up the sizes of pins for the reconciler, and adds them up for each peer. Sizes are held weakly, only as long as
+ * their pin objects are in use, so that memory does not grow with the number of ordinary pins.
  */
 import type { AbortOptions } from '../../../base/component.ts'
 import type { PinJson } from '../../../model/pin/pin-json.ts'
@@ -12,7 +12,7 @@ import { needsReplicas } from './scanner.ts'
 
 type Host = Pick<ReconcilerHost, 'self' | 'sizes' | 'monotonic' | 'clock'>
 
-/** Receives the pinset in one scan. */
+/** One scan of the pinset. Call `visit` with each chunk of pins, and then `end`. */
 export interface SizeScan {
   readonly visit: (chunk: readonly PinJson[]) => Promise<void>
   /** Applies the new sums. Returns false if time ran out before all holders were asked. */
@@ -32,18 +32,18 @@ export class PinSizes {
   readonly #host: Host
   readonly #view: ClusterView<PeerFacts>
   readonly #sizes = new WeakMap<PinJson, number>()
-  /** The average size of a replica, or 0 unless a scan has weighed the pinset. */
+  /** The average size of a replica in bytes. It is 0 until a scan with `weighsAll` has ended. */
   #average = 0
   /**
-   * The capacity of the largest peer. A pin that declares a larger size either repeats its blocks or declares a false
-   * size.
+   * The largest plausible size of a pin, which is the capacity of the largest peer. A pin that declares more either
+   * repeats its blocks or declares a false size.
    */
   #limit = Infinity
-  /** For each peer, the total weight of its pins minus their number. */
+  /** For each peer, the amount to add to its number of pins to get their total weight. See `weightOf`. */
   extraLoads = new Map<string, number>()
-  /** Corrects the number of replicas, so that each name counts once per holder. */
+  /** The amount to add to the total number of replicas, so that all versions of a name count as one per holder. */
   extraTotal = 0
-  /** The names as of the last scan, with the changes that the reconciler has made since. */
+  /** The holders and sizes of the names at the last scan, updated with the reconciler's changes since then. */
   names: NameSurvey
   /** The bytes that each peer was fetching at the last scan, or has been assigned since. */
   arriving = new Map<string, number>()
@@ -61,7 +61,7 @@ export class PinSizes {
 
   /** Returns the size of a pin relative to the average. A pin of unknown size counts as an average one. */
   weightOf (pin: PinJson): number {
-    // A scan weighs the name instead of its versions.
+    // A version has no weight of its own, because `scan` counts the weight of its name once per holder.
     if (this.#average > 0 && belongsToName(pin)) return 0
     const size = this.sizeOf(pin)
     return size === undefined || size > this.#limit || this.#average === 0 ? 1 : size / this.#average
@@ -73,7 +73,8 @@ export class PinSizes {
    */
   async load (pins: readonly PinJson[], options: AbortOptions, mayAsk = true): Promise<number> {
     const { sizes, self } = this.#host
-    // Only ordinary recursive pins are measured. The root of any other pin declares more bytes than the pin holds.
+    // Measure only ordinary recursive pins. For any other pin, the size in the root block overstates what the pin
+    // holds.
     const whole = pins.filter(({ type, max_depth: depth }) => type === 'pin' && depth < 0)
     if (sizes === undefined || whole.length === 0) return 0
     const note = (pin: PinJson | undefined, size: number | null | undefined): void => {
@@ -101,8 +102,8 @@ export class PinSizes {
   }
 
   /**
-   * Starts a scan that loads the sizes of pins with incomplete replicas, and of those that pass `isWanted`. With
-   * `weighsAll`, it loads the sizes of all allocated pins, and computes the loads again.
+   * Starts a scan that loads the sizes of pins with incomplete replicas, and of pins that pass `isWanted`. With
+   * `weighsAll`, it loads the sizes of all allocated pins, and recomputes each peer's load.
    */
   scan (weighsAll: boolean, isWanted: (pin: PinJson) => boolean, options: AbortOptions): SizeScan {
     const { statuses, peers } = this.#view
@@ -124,8 +125,8 @@ export class PinSizes {
       }
     }
     /**
-     * Corrects the scanner's counts, which include every version but no name. `change` is -1 to subtract a version, and
-     * 1 to add a name.
+     * Adjusts the scanner's replica counts, which count each version separately, so that a name counts once. `change`
+     * is -1 to subtract a version, and 1 to add a name.
      */
     const recount = (change: 1 | -1, holders: readonly string[], max: number): void => {
       for (const peer of holders) add(extraLoads, peer, change)

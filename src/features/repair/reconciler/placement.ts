@@ -1,4 +1,4 @@
-/** Computes each peer's quota of the replicas, and selects peers for new replicas. Pure. */
+/** Pure functions that compute each peer's share of the replicas (its quota), and select peers for new replicas. */
 import type { Affinity } from '../../../content/versions/version-holders.ts'
 import type { PeerFacts } from './host.ts'
 
@@ -16,7 +16,7 @@ export interface ObservedPeer extends PeerFacts {
   incoming: number
   /** The bytes that are on their way to it. */
   arriving: number
-  /** The weight of its replicas that unfinished transfers will replace. */
+  /** The total weight of the replicas that are being moved away from it. */
   outgoing: number
 }
 
@@ -55,8 +55,9 @@ const takesPart = (peer: ObservedPeer): boolean =>
   peer.allocatable && !peer.light && !peer.leaving && (peer.trusted || peer.admitted !== false)
 
 /**
- * Divides `replicas` among the peers. That number must exclude replicas beyond a pin's maximum. Otherwise each move
- * would shift the quotas, and the trim that follows it could remove the replica that was just added.
+ * Returns the layout that divides `replicas` among the peers as quotas. `replicas` must not count replicas beyond a
+ * pin's maximum: a move adds such a replica before it trims the old one, so counting it would shift the quotas, and the
+ * trim could then remove the new replica.
  */
 export function layoutOf (peers: readonly ObservedPeer[], replicas: number): Layout {
   // A peer that is briefly offline keeps its quota, so that a reboot moves nothing.
@@ -96,10 +97,11 @@ export function highestBy<T> (items: readonly T[], scoreOf: (item: T) => number)
 }
 
 /**
- * Selects up to `count` of the candidates. It narrows them down to unused failure domains, then to unused hosts, and
- * then to the highest affinity. If all remaining peers are busy with transfers, it selects no more, so that the caller
- * waits for them. Otherwise, it prefers peers that can fit `size` bytes in addition to their arriving bytes, then
- * stable peers, and then draws at random, weighted by free space.
+ * Selects up to `count` of the candidates for new replicas. Each selection takes these steps:
+ * 1. Prefer unused failure domains, then unused hosts, then the highest `affinity` (most versions of the same name).
+ * 2. Drop the peers that are busy with transfers. If none is left, stop selecting, so that the caller waits for them.
+ * 3. Prefer peers that can fit `size` bytes in addition to their arriving bytes, then stable peers.
+ * 4. Draw one of the remaining peers at random, weighted by free space.
  */
 export function place (
   candidates: readonly Site[],

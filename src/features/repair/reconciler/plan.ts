@@ -39,7 +39,7 @@ export interface NameDemand {
 export interface Demand {
   readonly min: number
   readonly max: number
-  /** In bytes. @default unknown */
+  /** The size of the pin in bytes. @default unknown */
   readonly size?: number | undefined
   /** The load that one replica adds to its holder. @default 1 */
   readonly weight?: number | undefined
@@ -79,9 +79,9 @@ interface Situation extends Demand, Policy {
   readonly layout: Layout
 }
 
-/** The number of holders that may report a lack of space before a pin is offered only to peers that can fit it. */
+/** Once this many holders have reported a lack of space, a pin is allocated only to peers with enough free space. */
 const maxRefusals = 2
-/** Pins with a lower weight are not moved. Together, such pins make up less than 1% of the bytes. */
+/** The minimum weight of a pin that rebalancing moves. All lighter pins together make up less than 1% of the bytes. */
 const minWeight = 0.01
 /**
  * The maximum number of target peers that a move considers. It is small because each scan plans a move for every pin.
@@ -124,8 +124,8 @@ function placeBeside (
 ): readonly string[] {
   const domains = holders.map((peer) => domainOf(layout, peer))
   const hosts = holders.map((peer) => hostOf(layout, peer))
-  // The other versions of a name go to the same peers as the first version placed. Even a small version therefore
-  // prefers a peer that can fit the current version.
+  // For a version of a name, prefer a peer that can also fit the current version, even if this one is small. The other
+  // versions will follow this one to the same peers.
   const needed = name === undefined ? size : Math.max(ownSize, name.size ?? 0)
   return place(candidates, domains, count, random, hosts, needed, name?.affinity)
 }
@@ -134,16 +134,16 @@ function placeBeside (
 const hasVersion = ({ name }: Situation, { id }: Site): boolean => name !== undefined && name.affinity(id) > 0
 
 /**
- * Returns the load of a peer plus `change`, relative to its quota. Moves and trims compare two peers as if each held
- * half of the pin. Every move then lowers the sum of load² / quota, so that moves cannot form a cycle.
+ * Returns `(load + change) / quota` for a peer. When moves and trims compare two peers, they choose `change` as if each
+ * peer held half of the pin. Every move then lowers the sum of load² / quota, so that moves cannot form a cycle.
  */
 const fullnessOf = (site: Site | undefined, change: number): number =>
   site === undefined ? 1 : site.quota === 0 ? Infinity : (site.load + change) / site.quota
 
 /**
- * Returns the holder to trim first: the most overloaded one, preferring those that share a failure domain, then those
- * that share a host, and then those with the fewest versions of the name. `added` is a new holder, whose load does not
- * include this pin yet.
+ * Returns the holder to trim first. Narrows the holders down to those that share a failure domain with another holder,
+ * then to those that share a host, and then to those with the fewest versions of the name, and picks the most
+ * overloaded one. `added` is a new holder, whose load does not include this pin yet.
  */
 function mostDispensable ({ layout, weight, name }: Situation, holders: readonly string[], added?: string): string {
   const shares = (keyOf: typeof domainOf) => (peer: string): boolean =>
@@ -179,8 +179,8 @@ function repair (situation: Situation): Decision | undefined {
   }
   const eligible = newcomers(situation, layout.eligible)
   const fits = ({ free }: Site): boolean => free >= (size ?? 0)
-  // A peer with too little space may already store most of the blocks. Only that peer knows whether the pin fits, and
-  // if it does not fit, the peer refuses it without fetching.
+  // Up to `maxRefusals` times, the pin may be offered to a peer that seems to lack the space, because that peer may
+  // already store most of the blocks. Only the peer can tell, and if the pin does not fit, it refuses without fetching.
   const mayOffer = replicas.filter(({ outOfSpace }) => outOfSpace).length < maxRefusals
   const isOffer = mayOffer && !eligible.some(fits)
   const candidates = eligible.filter((site) => isOffer || fits(site) || (mayOffer && hasVersion(situation, site)))
@@ -201,7 +201,7 @@ function replacedBy (situation: Situation, target: Site): string | undefined {
   const site = layout.sites.get(mostDispensable(situation, [...holders, target.id], target.id))
   if (site === undefined || site.load - site.outgoing <= site.quota) return undefined
   if (!isUnderused(target) && (size === undefined || !isOverused(site))) return undefined
-  // Without the margin, rounding could allow a move that only swaps the roles of the two peers.
+  // 0.501 instead of 0.5 adds a margin, so that rounding cannot allow a move that only swaps the loads of the peers.
   return fullnessOf(site, -site.outgoing - weight / 2) > fullnessOf(target, weight * 0.501) ? site.id : undefined
 }
 
@@ -230,7 +230,10 @@ function moveTargets (situation: Situation): readonly Site[] {
   return found
 }
 
-/** Returns false if rebalancing cannot change a pin whose replicas are all in order. It is much cheaper than `plan`. */
+/**
+ * Returns false if rebalancing cannot change this pin, assuming that its replicas are healthy. This check is much
+ * cheaper than `plan`.
+ */
 export function isMovable ({ allocations, replication_factor_max: max }: PinJson, layout: Layout, weight = 1): boolean {
   const holders = allocations ?? []
   if (max < 2 || layout.targets.length === 0) return false
@@ -242,7 +245,8 @@ function balance (situation: Situation): Decision | undefined {
   const { max, rebalance, replicas, holders, safe, layout } = situation
   if (!rebalance || max < 2) return undefined
   const isMove = holders.length >= max
-  // Moving one version would copy the blocks that it shares with the others, and free almost nothing.
+  // Never move a version of a name. That would copy the blocks that it shares with other versions, and free almost
+  // nothing.
   if (isMove && situation.name !== undefined) return undefined
   // A move ends with a removal, so it also waits until the holders have passed their audits.
   if (isMove ? safe.length < holders.length : replicas.some(({ confirmed, draining }) => !confirmed || draining)) {

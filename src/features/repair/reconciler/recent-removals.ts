@@ -12,7 +12,7 @@ interface Removal {
   readonly cid: string
   readonly peer: string
   readonly at: number
-  /** True if the replica had failed for another reason than space. It would probably fail again. */
+  /** True if the replica had failed for a reason other than lack of space, so that it would probably fail again. */
   readonly hadFailed: boolean
 }
 

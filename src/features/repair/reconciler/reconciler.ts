@@ -68,7 +68,7 @@ export class Reconciler {
   /** The CIDs whose content no holder can supply, but another server has. */
   #located: ReadonlySet<string> = new Set()
   #findings: Findings | undefined
-  /** The summary of the peers at the last scan. */
+  /** The result of `ClusterView.summary` at the last scan. A change in it triggers a new scan. */
   #presence: string | undefined
   /** The inputs and the time of the last scan of the pinset, if it found nothing to do. */
   #idle: { readonly inputs: string, readonly at: number } | undefined
@@ -79,7 +79,10 @@ export class Reconciler {
   #pausedAt = -Infinity
   #currentAt: number
   #isRefused = false
-  /** Cached, because every decision reads it, and the host goes through all missing changes to compute it. */
+  /**
+   * The result of `host.hasGap()`. It is cached because every decision reads it, and computing it iterates over all
+   * missing changes.
+   */
   #hasGap = false
 
   constructor (host: ReconcilerHost, { gracePeriod = 3_600_000, rebalance = false, onWrite }: ReconcilerOptions = {}) {
@@ -106,7 +109,10 @@ export class Reconciler {
     return this.#active
   }
 
-  /** True while this peer is active but removes no replicas. Removals resume with the first scan after the pause. */
+  /**
+   * True while this peer is the active reconciler, but has paused the removal of replicas. Removals resume with the
+   * first scan after `timing.pause` has passed.
+   */
   get isPaused (): boolean {
     return this.#active === this.#host.self && this.#scannedAt - this.#pausedAt < this.timing.pause
   }
@@ -198,7 +204,10 @@ export class Reconciler {
     return activeAmong(others) !== undefined
   }
 
-  /** A gap in the history must not stop repair for good. The missing change may matter, so nothing is removed. */
+  /**
+   * Returns true if the pinset is current enough for repair. A gap in its history is tolerated, because it could
+   * otherwise stop repair for good. The missing change may matter, so `#mayRemove` forbids removals during a gap.
+   */
   #isWorkable (): boolean {
     return this.#host.isCurrent() || this.#host.hasGap?.() === true
   }
@@ -259,7 +268,8 @@ export class Reconciler {
       decide: (pin, replicas) => {
         const decision = this.#decide(pin, replicas, layout)
         if (decision?.rule !== 'blocked' || decision.reason !== 'no source') return decision
-        // Take a random sample, so that each pin gets its turn.
+        // Keep a random sample of the pins without a source (reservoir sampling), so that each is eventually searched
+        // for.
         const place = lostCount++ < batchSize ? lost.length : Math.floor(this.#host.random() * lostCount)
         if (place < batchSize) lost[place] = pin
         return decision
@@ -334,7 +344,7 @@ export class Reconciler {
       if (decision?.rule === 'wait') this.#waiting.push(pin.cid)
       if (decision === undefined || !('allocations' in decision)) return []
       reserve(layout, this.#demandOf(pin), replicas, decision)
-      // The other versions in this batch must follow this decision, although it is not written yet.
+      // Record the decision before it is written, so that other versions of the name in this batch follow it.
       names.allocate(pin, decision.allocations)
       return this.#write(pin, replicas, decision, askedAt, options)
     }))
@@ -378,7 +388,7 @@ export class Reconciler {
     const kept = before.filter(({ peer, confirmed, draining, unproven }) =>
       confirmed && !draining && !unproven && change.allocations.includes(peer)
     )
-    // The last holder is the newest, and its fetch may still count as evidence.
+    // Ask the newest holder (the last one) first, because its recent fetch may still count as a check of its blocks.
     const result = await this.#host.verify?.(cid, kept.map(({ peer }) => peer).toReversed(), options) ?? 'confirmed'
     if (result === 'checking') this.#checking.push(cid)
     return result === 'confirmed'

@@ -62,13 +62,18 @@ export interface ReplicationReport {
   /** The active reconciler, if there is one. */
   readonly reconciler: NamedPeer | undefined
   /**
-   * The source of the report. With `statuses`, the holders were queried. With `pings`, the holders refuse this peer's
-   * requests, and a replica counts as healthy if its holder is online and its storage works.
+   * How the report was made:
+   * - `statuses`: the holders were queried.
+   * - `pings`: the holders refuse this peer's requests, so a replica counts as healthy if its holder is online and its
+   *   storage works.
    */
   readonly basis: 'statuses' | 'pings'
   /** When the pinset was last scanned, in Unix ms. A scan is skipped if its result cannot have changed. */
   readonly scannedAt: number
-  /** The number of pins that need replicas, which excludes expired pins, and roots whose shards are in order. */
+  /**
+   * The number of pins that need replicas. Expired pins do not count, and the root of sharded content counts only if it
+   * has a problem that its shards do not show.
+   */
   readonly pins: number
   readonly counts: Readonly<Record<ReplicationState, number>>
   /** The number of pins in each state of the inventory. Undefined in the report of an earlier release. */
@@ -79,7 +84,7 @@ export interface ReplicationReport {
   readonly overdue: number
   /** The number of under-replicated pins for which a holder has no space, if there are any. */
   readonly outOfSpace?: number | undefined
-  /** True if the reconciler is new, and removes no replicas yet. */
+  /** True if the reconciler has only recently become active, and removes no replicas yet. */
   readonly removalsPaused?: boolean | undefined
   /** In ms. */
   readonly gracePeriod: number
@@ -90,7 +95,7 @@ export interface ReplicationReport {
   readonly missingChanges?: number | undefined
   /** The offline peers that pins depend on, those with the most pins first. */
   readonly offline: readonly OfflineHolder[]
-  /** The servers that are behind, if there are any. */
+  /** The servers that have applied none of their missing pinset changes for a minute, if there are any. */
   readonly behind?: readonly BehindPeer[] | undefined
   /** The peers that are fetching replicas that the reconciler has added, with the number of those replicas. */
   readonly transfers: readonly PeerPins[]

@@ -1,4 +1,4 @@
-/** Reports the health of pins while no reconciler does, and scans the pinset only when the result can have changed. */
+/** Reports the health of pins when no reconciler is active. Scans the pinset only if the result may have changed. */
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { AbortOptions } from '../../../base/component.ts'
 import type { StatusRequests } from '../../../cluster/holders/holder-status.ts'
@@ -12,7 +12,10 @@ export type ReporterFindings = Findings & Pick<ReplicationReport, 'basis'>
 
 interface Scan {
   readonly findings: ReporterFindings
-  /** Summarizes the pinset and the peers, if no holder reported a problem. */
+  /**
+   * A summary of the pinset and the peers, used to skip a scan if nothing has changed. Undefined if a holder reported a
+   * problem.
+   */
   readonly inputs: string | undefined
   readonly presence: string
   readonly scannedAt: number
@@ -31,7 +34,10 @@ export class Reporter {
   #last: Scan | undefined
   readonly #tasks = new TaskGroup()
 
-  /** Scans are shared between callers, so only `signal` aborts them. Without `requests`, only pings count. */
+  /**
+   * Scans are shared between callers, so a caller cannot abort one: only `signal` does. Without `requests`, the holders
+   * are not queried, and scans rely on pings alone.
+   */
   constructor (host: ScanHost, timing: Timing, signal: AbortSignal, requests?: StatusRequests) {
     this.#host = host
     this.#requests = requests
@@ -76,7 +82,7 @@ export class Reporter {
     const started = this.#host.monotonic()
     const version = this.#host.pinsetVersion()
     await view.poll(this.#requests, options)
-    // A peer that the others do not trust, such as a follower, has to rely on pings.
+    // Fall back to pings if most servers refuse status requests, as they do for an untrusted peer such as a follower.
     const requests = view.isMostlyRefused() ? undefined : this.#requests
     if (requests !== this.#requests) await view.poll(undefined, options)
     const basis = requests === undefined ? 'pings' : 'statuses'

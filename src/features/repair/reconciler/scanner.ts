@@ -12,7 +12,7 @@ import type { ReconcilerHost, ReportHost } from './host.ts'
 import type { Decision, Replica } from './plan.ts'
 import type { PinReplication, ReplicationState } from './report.ts'
 
-/** Without `requests`, a scan relies on pings. Without `decide`, it plans nothing. */
+/** The options of a scan. Without `requests`, it relies on pings. Without `decide`, it plans no changes. */
 export interface ScanOptions extends AbortOptions {
   /** For checks of single replicas. The caller must have polled the holders' unfinished pins. */
   readonly requests?: StatusRequests | undefined
@@ -38,7 +38,7 @@ const maxBacklog = 30_000
 const checkBatch = 5000
 /** The day is divided into this many slots. A pin's CID selects the slot in which its replicas are checked. */
 const slots = 288
-/** A pin with factor -1 can have thousands of offline holders. */
+/** The maximum number of offline holders that are listed for a pin. A pin with factor -1 can have thousands. */
 const maxListedHolders = 100
 const never = formatGoTime(undefined)
 
@@ -55,8 +55,8 @@ const isUnexpired = ({ expire_at: expiry }: PinJson, now: number): boolean =>
   expiry === never || Date.parse(expiry) > now
 
 /**
- * Returns false for meta pins, which have no content, and for expired pins. The expiry of a part does not count, because
- * another root may list it.
+ * Returns false for meta pins, which have no content, and for expired pins. The expiry of a shard or a cluster DAG is
+ * ignored, because another root may still use it.
  */
 export const needsReplicas = (pin: PinJson, now: number): boolean =>
   pin.type === 'pin' ? isUnexpired(pin, now) : pin.type !== 'meta-pin'
@@ -71,14 +71,18 @@ export class Scanner {
   readonly #view: ClusterView
   readonly #timing: Timing
   /**
-   * When under-replicated pins were first found in that state. Pins without problems that have the same minimum and
-   * allocations have the same state and share an entry, so that an outage does not cost memory for every pin.
+   * The monotonic time since which each pin has been under-replicated. Pins for which no holder reports a problem share
+   * one entry per minimum and allocations, because they have the same state. An outage thus does not cost memory for
+   * every pin.
    */
   #shortSince = new Map<string, number>()
   #lastSlot: number | undefined
   /** The Unix time in ms at which the last scan began. */
   #lastScan: number | undefined
-  /** The latest timestamp among the pins that were checked because they may have arrived late. */
+  /**
+   * The newest timestamp among the pins that were checked as possible late arrivals. Pins up to this timestamp are not
+   * checked for that reason again.
+   */
   #newest = ''
 
   constructor (host: ScanHost, view: ClusterView, timing: Timing) {
@@ -170,7 +174,8 @@ export class Scanner {
       await this.#check(requests, unchecked, assess, options)
       unchecked = []
     }
-    // A peer that has just started does not know all holders yet, and must ask again.
+    // Advance `#newest` only once this peer has been connected for a scan interval. Before that, it may not know all
+    // holders, so the next scan must check the same pins again.
     if ((view.connectedFor ?? 0) >= this.#timing.scan) this.#newest = newest
     if (requests !== undefined) await this.#check(requests, unchecked, assess, options)
     const floors = new Map<string, number>()
@@ -240,7 +245,10 @@ export class Scanner {
     }
   }
 
-  /** Assesses sharded content that has a problem which the assessments of its parts do not show. */
+  /**
+   * Assesses the root of sharded content. Returns undefined unless the root has a problem that the separate assessments
+   * of its parts do not show, such as a missing shard.
+   */
   async #assessRoot (
     root: PinJson,
     options: AbortOptions,

@@ -13,7 +13,9 @@ export interface Problem {
   readonly kind: 'fetching' | 'absent' | 'error' | 'full' | 'outdated'
   /** When the replica was first seen incomplete, or last made progress. Retries do not reset this time. */
   readonly since: number
-  /** When the replica was first seen absent or in error since it last made progress, or Infinity. */
+  /**
+   * When the replica was first seen as `absent` or `error` after its last progress. Infinity if that has not happened.
+   */
   readonly erredAt: number
   /** True if an attempt has failed since the replica last made progress. */
   readonly hasFailed: boolean
@@ -50,7 +52,7 @@ export class StatusLog {
   #polls = 0
   /** The peers whose last request failed. */
   readonly failures = new Map<string, 'refused' | 'silent'>()
-  /** The peers whose last listing was incomplete, so that they may lack any pin. */
+  /** The peers whose last list of unfinished pins was incomplete. They may lack pins that they did not list. */
   readonly incomplete = new Set<string>()
   /** When a transfer to each peer last made progress or completed. */
   readonly #activeAt = new Map<string, number>()
@@ -68,8 +70,8 @@ export class StatusLog {
   }
 
   /**
-   * Returns the time from which a fetch counts as stalled. A queued fetch does not stall while other transfers to its
-   * holder make progress.
+   * Returns the time since which a fetch has made no progress. For a queued fetch that has not failed, progress of
+   * other transfers to the same holder counts too.
    */
   stalledSince (peer: string, { since, isQueued, hasFailed }: Problem): number {
     return isQueued && !hasFailed ? Math.max(since, this.#activeAt.get(peer) ?? since) : since

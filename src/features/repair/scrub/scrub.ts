@@ -166,7 +166,10 @@ export class Scrub implements Startable {
     return found
   }
 
-  /** Returns false if the pin is gone. A walk can take days, during which its blocks may have been collected. */
+  /**
+   * Reports a damaged block of a pin. Returns false if the pin was removed in the meantime: a walk can take days, so
+   * the block may simply have been garbage collected.
+   */
   async #report (pin: Pin, { block, error }: Damage): Promise<boolean> {
     const { measures, log } = this.#components
     const progress = this.#progress

@@ -46,7 +46,7 @@ export interface PaidPin extends Facts {
 export interface Holdings {
   readonly allocated: ReadonlyMap<string, readonly PaidPin[]>
   readonly everywhere: readonly PaidPin[]
-  /** The CIDs of shards, unpaid versions and other pins that earn nothing, by the peers that they are allocated to. */
+  /** The CIDs of the pins that earn nothing, such as shards and unpaid versions, grouped by holder. */
   readonly unpaid?: ReadonlyMap<string, readonly string[]> | undefined
 }
 

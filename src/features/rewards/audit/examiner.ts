@@ -105,7 +105,7 @@ export class Examiner {
     return { audit: { ...blank, ...unpaidPartOf([], duplicateBytes), verdict: 'empty', reason, ...proof } }
   }
 
-  /** Challenges one of the pins that a peer holds without pay. Returns undefined if there is none. */
+  /** Challenges a peer to prove that it holds one of its unpaid pins. Returns undefined if it has no provable one. */
   async #proveUnpaid (
     peer: string,
     prover: Prover,

@@ -1,15 +1,15 @@
 /**
- * Lets a peer without a paid pin prove the replicas that it does hold. The verdict stays `empty`, so the ledger ignores
- * the proof. Only the reconciler uses it, before it removes another holder.
+ * Lets a peer that holds no paid pin prove that it holds an unpaid one. The audit's verdict stays `empty`, so the
+ * ledger ignores the proof. Only the reconciler uses the proof, before it removes another holder of a pin.
  */
 import type { CID } from 'multiformats/cid'
 import { linksOf, mayHaveLinks } from '../../../model/blocks/block.ts'
 import { isRequestable } from '../../../network/exchange/content-frames.ts'
 import type { Fetch } from './provers.ts'
 
-/** The start of the `question` of an `empty` audit that had a challenge. */
+/** The prefix of an audit's `question` when an unpaid pin was challenged. The pin's CID follows it. */
 export const unpaidQuestion = 'a block of '
-/** The `reason` of an `empty` audit whose challenge was answered correctly. Ledgers store it: never reword it. */
+/** An audit's `reason` when the peer has proven an unpaid pin. Never reword this string, because ledgers store it. */
 export const provenReason = 'the peer holds no paid pin, and has proven an unpaid one'
 const maxSteps = 32
 

@@ -9,16 +9,16 @@ import { resultOf } from './judge.ts'
 import { withheldForLastPayments, withoutMinimum } from './last-payments.ts'
 import { dateText, type OpenEpochsJson, type Period, type WithholdingJson } from './views.ts'
 
-/** Leaves space in a record for its signature and the Merkle root. */
+/** The maximum size of a statement's body. It leaves space in the record for the signature and the Merkle root. */
 const maxBodyBytes = maxRecordBytes - 4096
 
 export const throughOf = ({ policy }: Chain, period: Period): number =>
   'month' in period ? lastEpochOf(policy.body, period.month) : period.through
 
 /**
- * Returns the statement for a period, without its Merkle root unless `hasRoot` is set. It includes earlier epochs that
- * became payable only after their own period. If it pays below the minimum, the issuer must link it to the policy
- * without a minimum. Throws RewardsError.
+ * Returns the statement for a period, with its Merkle root only if `hasRoot` is set. The statement includes earlier
+ * epochs that became payable only after their own period. If it pays an amount below the minimum payout, the issuer
+ * must link it to the policy from `withoutMinimum`. Throws RewardsError.
  */
 export function draftOf (
   chain: Chain,
@@ -60,8 +60,8 @@ export function draftOf (
   const waiting = withheldForLastPayments(chain, ordinary)
   if (waiting === undefined) return ordinary
   const withLastPayments = bodyWith(withoutMinimum(chain), waiting)
-  // Thousands of small balances may not fit in a record. The ordinary statement is then used, so that the other
-  // payments are not blocked.
+  // `withLastPayments` lists every small balance that it withholds, and thousands of them may not fit in a record. In
+  // that case, use the ordinary statement, so that the other payments are not blocked.
   return dagCbor.encode(withLastPayments).length > maxBodyBytes ? ordinary : withLastPayments
 }
 

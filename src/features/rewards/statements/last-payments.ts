@@ -1,14 +1,14 @@
 /**
- * Pays the balance of an owner who has left, even below the minimum payout. Such a statement links to a copy of the
- * policy without a minimum, and withholds the other small balances. It therefore follows the ordinary arithmetic, and
- * every release that knows statements can verify it.
+ * Pays the balance of an owner who has left, even if it is below the minimum payout. A statement with such a last
+ * payment links to a copy of the policy that has no minimum, and explicitly withholds all other balances below the
+ * minimum. It therefore needs no special rule, and every release that supports statements can verify it.
  */
 import type { Body } from '../ledger/records.ts'
 import type { Chain } from './book.ts'
 import { linesIn } from './judge.ts'
 import type { WithholdingJson } from './views.ts'
 
-/** The reason with which such a statement withholds a balance. */
+/** The reason that a statement with last payments gives for withholding the other balances below the minimum. */
 export const belowMinimum = 'below the minimum payout'
 
 /**
@@ -25,9 +25,9 @@ export const paysBelowMinimum = ({ terms }: Chain, body: Body<'statement'>): boo
   linesIn(body).some(({ amount }) => amount > 0n && amount < terms.minimumMicro)
 
 /**
- * Takes a statement that applies the minimum payout, and returns the addresses that the same statement must withhold
- * under the policy without a minimum. Returns undefined if no last payment is due. A last payment is due to an address
- * that no admitted peer uses after the statement's period.
+ * Returns the addresses to withhold when `body`, a statement that applies the minimum payout, is recomputed without the
+ * minimum in order to make last payments. A last payment is due to an address that no admitted peer uses after the
+ * statement's period. Returns undefined if none is due.
  */
 export function withheldForLastPayments (
   { roster, terms }: Chain,

@@ -12,11 +12,14 @@ import { decodeAs, encodeAs, linkRecord } from './records.ts'
 
 const prefix = '/private-links/'
 
-/** Servers compare their records in 256 buckets, so that a change does not resend all of them. */
+/**
+ * Returns the bucket of a link ID, from 0 to 255. Servers compare their records bucket by bucket, so that one change
+ * does not resend all records.
+ */
 const bucketOf = (id: string): number => Number.parseInt(id.slice(0, 2), 16)
 /**
- * Returns the hash of a record. The ID is already a hash, so one part of it is used for the active link, and another
- * part for the revocation.
+ * Returns the hash of a record for the digest of its bucket. The ID is already a hash, so this takes one slice of the
+ * ID for an active link, and a different slice for a revocation.
  */
 const hashOf = ({ id, link }: LinkRecord): bigint => BigInt(`0x${link === undefined ? id.slice(48) : id.slice(32, 48)}`)
 

@@ -1,6 +1,6 @@
 /**
- * Creates, checks and revokes private links, and keeps them in step with the other servers. Links are stored outside the
- * pinset, so no write of a pin can copy one or bring one back (docs/contributors/design.md).
+ * Creates, checks and revokes private links, and synchronizes them with the other servers. Links are stored outside the
+ * pinset, so that writing a pin can neither copy a link nor bring back a revoked one (docs/contributors/design.md).
  */
 import type { PeerId } from '@libp2p/interface'
 import { onAbort, within } from '../../../base/async/signals.ts'
@@ -41,9 +41,9 @@ export interface CreatedLink {
 /** Another server, and its response to the latest change, if it gave one. */
 type Server = { readonly name: string } & Partial<Delivery>
 
-/** The time between checks for servers that lack records, in ms. */
+/** The interval in ms at which this peer looks for servers that lack some of its link records. */
 const syncInterval = 2000
-/** How long a change waits for the other servers, in ms. */
+/** How long creating or revoking a link waits for the other servers to confirm it, in ms. */
 const deliveryTimeout = 12_000
 /** The minimum time for which an expired link stays listed, in ms. */
 const expiredLifetime = 7 * 86_400_000
@@ -119,7 +119,10 @@ export class PrivateLinks implements Startable {
     return !this.#isLoaded || this.#links.to(pin).some((link) => !this.isExpired(link))
   }
 
-  /** Returns the link of a token with the permission to serve it, or undefined if the token is not valid now. */
+  /**
+   * Returns the link that a token opens, and the permission to serve its content. Undefined if the token is not valid
+   * now.
+   */
   async open (token: string, options: AbortOptions = {}): Promise<(Access & { readonly link: Link }) | undefined> {
     const { consensus, clock } = this.#peer.context
     const link = this.#links.get(await idOfToken(token))?.link
@@ -157,8 +160,8 @@ export class PrivateLinks implements Startable {
   }
 
   /**
-   * Revokes the link with this short ID, which may be revoked already. Returns the names of the servers that have not
-   * confirmed it, or undefined if there is no such link.
+   * Revokes the link with this short ID. Revoking a link twice is allowed. Returns the names of the servers that have
+   * not confirmed the revocation, or undefined if there is no such link.
    */
   async revoke (short: string): Promise<readonly string[] | undefined> {
     if (this.#peer.context.options.followerMode) throw new FollowerModeError()
@@ -218,7 +221,8 @@ export class PrivateLinks implements Startable {
   async #send (peer: PeerId, options: AbortOptions): Promise<void> {
     const { version } = this.#links
     const key = peer.toString()
-    // A server that has responded before lacks the protocol only while it restarts, and still has its links.
+    // If a server has responded before, a missing protocol only means that it is restarting. It still has its links, so
+    // do not record it as unsupported.
     const hasResponded = typeof this.#deliveries.get(key)?.delivery === 'object'
     const delivery = await sendLinks(this.#protocol, peer, options).catch((error: unknown) => {
       if (!hasResponded && error instanceof Error && error.name === 'UnsupportedProtocolError') {
@@ -227,7 +231,7 @@ export class PrivateLinks implements Startable {
       throw error
     })
     if (version >= (this.#deliveries.get(key)?.version ?? 0)) this.#deliveries.set(key, { version, delivery })
-    // A server without the protocol is tried again too, because it may still be starting.
+    // Throw so that the exchange retries. That includes a server without the protocol, which may still be starting.
     if (delivery === 'unsupported' || !delivery.hasLinks) throw new Error('the server did not take all links')
   }
 }

@@ -12,13 +12,13 @@ import type { Greeting, LinkRecord } from './records.ts'
 import { decodeAs, encodeAs, greeting, linkRecord, position, receipt } from './records.ts'
 
 export const linksProtocol = '/pinswarm/links/1.0.0'
-/** The most active links that a server creates, and the most new ones that it takes from one stream. */
+/** The limit on active links when a server creates one, and on the new links that it accepts from one stream. */
 export const maxLinks = 10_000
 const maxFrame = 512 * 1024
-/** The longest time without progress, in ms. */
+/** How long an exchange may go without progress before it is aborted, in ms. */
 const idleTimeout = 10_000
 
-/** The ways in which a server publishes pins that are not shared. */
+/** Whether a server makes even unshared pins public: by serving all pins (`servesAll`), or through kubo. */
 export type Openness = Pick<Greeting, 'servesAll' | 'kubo'>
 
 export interface LinkProtocolComponents extends Pick<PeerContext, 'transport' | 'consensus' | 'clock'> {
@@ -26,7 +26,7 @@ export interface LinkProtocolComponents extends Pick<PeerContext, 'transport' | 
   readonly openness: () => Openness
 }
 
-/** The response of a server. If it trusts the sender, it has stored all revocations. */
+/** A server's response to the links that were sent to it. If `isTrusted` is set, it has stored all revocations. */
 export interface Delivery extends Omit<Greeting, 'digests'> {
   /** True if the server has also stored all active links. */
   readonly hasLinks: boolean
@@ -34,7 +34,7 @@ export interface Delivery extends Omit<Greeting, 'digests'> {
 
 interface Channel extends AbortOptions {
   readonly write: <T>(codec: Codec<T>, value: T) => Promise<void>
-  /** Returns undefined at the end of the stream. */
+  /** Reads the next message. Returns undefined at the end of the stream. */
   readonly read: <T>(codec: Codec<T>) => Promise<T | undefined>
   readonly end: () => Promise<void>
 }
@@ -86,7 +86,7 @@ export async function sendLinks (
   return await converse(components, open, options, async ({ read, write, end }) => {
     const { digests, ...server } = expected(await read(greeting))
     if (server.isTrusted) {
-      // The heads are read after the records, so they include the pin of each link.
+      // Read the pinset's heads after the records, so that the heads cover the pin of every link that is sent.
       const records = components.links.differingFrom(digests)
       await write(position, { heads: await currentHeads(components) })
       for (const record of records) await write(linkRecord, record)
@@ -117,8 +117,9 @@ export async function receiveLinks (
 }
 
 /**
- * Merges revocations at once, and new links only when the local pinset has caught up with the sender's. From then on, a
- * missing pin means that it was removed after the link was made. Returns false if links had to be left out.
+ * Merges the sender's records. Revocations are merged at once. New links are merged only when the local pinset has
+ * caught up with the sender's, because only then does a missing pin mean that it was removed after the link was made.
+ * Returns false if links had to be left out.
  */
 async function mergeRecords (components: LinkProtocolComponents, { read, signal }: Channel): Promise<boolean> {
   const { links, consensus } = components
@@ -132,7 +133,8 @@ async function mergeRecords (components: LinkProtocolComponents, { read, signal 
   if (!isCaughtUp && !await hasHeads(consensus, heads, { signal })) return false
   let hasAll = unknown.length < maxLinks
   for (const record of unknown) {
-    // A gap in the pinset's history may never close, so a gap delays only the links whose pins are missing.
+    // If a gap in the pinset's history keeps this peer from catching up, still accept the links whose pins it has,
+    // because the gap may never close.
     if (isCaughtUp || (record.link && await consensus.log.pinset.has(record.link.pin))) await admit(components, record)
     else hasAll = false
   }

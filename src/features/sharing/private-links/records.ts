@@ -33,7 +33,7 @@ const link = struct({
 })
 export type Link = Infer<typeof link>
 
-/** A record without `link` is a revocation. */
+/** The state of one link ID. A record without `link` is a revocation. */
 export const linkRecord = struct({
   id: checked(text, (id) => /^[\da-f]{64}$/.test(id), 'invalid link ID'),
   link: optional(link)
@@ -45,7 +45,7 @@ export const greeting = struct({ isTrusted: boolean, servesAll: boolean, kubo: b
 export type Greeting = Infer<typeof greeting>
 /** The first message of the sender. Its records follow. */
 export const position = struct({ heads: listOf(cid) })
-/** The last message of the receiver, which has then stored the revocations. */
+/** The last message of the receiver. It confirms that the revocations are stored. */
 export const receipt = struct({ hasLinks: boolean })
 
 export const encodeAs = <T>({ encode }: Codec<T>, value: T): Uint8Array =>
