@@ -130,7 +130,10 @@ export interface WebPeer extends Startable {
     options?: Partial<Omit<AddOptions, 'pin' | 'restrict'>> & {
       readonly pin?: Partial<PinOptions> | undefined,
       readonly durable?: boolean | undefined,
-      /** Called with the number of bytes that have been read, including the headers of the entries. */
+      /**
+       * Called with the total number of bytes read so far. The total includes multipart headers, so it exceeds the size
+       * of the files.
+       */
       readonly onUpload?: ((bytes: number) => void) | undefined
     }
   ) => AsyncIterable<AddedHere>

@@ -73,7 +73,10 @@ type Rules = { readonly [Name in Exclude<keyof Cluster, Reads | Administration>]
 
 type Described = Pick<PinSummary, 'name' | 'metadata' | 'origins'>
 
-/** Throws a 403 error if the token has a name prefix, and the pin's name does not start with it. */
+/**
+ * Throws a 403 error if the token has a name prefix, and the pin's name does not start with it. For a version, the name
+ * after `versionPrefix` is checked.
+ */
 export function checkNamePrefix (grant: Grant | undefined, pinName: string): void {
   const name = pinName.startsWith(versionPrefix) ? pinName.slice(versionPrefix.length) : pinName
   if (grant?.namePrefix !== undefined && !name.startsWith(grant.namePrefix)) {

@@ -38,7 +38,10 @@ export const union = (...lists: ReadonlyArray<readonly PeerId[]>): readonly Peer
   ...new Map(lists.flat().map((peer) => [peer.toString(), peer])).values()
 ]
 
-/** Completes the pin of an upload with the options of the existing pin. Sharded content stays sharded. */
+/**
+ * Returns the pin to store when content is added again. Options that the request omits come from the existing pin, and
+ * the later expiry applies. Sharded content stays sharded.
+ */
 export function mergedPin (requested: Pin, existing: Pin, { keepName, restrict }: KeepOptions): Pin {
   const expireAt = laterExpiry(requested.expireAt, existing.expireAt)
   // A shard or cluster DAG may also belong to other content, so it keeps most of its existing options here.

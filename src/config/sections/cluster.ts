@@ -220,7 +220,7 @@ export const clusterSchema = schema({
      * @default the opposite of `disable_repinning`
      */
     repair: optionalFlag({ extension: true }),
-    /** Whether replicas are moved to peers that hold less than their quota, such as new peers. Requires `repair`. */
+    /** Whether replicas are moved so that each peer holds a share in proportion to its capacity. Requires `repair`. */
     rebalance: flag(false, { extension: true, hide: 'when zero' }),
     /**
      * How long a holder may be offline before its replicas are replaced, and how long a pin may stay

@@ -105,7 +105,7 @@ function isLoop ({ to, status }: Redirect, { host, segments }: Requested): boole
     && segmentsOf(target.path)?.join('/') === segments.join('/')
 }
 
-/** Applies the first rule that matches a request. */
+/** Applies the first rule that matches a request and does not redirect it to itself. */
 export function applyRedirects (rules: readonly RedirectRule[], request: Requested): Redirect | undefined {
   for (const { from, host = request.host, to, status } of rules) {
     const values = host === request.host ? placeholders(from, request.segments) : undefined

@@ -52,7 +52,10 @@ export class VersionHolders {
     return [...this.#names.get(pinName)?.keys() ?? []]
   }
 
-  /** Returns the affinity function for a pin, or undefined if the pin belongs to no name. */
+  /**
+   * Returns a function that counts how many versions of this pin's name are allocated to a peer. Returns undefined if
+   * the pin is not a version of a name.
+   */
   affinityOf (pin: NamedPin): Affinity | undefined {
     return belongsToName(pin) ? (peer) => this.#names.get(pin.name)?.get(peer.toString())?.size ?? 0 : undefined
   }

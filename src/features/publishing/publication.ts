@@ -141,8 +141,8 @@ export class Publication {
   /** Writes a version that replaces the heads of `state`, unless nothing has changed. The name must be locked. */
   async commit (stored: Linked, state: NameState | undefined): Promise<PublishResult> {
     const request = this.#request
-    // Content that builds on the base version may replace only the original heads. Otherwise it would silently undo a
-    // version that was published during the upload.
+    // If the content reuses the version that was current when the request began, it may replace only the versions that
+    // were the latest then. Otherwise it would silently undo a version that was published during the upload.
     const replaces = this.#reliesOnBase ? headsOf(this.#base?.state).map(({ cid }) => cid) : request.replaces
     const settings = settingsFor(state, { ...request, replaces, hidden: this.#check?.allowed ?? request.hidden })
     if (this.#base?.state.current.shared === true && state?.current.shared !== true) {

@@ -70,7 +70,7 @@ function rootOf (path: string): CID {
   }
 }
 
-/** Passes all blocks of a DAG to `put`. */
+/** Passes the blocks of a DAG to `put`, except those that are inlined in their CIDs. */
 export async function copyDag (
   root: CID,
   blockGet: BlockGet,

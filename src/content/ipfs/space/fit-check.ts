@@ -151,8 +151,9 @@ export class FitCheck {
     refusal.isOffered = false
     const stat = await collector.stat()
     const free = Number(freeSpaceOf(stat))
-    // Reconsider an old refusal if the free space has grown, because other pins may have fetched some of this pin's
-    // blocks. Measuring the pin again is cheap if the sizes that its links declare can be trusted.
+    // Retry a refusal that is at least a day old if any space has been freed since. The pin may now need less, because
+    // other pins may have fetched some of its blocks. Skip pins that proved larger than their links declare, because
+    // they are expensive to measure.
     const isOutdated = free > refusal.leastFree && monotonicTime(clock) - refusal.at >= day
       && this.#undeclared.get(pin.cid) === undefined
     if (this.#mayFit(refusal, free) || isOutdated) return free
