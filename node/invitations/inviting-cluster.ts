@@ -18,11 +18,11 @@ export function invitingCluster (
   const whyNot = async ({ role, uses }: Terms): Promise<string | undefined> => {
     const { cluster, consensus: { crdt: { trustedPeers }, raft } } = config()
     const isPublic = uses === undefined
-    if (cluster.secret === '') return 'cluster.secret is empty, so anyone can join this peer. Set a secret first'
+    if (cluster.secret === '') return 'cluster.secret is empty, so anyone can join this machine. Set a secret first'
     if (raft !== undefined) return role === 'reader' ? noRaftFollowers : undefined
     if (list.mode === 'open') {
       if (cluster.followerMode || (trustedPeers !== '*' && !trustedPeers.some((peer) => peer.equals(self)))) {
-        return 'this peer is a follower, or is not in its own consensus.crdt.trusted_peers. Invite from a trusted server'
+        return 'this machine is a follower, or is not in its own consensus.crdt.trusted_peers. Invite from a trusted server'
       }
       return isPublic && trustedPeers === '*'
         ? 'a public invitation would let anyone remove all content. First run `pinswarm peers mode restricted`, or set consensus.crdt.trusted_peers on every server'

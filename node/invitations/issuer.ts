@@ -138,7 +138,7 @@ export class Issuer implements InvitationListener, Startable {
       if (kept.length >= maxInvitations) {
         throw new ApiError(
           409,
-          `this peer has ${maxInvitations} open invitations. Cancel one with \`pinswarm invite --cancel ID\``
+          `this machine has ${maxInvitations} open invitations. Cancel one with \`pinswarm invite --cancel ID\``
         )
       }
       const [id, key] = [randomBytes(4).toString('hex'), randomBytes(32).toString('hex')]

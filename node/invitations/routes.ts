@@ -51,7 +51,7 @@ export const invitationRoutes = (
     if (forServers.length + forBrowsers.length === 0) {
       throw new ApiError(
         409,
-        'this peer has no fixed address: set cluster.listen_multiaddress or cluster.announce_multiaddress'
+        'this machine has no fixed address: set cluster.listen_multiaddress or cluster.announce_multiaddress'
       )
     }
     await createListIfNew()
@@ -67,7 +67,7 @@ export const invitationRoutes = (
   }),
   handle(invitationsApi.invitationCancel, async (_, { id }) => {
     if (!await issuer.cancel(id)) {
-      throw new ApiError(404, 'this peer has no such invitation. See `pinswarm invite --list`')
+      throw new ApiError(404, 'this machine has no such invitation. See `pinswarm invite --list`')
     }
   })
 ]

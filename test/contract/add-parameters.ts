@@ -99,7 +99,7 @@ const rejected: ReadonlyArray<readonly [query: string, message: string]> = [
   ['cid-version=x', 'parameter cid-version invalid'],
   // The next two cases differ from the Go implementation, which reports them in the trailer.
   ['cid-version=7', 'bad CID Version: unknown CID version: 7'],
-  ['nocopy=true', 'nocopy is not supported: blocks that reference local files cannot be sent to other peers'],
+  ['nocopy=true', 'nocopy is not supported: blocks that reference local files cannot be sent to other machines'],
   ...[
     'raw-leaves',
     'wrap-with-directory',

@@ -365,10 +365,10 @@ const otherCases: readonly Case[] = [
   get('/openapi.json', 200, { value: { openapi: '3.1.1' }, has: { 'content-type': 'application/json' } }),
   get('/openapi.json', 404, {
     options: { describe: undefined },
-    message: 'this peer does not serve an OpenAPI document'
+    message: 'this machine does not serve an OpenAPI document'
   }),
   post('/token', 401, { text: '{"code":401,"message":"unauthorized"}\n' }),
-  get('/invite', 404, { message: 'this peer does not create join links' }),
+  get('/invite', 404, { message: 'this machine does not create join links' }),
   get('/invite?role=king', 400, { options: { invitation: invitation('ab'.repeat(32)) }, message: /^role: / }),
   get('/invite?secret=maybe', 400, { options: { invitation: invitation('ab'.repeat(32)) }, message: /^secret: / }),
   get('/invite', 409, { options: { invitation: invitation('') }, message: /^cluster\.secret is empty/ }),

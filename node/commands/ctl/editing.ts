@@ -11,7 +11,7 @@ import { countBar, isInteractive, statusLine } from './progress.ts'
 export function explainUnsupported (cause: unknown, action: string): never {
   if (!(cause instanceof Error && 'code' in cause && cause.code === 404)) throw cause
   throw new UsageError(
-    `this peer cannot ${action}, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another peer`,
+    `this machine cannot ${action}, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another machine`,
     { cause }
   )
 }
@@ -19,7 +19,7 @@ export function explainUnsupported (cause: unknown, action: string): never {
 /** Yields the results, and passes any error to `explainUnsupported`. */
 export async function* supported (
   results: AsyncIterable<JsonObject>,
-  action = 'edit or restore pins'
+  action = 'edit or restore files'
 ): AsyncGenerator<JsonObject> {
   try {
     yield* results

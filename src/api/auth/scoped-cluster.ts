@@ -80,7 +80,7 @@ type Described = Pick<PinSummary, 'name' | 'metadata' | 'origins'>
 export function checkNamePrefix (grant: Grant | undefined, pinName: string): void {
   const name = pinName.startsWith(versionPrefix) ? pinName.slice(versionPrefix.length) : pinName
   if (grant?.namePrefix !== undefined && !name.startsWith(grant.namePrefix)) {
-    throw forbidden(`this token only allows pins whose name begins with ${JSON.stringify(grant.namePrefix)}`)
+    throw forbidden(`this token only allows files whose name begins with ${JSON.stringify(grant.namePrefix)}`)
   }
 }
 
@@ -233,16 +233,18 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       checkMetadata(edit)
       if (!hasScope(grant, 'admin')) {
         if (edit.metadata?.[ownerKey] !== undefined) {
-          throw forbidden('changing the owner of a pin needs the scope admin')
+          throw forbidden('changing the owner of a file needs the scope admin')
         }
         if (typeof edit.expireAt === 'number' && !hasScope(grant, 'unpin')) {
-          throw forbidden('setting the expiry of existing pins needs the scope unpin')
+          throw forbidden('setting the expiry of existing files needs the scope unpin')
         }
       }
       return pinSet(pins, edit, checking(options))
     }),
     pinRestore: pinRestore && ((pins, options = {}) => {
-      if (maxPins !== undefined) throw forbidden('a token with a quota cannot restore pins. Pin the CIDs again instead')
+      if (maxPins !== undefined) {
+        throw forbidden('a token with a quota cannot restore files. Pin the CIDs again instead')
+      }
       return pinRestore(pins, checking(options, checkNewName))
     }),
     pin: async (cid, options = {}, abort = {}) => {

@@ -6,7 +6,7 @@ import { newestLog, type RaftJson } from '../json/raft.ts'
  * because recovery can lose changes.
  */
 export function raftSummary ({ role, leader, voters }: RaftJson): string {
-  if (role === 'joining') return 'This peer has not joined a cluster yet.'
+  if (role === 'joining') return 'This machine has not joined a cluster yet.'
   const reachable = voters.filter(({ term }) => term !== null).length
   const needed = Math.floor(voters.length / 2) + 1
   const count = `${reachable} of ${voters.length} voters are reachable, and a majority is ${needed}.`

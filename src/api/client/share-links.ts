@@ -45,14 +45,18 @@ export function gatewayContent (state: GatewayState): { readonly summary: string
 
 /** Returns the reasons why content on this peer can be public without being shared. */
 export const exposureNotes = ({ serves_all, kubo }: SharingInfo): readonly string[] => [
-  ...serves_all ? ['This peer is configured with serve: "all", so it serves every pin, shared or not.'] : [],
-  ...kubo ? ['This peer uses kubo, which publishes everything that it stores on its own network, shared or not.'] : []
+  ...serves_all ? ['This machine is configured with serve: "all", so it serves every file, shared or not.'] : [],
+  ...kubo
+    ? ['This machine uses kubo, which publishes everything that it stores on its own network, shared or not.']
+    : []
 ]
 
 /** Returns the problems that keep other IPFS nodes from finding or fetching the pins of a peer that announces them. */
 const announceProblems = ({ reachability, advice, error }: AnnounceInfo): readonly string[] => [
-  ...reachability === 'unreachable' ? [`Other IPFS nodes cannot connect to this peer. ${advice}`] : [],
-  ...reachability === 'unknown' ? [`It is not known whether other IPFS nodes can connect to this peer. ${advice}`] : [],
+  ...reachability === 'unreachable' ? [`Other IPFS nodes cannot connect to this machine. ${advice}`] : [],
+  ...reachability === 'unknown'
+    ? [`It is not known whether other IPFS nodes can connect to this machine. ${advice}`]
+    : [],
   ...error === '' ? [] : [`Announcing failed and will be retried: ${error}.`]
 ]
 
@@ -61,13 +65,13 @@ export function networkNotes ({ public_network, announce }: SharingInfo): readon
   if (announce !== undefined) return announceProblems(announce)
   return public_network
     ? [
-      'This peer does not announce pins, so other IPFS nodes cannot find them by CID. Set ipfs_connector.helia.announce to true.'
+      'This machine does not announce files, so other IPFS nodes cannot find them by CID. Set ipfs_connector.helia.announce to true.'
     ]
     : []
 }
 
 export const announceSummary = ({ announced, roots }: AnnounceInfo): string =>
-  `Public pins on this peer that are announced on the IPFS network: ${announced} of ${roots}.`
+  `Public files on this machine that are announced on the IPFS network: ${announced} of ${roots}.`
 
 const addressNotes = ({ url }: SharingInfo): readonly string[] =>
   isLoopbackUrl(url)

@@ -39,7 +39,7 @@ export function addOptions (
 ): AddOptions & { readonly streamed: boolean } {
   for (const name of ['hidden', 'recursive'] as const) flag(query, name)
   if (flag(query, 'nocopy') === true) {
-    throw badRequest('nocopy is not supported: blocks that reference local files cannot be sent to other peers')
+    throw badRequest('nocopy is not supported: blocks that reference local files cannot be sent to other machines')
   }
   if (flag(query, 'shard') === true && flag(query, 'no-pin') === true) {
     throw badRequest('no-pin cannot be combined with shard, because shards must be pinned')

@@ -37,7 +37,7 @@ const archive = handle(downloadsApi.archive, async ({ cluster, request: { signal
   await withTimeout(clock, rootTimeout, { signal }, async (limited, onBytes) => {
     await cluster.content(`/ipfs/${cid}`, { ...limited, onBytes }).catch((error: unknown) => {
       throw limited.signal.aborted
-        ? new ApiError(504, `${cid} was not found. Check that a peer with it is online`)
+        ? new ApiError(504, `${cid} was not found. Check that a machine with it is online`)
         : error
     })
   })

@@ -10,7 +10,7 @@ import { cidParameter } from '../query.ts'
 import { handle } from './handle.ts'
 import type { RestRoute } from './route.ts'
 
-const unsupported = (): ApiError => new ApiError(404, 'this peer does not support backups')
+const unsupported = (): ApiError => new ApiError(404, 'this machine does not support backups')
 
 export const backupRoutes: readonly RestRoute[] = [
   handle(backupApi.pinBlock, async ({ cluster: { backup }, request, clock }, { cid, root, timeout = 60_000 }) => {

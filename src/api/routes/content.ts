@@ -77,7 +77,7 @@ async function blockResponse (
   { signal, onBytes }: ResolveOptions
 ): Promise<ApiResponse> {
   const block = context.cluster.block?.bind(context.cluster)
-  if (block === undefined) throw new ApiError(406, `this peer cannot serve the format ${format.name}`)
+  if (block === undefined) throw new ApiError(406, `this machine cannot serve the format ${format.name}`)
   const { root } = parsePath(path)
   const blockGet: BlockGet = async (cid, options) => await block(cid, { ...options, onBytes, root })
   const saveAs = (name: string): string => disposition('attachment', context.query.get('filename') ?? name)

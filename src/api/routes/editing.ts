@@ -17,7 +17,7 @@ import type { Input } from './handle.ts'
 import { handle } from './handle.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
-const unsupported = (): ApiError => new ApiError(404, 'this peer does not support editing and restoring pins')
+const unsupported = (): ApiError => new ApiError(404, 'this machine does not support editing and restoring files')
 const cidsOf = (cids: readonly string[]): readonly CID[] =>
   orBadRequest(() => cids.map((cid) => cidOf(cid, 'cids')), (reason) => reason)
 const withPinJson = <T extends EditResult | RestoreResult>({ cid, pin, ...rest }: T) => ({
@@ -38,7 +38,7 @@ function targetOf<T extends object> (
 
 function removedSelection ({ query, clock }: RouteContext, text = ''): RemovedSelection | undefined {
   const selection = pinSelection(query)
-  if (selection?.after !== undefined) throw badRequest('parameter after is not supported for removed pins')
+  if (selection?.after !== undefined) throw badRequest('parameter after is not supported for removed files')
   if (text === '') return selection
   const since = orBadRequest(
     () => text.includes(':') ? parseGoTime(text) : clock.now() - parseDuration(text),

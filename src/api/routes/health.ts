@@ -49,7 +49,7 @@ export const healthRoutes: readonly RestRoute[] = [
   handle(healthApi.retained, ({ cluster }) => mapped(cluster.retained?.() ?? [], withCidText)),
   handle(healthApi.release, async ({ cluster, request }, { cid }) => {
     if (await cluster.release?.(cid, request) !== true) {
-      throw new ApiError(404, `this peer does not retain ${cid.toString()}`)
+      throw new ApiError(404, `this machine does not retain ${cid.toString()}`)
     }
   }),
   handle(healthApi.sync, ({ cluster }) => cluster.sync()),
@@ -69,7 +69,7 @@ export const healthRoutes: readonly RestRoute[] = [
     )
   }),
   handle(healthApi.openApi, ({ openApi }) => {
-    if (openApi === undefined) throw new ApiError(404, 'this peer does not serve an OpenAPI document')
+    if (openApi === undefined) throw new ApiError(404, 'this machine does not serve an OpenAPI document')
     return openApi()
   })
 ]

@@ -6,7 +6,7 @@ import { handle } from './handle.ts'
 import type { RestRoute } from './route.ts'
 
 const invite = handle(peersApi.invite, async (context, wanted) => {
-  if (context.invitation === undefined) throw new ApiError(404, 'this peer does not create join links')
+  if (context.invitation === undefined) throw new ApiError(404, 'this machine does not create join links')
   const { secret, ...link } = await context.invitation()
   const role = wanted.role ?? defaultRole(link.payer)
   if (link.isRaft === true) throw new ApiError(409, `${noTabsInRaft}. For servers: pinswarm invite`)
@@ -16,7 +16,7 @@ const invite = handle(peersApi.invite, async (context, wanted) => {
   if (link.addresses.length === 0) {
     throw new ApiError(
       409,
-      'this peer has no listen address that a browser can reach: add /ip4/0.0.0.0/tcp/9098/ws or /ip4/0.0.0.0/udp/9098/webrtc-direct to cluster.listen_multiaddress'
+      'this machine has no listen address that a browser can reach: add /ip4/0.0.0.0/tcp/9098/ws or /ip4/0.0.0.0/udp/9098/webrtc-direct to cluster.listen_multiaddress'
     )
   }
   const hasSecret = wanted.secret !== 'false' && context.rights.whyNot.invite === undefined

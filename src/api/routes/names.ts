@@ -21,7 +21,7 @@ const maxRemovalBytes = 16 * 2 ** 20
 type NamesOf = (context: RouteContext) => Names
 
 function clusterNames ({ cluster }: RouteContext): Names {
-  if (cluster.names === undefined) throw new ApiError(404, 'this peer does not support names')
+  if (cluster.names === undefined) throw new ApiError(404, 'this machine does not support names')
   return cluster.names
 }
 

@@ -42,7 +42,7 @@ export const peerRoutes: readonly RestRoute[] = [
   ['GET', '/version', ({ cluster }) => json({ version: cluster.version() }), 'version'],
   ['GET', '/peers', list, 'peers'],
   handle(peersApi.members, ({ cluster }) => {
-    if (cluster.members === undefined) throw new ApiError(404, 'this peer does not support listing members')
+    if (cluster.members === undefined) throw new ApiError(404, 'this machine does not support listing members')
     return cluster.members().map((member) => ({ ...member, id: member.id.toString() }))
   }),
   ['POST', '/peers', add, 'peerAdd'],

@@ -7,7 +7,7 @@ import { raftToJson } from '../json/raft.ts'
 import { handle } from './handle.ts'
 import type { RestRoute } from './route.ts'
 
-const noRaft = (): ApiError => new ApiError(404, 'this peer uses CRDT consensus, not Raft')
+const noRaft = (): ApiError => new ApiError(404, 'this machine uses CRDT consensus, not Raft')
 
 export const raftRoutes = (consensus: Consensus): readonly RestRoute[] => [
   handle(raftApi.raft, async ({ cluster, request }, { optional }) => {

@@ -19,7 +19,7 @@ export const replicationRoutes = (
   })),
   handle(replicationApi.removeReappeared, async ({ request }, { cid }) => {
     const pin = await health.removeReappeared(cid, request)
-    if (pin === undefined) throw new ApiError(404, `${cid.toString()} is not a reappeared pin`)
+    if (pin === undefined) throw new ApiError(404, `${cid.toString()} is not a reappeared file`)
     return { ...pinToJson(pin) }
   })
 ]

@@ -87,7 +87,7 @@ export class ListEnforcer implements Startable, TrustPolicy {
       ? ['has lost its access to the cluster', 'reader', ', and then make it a member']
       : ['is a reader', 'member', '']
     throw new PinRefusedError(
-      `this peer ${state}, so it cannot make changes. To allow them, run \`pinswarm peers set ${self.toString()} --role ${role}\` on a manager${next}`,
+      `this machine ${state}, so it cannot make changes. To allow them, run \`pinswarm peers set ${self.toString()} --role ${role}\` on a manager${next}`,
       { errorCode: 'untrusted_peer' }
     )
   }

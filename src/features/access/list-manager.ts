@@ -135,7 +135,7 @@ export class ListManager implements Startable {
       )
       if (!wasRevoked || decisions.dryRun === true) return result
       const cancelling = this.#components.peer.replication?.drains.cancel(peer, this.#tasks)
-      return { ...result, warnings: await failureOf('the peer is still drained', cancelling) }
+      return { ...result, warnings: await failureOf('the machine is still drained', cancelling) }
     })
   }
 
@@ -203,7 +203,7 @@ export class ListManager implements Startable {
     if (consensus.name === 'raft') {
       throw refusal(
         'conflict',
-        'a Raft cluster has no member list. To lock a peer out, remove it and change the secret'
+        'a Raft cluster has no member list. To lock a machine out, remove it and change the secret'
       )
     }
     if (options.followerMode) throw refusal('not_manager', 'a follower cannot manage members. Use another server')
@@ -269,7 +269,7 @@ export class ListManager implements Startable {
       refusal('needs_force', `${name || id} ${reason}. Let it be a reader, or force the change`)
     if (standing?.access === 'write' && standing.role === 'member') return
     if (standing?.list === 'none') {
-      throw needsForce('does not have the member list, so as a member it would pass on the changes of revoked peers')
+      throw needsForce('does not have the member list, so as a member it would pass on the changes of revoked machines')
     }
     if (standing?.access === 'write' && standing.list !== 'unknown') return
     const canAsk = standing !== undefined && standing.list !== 'unknown' && standing.access !== 'none'

@@ -57,7 +57,9 @@ export class ListSigner {
     const managers = this.list.managers().map(({ id, name }) => name || id)
     const message = this.list.key === undefined
       ? 'this cluster has no member list. Create one with `pinswarm peers manage`'
-      : `this peer is not a manager. Make the change on ${managers.join(' or ') || 'a manager'}, or copy manager.key `
+      : `this machine is not a manager. Make the change on ${
+        managers.join(' or ') || 'a manager'
+      }, or copy manager.key `
         + 'from there. If the key is lost, replace it with `pinswarm peers manage`'
     throw new CodedError(message, { errorCode: 'not_manager' })
   }
@@ -110,7 +112,8 @@ export class ListSigner {
       const added = changes.filter(({ id }) => id !== modeId && this.list.get(id) === undefined)
       const limit = added.every(({ value }) => value === 'revoked') ? maxRecords / 2 : maxListed
       if (added.length > 0 && this.list.peers().length + added.length > limit) {
-        const message = `the member list is limited to ${limit} peers. In restricted mode, readers need not be listed`
+        const message =
+          `the member list is limited to ${limit} machines. In restricted mode, readers need not be listed`
         throw new CodedError(message, { errorCode: 'conflict' })
       }
       const records = changes.map((change) => ({ ...change, number: numberOf(change.id) }))

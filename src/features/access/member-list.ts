@@ -122,7 +122,7 @@ export class MemberList {
   async merge (records: readonly MemberRecord[]): Promise<void> {
     await this.#lock.run(async () => {
       const key = this.#key
-      if (key === undefined) throw new Error('this peer has no member list')
+      if (key === undefined) throw new Error('this machine has no member list')
       const newer = new Map<string, MemberRecord>()
       for (const record of records) {
         if (!supersedes(record, newer.get(record.id) ?? this.get(record.id))) continue

@@ -17,7 +17,7 @@ export async function doubtOf (components: PinEditorComponents, abort: AbortOpti
   const { self, consensus, members } = components
   const isCurrent = await hasAllChanges(components, abort)
   const progress = progressOfPeer(components)
-  if (progress.height === 0) return 'it has no history. Connect this peer to its cluster, or run "state import"'
+  if (progress.height === 0) return 'it has no history. Connect this machine to its cluster, or run "state import"'
   if (!isCurrent || !isSynchronized(progress)) return 'changes are missing. Follow the progress with "health sync"'
   const hasOthers = members?.().some(({ id, kind }) =>
     kind === 'server' && !id.equals(self) && consensus.trust.isTrusted(id)
@@ -42,7 +42,7 @@ export async function* orphanedPins (
     )
   }
   const doubt = drop ? await doubtOf(components, abort) : undefined
-  if (doubt !== undefined) throw new PinRefusedError(`nothing was dropped. The pinset is not synchronized: ${doubt}`)
+  if (doubt !== undefined) throw new PinRefusedError(`nothing was dropped. The file list is not synchronized: ${doubt}`)
   const handle = async ({ cid }: { readonly cid: CID }): Promise<CID | []> =>
     await isOrphan(components, cid, abort) && (!drop || await unpinNow(components, cid, abort)) ? cid : []
   yield* inChunks(connector.pins(abort), async (pins) => (await Promise.all(pins.map(handle))).flat(), abort)

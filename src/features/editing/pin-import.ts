@@ -108,7 +108,7 @@ async function deliver (
       await streamer.abort(cause)
       if (existing === undefined || failed.filter(({ isAway }) => isAway).length < peers.length) throw cause
       throw new PinRefusedError(
-        'all of its holders are offline. If they are gone for good, remove the pin, and restore it again',
+        'all of its holders are offline. If they are gone for good, remove the file, and restore it again',
         { cause }
       )
     }

@@ -128,7 +128,7 @@ class EditRequest {
     check?.(root)
     const parts = await Promise.all((await partsOf(this.#components, root, { signal })).map(async (cid) => {
       const part = await pinset.get(cid, { signal })
-      if (part === undefined) throw new PinRefusedError(`its part ${cid.toString()} is not in the pinset`)
+      if (part === undefined) throw new PinRefusedError(`its part ${cid.toString()} is not in the file list`)
       return part
     }))
     if (parts.length > 0 && this.#edit.replicationFactorMin !== undefined) await findFloors()
@@ -141,9 +141,9 @@ class EditRequest {
   async #verify ({ changes }: Plan): Promise<void> {
     for (const { before } of changes) {
       const now = await this.#components.consensus.log.pinset.get(before.cid)
-      if (now === undefined) throw new PinRefusedError('the pin was removed in the meantime')
+      if (now === undefined) throw new PinRefusedError('the file was removed in the meantime')
       if (this.#changeOf(now) !== undefined) {
-        throw new PinRefusedError('the pin was changed in the meantime, and that change was kept. Try again')
+        throw new PinRefusedError('the file was changed in the meantime, and that change was kept. Try again')
       }
     }
   }
@@ -179,7 +179,7 @@ class EditRequest {
       return { replicationFactorMin, replicationFactorMax }
     } catch (cause) {
       throw new PinRefusedError(
-        `a minimum of ${wanted.replicationFactorMin} and a maximum of ${wanted.replicationFactorMax} replicas are invalid. The minimum must not exceed the maximum, and -1 must be given for both`,
+        `a minimum of ${wanted.replicationFactorMin} and a maximum of ${wanted.replicationFactorMax} copies are invalid. The minimum must not exceed the maximum, and -1 must be given for both`,
         { cause, errorCode: 'invalid_request' }
       )
     }

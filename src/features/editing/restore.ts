@@ -117,7 +117,7 @@ class RestoreRequest {
       const { cid, pin } = result
       if (pin === undefined) return result
       const now = await log.pinset.get(cid, { signal })
-      if (now === undefined) return failure(cid, 'the pin was removed again in the meantime')
+      if (now === undefined) return failure(cid, 'the file was removed again in the meantime')
       return now.timestamp === pin.timestamp && now.name === pin.name ? result : { cid, outcome: 'exists' }
     }))
   }
@@ -129,7 +129,9 @@ class RestoreRequest {
     if (await pinset.has(cid, { signal })) return { cid, outcome: 'exists' }
     const root = ('pin' in target ? target : await removals.get(cid, { signal }))?.pin
     if (root === undefined) {
-      throw new PinRefusedError('this peer has no record that the CID was removed. Try another peer, or pin it again')
+      throw new PinRefusedError(
+        'this machine has no record that the CID was removed. Try another machine, or pin it again'
+      )
     }
     if (!includeExpired && this.#hasExpired(root)) return { cid, outcome: 'expired' }
     check?.(root)
@@ -137,7 +139,7 @@ class RestoreRequest {
       if (await pinset.has(part, { signal })) return []
       const removed = await removals.get(part, { signal })
       if (removed !== undefined) return removed.pin
-      throw new PinRefusedError(`this peer has no record of the part ${part.toString()}. Try another peer`)
+      throw new PinRefusedError(`this machine has no record of the part ${part.toString()}. Try another machine`)
     }))
     return { root, pins: [...parts.flat(), root] }
   }

@@ -114,7 +114,7 @@ export class Publication {
     if (base === undefined) throw editRefused(`${JSON.stringify(name)} does not exist, so it cannot be edited`)
     this.#reliesOnBase = await isHeld(this.#components, base.pin, { signal })
     if (!this.#reliesOnBase) {
-      throw editRefused('no online peer has all of the current version, so it cannot be edited')
+      throw editRefused('no online machine has all of the current version, so it cannot be edited')
     }
     const { content, size } = base.state.current
     const blockGet = blockReader(this.#components, base.pin.cid)

@@ -35,7 +35,7 @@ export const blockReader =
     ).catch((cause: unknown) => {
       if (!(cause instanceof TimeoutError)) throw cause
       throw new CodedError(
-        `no peer supplied the block ${cid}. Check that the content is pinned, and its holders are online`,
+        `no machine supplied the block ${cid}. Check that the content is pinned, and its holders are online`,
         {
           cause,
           errorCode: 'content_unavailable'

@@ -37,21 +37,21 @@ export class ReplicationWarnings {
     const [last, now, pins] = [this.#alerted, monotonicTime(clock), overdue + counts.reappeared]
     if (pins === 0) {
       if (last === undefined || counts.under_replicated > 0) return
-      log.info('all pins have their minimum number of replicas again')
+      log.info('all files have their minimum number of copies again')
       this.#alerted = undefined
       return
     }
     if (last !== undefined && now - last.at < this.#timing[pins > last.pins ? 'grace' : 'day']) return
     this.#alerted = { at: now, pins }
-    const have = (count: number): string => plural(count, 'pin has', 'pins have')
+    const have = (count: number): string => plural(count, 'file has', 'files have')
     const value = [
       ...overdue > 0 ? [`${have(overdue)} been under-replicated for the grace period`] : [],
       ...counts.reappeared > 0 ? [`${have(counts.reappeared)} reappeared after a removal`] : [],
       ...(['unavailable', 'blocked', 'unverified'] as const).filter((state) => counts[state] > 0)
-        .map((state) => `Pins that are ${state}: ${counts[state]}`),
-      ...reconciler === undefined && overdue > 0 ? ['No peer is repairing pins'] : [],
-      ...caveats.includes('isolated') ? ['No other server is online, so this peer may be cut off'] : [],
-      'Run "pinswarm health replication" on this peer'
+        .map((state) => `Files that are ${state}: ${counts[state]}`),
+      ...reconciler === undefined && overdue > 0 ? ['No machine is repairing files'] : [],
+      ...caveats.includes('isolated') ? ['No other server is online, so this machine may be cut off'] : [],
+      'Run "pinswarm health replication" on this machine'
     ].join('. ')
     log.warn(value)
     monitor.raise({ peer: self, name: 'replication', value })

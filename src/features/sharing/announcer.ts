@@ -242,7 +242,7 @@ export class Announcer implements Startable {
   async #announce (roots: readonly Root[]): Promise<boolean> {
     const round = this.#round
     if (round === undefined) return false
-    if (this.#components.addresses().length === 0) return this.#failed('the peer has no public address')
+    if (this.#components.addresses().length === 0) return this.#failed('the machine has no public address')
     let isDone = true
     let groups = [roots]
     while (groups.length > 0 && !this.#tasks.signal.aborted) {

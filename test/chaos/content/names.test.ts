@@ -172,7 +172,7 @@ it('writes nothing for a retry, for equal content or for a shrunken folder', asy
     await expect(publish(page(2), { replaces: [] })).rejects.toMatchObject({ heads: [version] })
     await expect(publish(page(2), { keep: 0 })).rejects.toMatchObject({ code: 400 })
     await expect(publish({ kind: 'path', path: '/ipns/example.com' })).rejects.toThrow('max-size')
-    await expect(publish({ kind: 'path', path: `${testCid(1)}` })).rejects.toThrow('no peer supplied')
+    await expect(publish({ kind: 'path', path: `${testCid(1)}` })).rejects.toThrow('no machine supplied')
     await expect(publisher(script, a, undefined, 'copy')(stored(version), { maxSize: 10 })).rejects.toThrow('max-size')
     expect(a.peer.pinCount()).toBe(1)
   })

@@ -19,7 +19,7 @@ describe('a drain', () => {
       await script.run(drains.drain(b.id))
       await script.wait(gracePeriod)
       expect(await script.run(drains.status(b.id))).toMatchObject({ complete: false, blocked: 1 })
-      await expect(script.run(a.peer.peerRemove(b.id))).rejects.toThrow(/last replica|still holds/)
+      await expect(script.run(a.peer.peerRemove(b.id))).rejects.toThrow(/last copy|still holds/)
     })
   })
 
@@ -86,7 +86,7 @@ it('peers rm refuses a running peer if the only other copy is corrupt and cannot
     await script.wait(2 * minute)
     a.ipfs.blocks.corrupt(leaf)
     a.ipfs.blocks.state = 'full'
-    await expect(script.run(a.peer.peerRemove(b.id))).rejects.toThrow('holds the last replica')
+    await expect(script.run(a.peer.peerRemove(b.id))).rejects.toThrow('holds the last copy')
   })
 })
 

@@ -42,7 +42,7 @@ it('drains a peer only after the other one has its blocks again', { timeout }, a
   await eventually(async () => expect(await problems(a)).toContain('storage_failed'))
   expect((await a.ctl('health', 'replication')).code).toBe(4)
   expect((await a.ctl('peers', 'drain', '--wait', '--wait-timeout', '5s', b.id)).code).toBe(62)
-  expect((await a.ctl('peers', 'rm', b.id)).stdout.toString()).toContain('holds the last replica')
+  expect((await a.ctl('peers', 'rm', b.id)).stdout.toString()).toContain('holds the last copy')
 
   await a.ctl('peers', 'drain', '--cancel', b.id)
   await run('ipfs-cluster-service', ['store', 'accept'], { env: a.env })

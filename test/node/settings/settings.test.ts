@@ -70,7 +70,7 @@ it('changes take effect without a restart, and the file keeps its other keys, it
 
   const output = await pinswarm('settings', 'set', 'name=attic', 'storage-limit=5MB', '--copies=1-2', 'repair=on')
   expect(output).toMatch(/^0 name +attic\nstorage-limit +5\.0 MB.*\n +The disk.*\ncopies +1-2\nrepair +on\n/)
-  expect(output).toContain('Restart the peer to apply: cluster.state_sync_interval\n')
+  expect(output).toContain('Restart pinswarm to apply: cluster.state_sync_interval\n')
   expect((await peer.cluster.id()).peerName).toBe('attic')
   expect((await peer.cluster.storage()).storageMax).toBe(5_000_000n)
   const client = new JsonClient({ url })

@@ -21,7 +21,7 @@ wait for the collection. Kubo's own garbage collection (\`ipfs repo gc\`, --enab
   },
   run: async ({ client, flags, out, signal }) => {
     if (flags.unclaimed && !flags.local) {
-      throw new UsageError('--unclaimed applies to one peer. Check its list with "ipfs unclaimed", and add --local')
+      throw new UsageError('--unclaimed applies to one machine. Check its list with "ipfs unclaimed", and add --local')
     }
     if (flags.unclaimed) {
       await client.releaseUnclaimed({ force: flags.force, signal })

@@ -25,7 +25,7 @@ Keep a root with "pin add". Delete the rest with "ipfs gc --local --unclaimed".`
     if (out.encoding !== 'text') return
     err(wrapped(
       count === 0
-        ? 'This peer has no unclaimed content.'
+        ? 'This machine has no unclaimed content.'
         : `${plural(count, 'root')}. Keep one with "pin add CID", or delete all with "ipfs gc --local --unclaimed".`
     ))
   }

@@ -113,17 +113,17 @@ moves it to the bin, and refuses while the file list is not synchronized. To kee
     )
     if (orphans.length > 0 && !flags.dropOrphans) {
       err(
-        `This peer stores ${
-          plural(orphans.length, 'pin')
-        } outside the pinset. Keep content with "pin add", or free its space with "ipfs verify --drop-orphans".\n`
+        `This machine stores ${
+          plural(orphans.length, 'file')
+        } outside the file list. Keep content with "pin add", or free its space with "ipfs verify --drop-orphans".\n`
       )
     }
     const left = count(last, 'damaged') - count(last, 'mended')
     if (left > 0) {
       throw new DamageError(
         flags.repair
-          ? `${plural(left, 'pin')} could not be repaired`
-          : `${plural(left, 'pin')} damaged. Run the command again with --repair`
+          ? `${plural(left, 'file')} could not be repaired`
+          : `${plural(left, 'file')} damaged. Run the command again with --repair`
       )
     }
   }

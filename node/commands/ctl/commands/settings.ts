@@ -79,7 +79,7 @@ function formatSettings (value: Json): string {
     ]
   })
   const { needs_restart: waiting } = settings
-  return [...lines, ...waiting.length === 0 ? [] : ['', `Restart the peer to apply: ${waiting.join(', ')}`], '']
+  return [...lines, ...waiting.length === 0 ? [] : ['', `Restart pinswarm to apply: ${waiting.join(', ')}`], '']
     .join('\n')
 }
 

@@ -237,7 +237,7 @@ export class Drains implements Startable {
     ).catch((error: unknown) => {
       if (byStatus || !(error instanceof TimeoutError)) throw error
       throw new DrainRefusedError(
-        'the other servers are still checking their copies. Run "peers rm" on a pinswarm peer'
+        'the other servers are still checking their copies. Run "peers rm" on a machine that runs pinswarm'
       )
     })
     await remove()
@@ -289,7 +289,7 @@ export class Drains implements Startable {
   /** Fetches the records of the other servers, so that the next record supersedes them whatever the clocks say. */
   async #fetchRecords (options: AbortOptions): Promise<void> {
     if (await this.#exchange.withAll(options)) return
-    throw new DrainRefusedError('the other servers do not trust this peer. Run the command on a trusted peer')
+    throw new DrainRefusedError('the other servers do not trust this machine. Run the command on a trusted machine')
   }
 
   async #record (peer: PeerId, state: DrainState): Promise<void> {

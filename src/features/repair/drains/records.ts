@@ -103,7 +103,7 @@ export class DrainRecords {
       if (records.get(peer.toString())?.state !== state) {
         throw new CodedError(
           known === undefined
-            ? `${maxDrainRecords} peers are draining, which is the limit. Remove drained peers or cancel drains first`
+            ? `${maxDrainRecords} machines are draining, which is the limit. Remove drained machines or cancel drains first`
             : `the drain record of ${peer.toString()} has the latest possible time, so it cannot be replaced`,
           { errorCode: 'drain_refused' }
         )

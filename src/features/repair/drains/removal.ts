@@ -43,7 +43,7 @@ export async function firstCids (
 ): Promise<string> {
   const cids: string[] = []
   for await (const { cid } of pins) {
-    if (cids.length === maxNamed) return `${cids.join(', ')} and more pins`
+    if (cids.length === maxNamed) return `${cids.join(', ')} and more files`
     cids.push(cid)
   }
   return cids.join(', ')
@@ -75,7 +75,7 @@ async function lastAfterChecks (
 /** The error for a removal that would rely on an incomplete pinset. */
 const unknownPins = (peer: PeerId): DrainRefusedError =>
   new DrainRefusedError(
-    `peer ${peer.toString()} may hold pins that this peer does not know yet. Try again when "health sync" shows no missing changes`
+    `machine ${peer.toString()} may hold files that this machine does not know yet. Try again when "health sync" shows no missing changes`
   )
 
 /**
@@ -109,9 +109,9 @@ async function refuseIfAny (
   const id = peer.toString()
   const remedy = components.repairs()
     ? `Run "peers drain --wait ${id}" first`
-    : `Replicate these pins to other peers first: ${enableRepair}, and then run "peers drain --wait ${id}"`
+    : `Replicate these files to other machines first: ${enableRepair}, and then run "peers drain --wait ${id}"`
   throw new DrainRefusedError(
-    `peer ${id} holds the last replica of ${last}. ${remedy}. To remove the peer and lose this content, use "peers rm --force"`
+    `machine ${id} holds the last copy of ${last}. ${remedy}. To remove the machine and lose this content, use "peers rm --force"`
   )
 }
 
@@ -132,7 +132,7 @@ export async function removeSafely (
     const allocated = repairs ? await firstCids(survey.allocated()) : ''
     if (allocated !== '') {
       throw new DrainRefusedError(
-        `peer ${id} is running and still holds ${allocated}. Run "peers drain --wait ${id}" first. To remove the peer now, at the risk of losing content, use "peers rm --force"`
+        `machine ${id} is running and still holds ${allocated}. Run "peers drain --wait ${id}" first. To remove the machine now, at the risk of losing content, use "peers rm --force"`
       )
     }
     await refuseIfAny(components, peer, await lastAfterChecks(components, peer, options))

@@ -30,11 +30,13 @@ it('pin set reports each outcome, and exits with 1 if a pin fails or none matche
   expect(await ctl(...edit, String(one), String(testCid(3)))).toEqual({
     code: 1,
     out: '0 changed, 1 already had the values, 1 failed\n',
-    error: `${testCid(3).toString()}: pin is not part of the pinset\nerror : not everything was changed: 1 pin failed\n`
+    error: `${
+      testCid(3).toString()
+    }: pin is not part of the pinset\nerror : not everything was changed: 1 file failed\n`
   })
   expect(await ctl(...edit, '--name', 'c', '-y')).toMatchObject({
     code: 1,
-    error: 'error : no pin matches the filter\n'
+    error: 'error : no file matches the filter\n'
   })
 })
 
@@ -43,7 +45,7 @@ it('rejects ambiguous commands without changing anything', async () => {
   const before = await collect(peer.pins())
   for (
     const [command, message] of [
-      ['pin set -r 1', 'select the pins'],
+      ['pin set -r 1', 'select the files'],
       ['pin set -r 1 --all', 'confirmation required'],
       ['pin set --all -y', 'nothing to change'],
       ['pin set --all -y --expire-in 0', 'at least 1s'],
@@ -81,7 +83,7 @@ it('pin restore lists removed pins, and exits with 1 if content is missing', asy
     code: 1,
     out: `${one.toString()} | a/1 | content missing\n1 restored\n`,
     error: expect.stringMatching(
-      /is back in the pinset.*Add the original files again.*\n.*content of 1 pin is missing\n$/
+      /is back in the file list.*Add the original files again.*\n.*content of 1 file is missing\n$/
     ) as string
   })
   expect(await ctl('pin', 'restore', String(one))).toMatchObject({ code: 0, out: '0 restored, 1 already pinned\n' })

@@ -115,7 +115,7 @@ it('reports a shard that reappeared, and removes it only after a confirmation', 
   await cluster.until(async () => expect((await a.peer.pinGet(shard.cid)).allocations).toContainEqual(b.id))
   cluster.network.heal()
   await cluster.until(() => {
-    expect(a.peer.alerts().map(({ value }) => value)).toContainEqual(expect.stringContaining('1 pin has reappeared'))
+    expect(a.peer.alerts().map(({ value }) => value)).toContainEqual(expect.stringContaining('1 file has reappeared'))
   }, 300_000)
   expect((await ctl('health', 'replication')).out).toMatch(/Reappeared: +1\n[^]*pin rm --reappeared/)
   expect(await (await watched(a)).removeReappeared(testCid(2))).toBeUndefined()
@@ -124,7 +124,10 @@ it('reports a shard that reappeared, and removes it only after a confirmation', 
   )
   expect(a.peer.pinCount()).toBe(2)
   expect(await ctl('pin', 'rm', '--reappeared', '--yes')).toMatchObject({ code: 0, out: '1 unpinned\n' })
-  expect([a.peer.pinCount(), (await ctl('pin', 'rm', '--reappeared')).error]).toEqual([1, 'No pins have reappeared.\n'])
+  expect([a.peer.pinCount(), (await ctl('pin', 'rm', '--reappeared')).error]).toEqual([
+    1,
+    'No files have reappeared.\n'
+  ])
 })
 
 it('exits with 1 if the peer that counts cannot write its pinset, even within the first minute', async () => {
@@ -183,8 +186,8 @@ it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTes
   }, waitOptions)
 
   await b.stop('SIGKILL')
-  await vi.waitFor(() => expect(a.log()).toContain('1 pin has been under-replicated'), waitOptions)
-  expect((await a.ctl('health', 'alerts')).stdout.toString()).toContain('1 pin has been under-replicated')
+  await vi.waitFor(() => expect(a.log()).toContain('1 file has been under-replicated'), waitOptions)
+  expect((await a.ctl('health', 'alerts')).stdout.toString()).toContain('1 file has been under-replicated')
   expect((await a.ctl('health', 'replication')).code).toBe(4)
   expect([...(await scrape(port)).get('ipfscluster_replication_pins')?.samples ?? []]).toEqual([
     ['ipfscluster_replication_pins{state="under_replicated"}', 1],

@@ -22,12 +22,12 @@ it('lists damaged pins, suggests --repair and exits with 4', async () => {
     code: 4,
     stdout:
       `${cid} | lost | UNEXPECTEDLY_UNPINNED | at least 3 blocks missing\n2 of 2 pins checked, 1 damaged, 0 repaired, 5 B read\n`,
-    stderr: '1 pin damaged. Run the command again with --repair\n'
+    stderr: '1 file damaged. Run the command again with --repair\n'
   })
   expect(await ctl(['ipfs', 'verify', '--repair'])).toMatchObject({
     code: 4,
     stdout: expect.stringContaining('| NOT REPAIRED: not found\n') as string,
-    stderr: '1 pin could not be repaired\n'
+    stderr: '1 file could not be repaired\n'
   })
 })
 

@@ -85,5 +85,5 @@ it('warns about content that only Go peers hold, shows the progress, and fails i
 
 it('explains that a peer without the routes cannot drain', async () => {
   const { code, error, out } = await (await ctlFor(new MemoryCluster())).ctl('peers', 'drain', testPeer(1).toString())
-  expect([code, error + out]).toEqual([2, expect.stringContaining('cannot drain peers')])
+  expect([code, error + out]).toEqual([2, expect.stringContaining('does not support draining')])
 })

@@ -338,7 +338,7 @@ it('restores and erases by name, and warns on a terminal that a removal revokes 
   expect(await run('pin erase trip')).toMatchObject(failure('3 files are named'))
   const twoVersions = /^(?:\w+ \| trip@\w{6} .*\n){2}2 restored\n$/
   expect((await run(undo)).stdout).toMatch(twoVersions)
-  expect(await run(`pin erase ${secret}`)).toMatchObject(failure('only this pin used are gone'))
+  expect(await run(`pin erase ${secret}`)).toMatchObject(failure('only this file used are gone'))
   await run('name rm --yes trip')
   expect((await run('pin restore trip')).stdout).toMatch(twoVersions)
 })

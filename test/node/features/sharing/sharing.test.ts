@@ -97,7 +97,7 @@ it('says whether other IPFS nodes can find and reach the peer', async () => {
   let info: SharingInfo = { url: '', serves_all: false, public_network: true, kubo: false }
   const routes = [...editingRoutes, ...sharingRoutes(async () => info)]
   const { ctl } = await ctlFor(peer, { routes, clock: cluster.clock })
-  expect((await ctl('share', String(one))).error).toMatch(/^This peer does not announce pins.*helia\.announce/)
+  expect((await ctl('share', String(one))).error).toMatch(/^This machine does not announce files.*helia\.announce/)
   const reachability = { reachability: 'unreachable', addresses: [], advice: 'Open the port.' } as const
   info = { ...info, announce: { ...reachability, roots: 3, announced: 1, error: 'offline' } }
   expect((await ctl('share', String(one))).error).toMatch(/announces .*\n.*cannot connect.*Open the port\.\n.*offline/)

@@ -196,7 +196,7 @@ it('announces again when the clock is set back, and when the peer has a new addr
 
 it.each<[string, (peer: TestPeer) => unknown]>([
   ['only 9 of 20 DHT servers stored the records', ({ dht }) => dht.confirmations = 9],
-  ['the peer has no public address', (peer) => peer.addresses = []],
+  ['the machine has no public address', (peer) => peer.addresses = []],
   ['offline', ({ dht }) => dht.onLookup = () => expect.fail('offline')]
 ])('counts only confirmed records that have not expired, and retries: %s', async (error, breakIt) => {
   const peer = await started(1)

@@ -25,7 +25,7 @@ file list says.`,
       const result = await client.giveUpMissing({ signal })
       const [changes, wasLost] = [Number(result['changes']), result['lost'] === true]
       if (changes > 0) err(`Gave up ${plural(changes, 'missing change')}.\n`)
-      if (wasLost) err('Gave up the changes that the pinset had lost. Expiry and retention apply again.\n')
+      if (wasLost) err('Gave up the changes that the file list had lost. Expiry and retention apply again.\n')
       if (changes === 0 && !wasLost) {
         throw new Error('nothing was given up, because no change has been missing for half a minute')
       }

@@ -57,7 +57,10 @@ async function waitForDrain (
 
 function explainMissingRoute (error: unknown): never {
   if (!(error instanceof ApiError) || error.code !== 404) throw error
-  throw new ApiError(404, 'the contacted peer cannot drain peers. Contact a server that runs a current pinswarm')
+  throw new ApiError(
+    404,
+    'the contacted machine does not support draining. Contact a server that runs a current pinswarm'
+  )
 }
 
 export const peersDrain = command({

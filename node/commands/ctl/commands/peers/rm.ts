@@ -102,7 +102,7 @@ A removed machine keeps its access, unless you pass --revoke on a manager, with 
     const members = await client.raft({ signal }).then(() => [], async () => await client.members({ signal }))
       .catch(() => [])
     if (decoded(peersApi.members, members).some(({ id, state }) => id === peer.toString() && state === 'present')) {
-      err('The peer is still running. It gets no new pins, and leaves the cluster when you stop it.\n')
+      err('The machine is still running. It gets no new files, and leaves the cluster when you stop it.\n')
     }
     err(await accessNote(context, peer))
   }

@@ -21,7 +21,7 @@ pinswarm accepts a NAME, which selects the current version, or NAME@VERSION.`,
   run: async (context) => {
     const { client, args, flags: { force }, out, err, signal } = context
     const [cid] = args.length === 1 ? await resolveCids(context, args, ({ current }) => [current]) : []
-    if (cid === undefined) throw new UsageError('give the CID of one pin')
+    if (cid === undefined) throw new UsageError('give the CID of one file')
     const [accepted, failed] = [new Set<string>(), new Set<string>()]
     for await (const line of supported(client.acceptLoss(cid, { force, signal }), 'accept a loss')) {
       const { peer, name, paths, error } = editingApi.acceptLoss.lines.decode(line, 'result')
@@ -37,8 +37,8 @@ pinswarm accepts a NAME, which selects the current version, or NAME@VERSION.`,
     if (out.encoding !== 'text') return
     await out.text(wrapped(
       accepted.size === 0
-        ? 'Nothing to accept: no block of this pin is damaged, or stops garbage collection.'
-        : 'Accepted the loss of these paths, with everything below them. The rest of the pin is kept.'
+        ? 'Nothing to accept: no block of this file is damaged, or stops garbage collection.'
+        : 'Accepted the loss of these paths, with everything below them. The rest of the file is kept.'
     ))
   }
 })

@@ -27,7 +27,7 @@ offline machines, kubo, Go peers, earlier releases and browser tabs, and to bloc
   flags: {},
   run: async (context) => {
     const { client, args, err, signal } = context
-    if (args.length === 0) throw new UsageError('give a CID. To see the removed pins, use "pin restore --list"')
+    if (args.length === 0) throw new UsageError('give a CID. To see the removed files, use "pin restore --list"')
     let incomplete = 0
     const format = (result: JsonObject): string => {
       const [cid, outcome] = [asText(result['cid'], 'cid'), asText(result['outcome'], 'outcome')]
@@ -40,8 +40,8 @@ offline machines, kubo, Go peers, earlier releases and browser tabs, and to bloc
       }
       return `${cid} | ${labels[outcome] ?? outcome}`
     }
-    const results = supported(client.pinErase(await cidsToErase(context, args), { signal }), 'erase pins')
+    const results = supported(client.pinErase(await cidsToErase(context, args), { signal }), 'erase files')
     const left = await printResults(results, { total: 0, labels, format }, context) + incomplete
-    if (left > 0) failOn([`some of the content of ${plural(left, 'pin')} may still be stored`], 'was erased')
+    if (left > 0) failOn([`some of the content of ${plural(left, 'file')} may still be stored`], 'was erased')
   }
 })

@@ -82,7 +82,9 @@ be fetched. Existing files are not changed, so you can interrupt the command and
     // Wait for the content of the successful pins even if other pins failed, because the user needs that content before
     // closing the account at the old pinning service.
     if (flags.noWait) {
-      err(`the peers are fetching the content. Run \`${context.program} status --filter error\` to list failed pins\n`)
+      err(
+        `the machines are fetching the content. Run \`${context.program} status --filter error\` to list failed files\n`
+      )
     } else {
       await untilFetched(new Map(pins.map(({ cid, name }) => [cid, name])), context).catch((error: unknown) => {
         if (failure !== undefined) err(`${errorLine(context.program, failure)}\n`)
@@ -101,7 +103,7 @@ async function listRemotePins (
 ): Promise<RemotePins> {
   const line = isInteractive() ? statusLine(err) : undefined
   const onPage = (some: number, total: number): void => {
-    line?.update(`${formatCount(some)} of ${formatCount(total)} pins listed`)
+    line?.update(`${formatCount(some)} of ${formatCount(total)} files listed`)
   }
   const onPause = (reason: string, ms: number): void => {
     line?.clear()

@@ -23,11 +23,11 @@ const formatRemoved = (pin: JsonObject): string =>
   `${formatPin(pin)} | Removed: ${asText(pin['removed_at'], 'removed_at').slice(0, 19)}Z\n`
 
 const missingNote = (dryRun: boolean): string =>
-  `A pin marked "content missing" ${
+  `A file marked "content missing" ${
     dryRun ? 'would be' : 'is'
-  } back in the pinset, but no former holder has all of its blocks, `
+  } back in the file list, but no former holder has all of its blocks, `
   + 'usually because of a garbage collection. It stays unreadable unless another IPFS node provides them. '
-  + `Add the original files again${dryRun ? '' : ', or remove the pin with "pin rm CID"'}.\n`
+  + `Add the original files again${dryRun ? '' : ', or remove the file with "pin rm CID"'}.\n`
 
 /** Validates `--since`. A duration is sent as such, so that only the clock of the peer matters. */
 function sinceOf (given: string): string | undefined {
@@ -72,7 +72,7 @@ A file with missing content is restored too, in case another IPFS node provides 
     if (args.length > 0 && hasFilter) throw new UsageError('--list and the filters cannot be used with a name')
     if (flags.list) return await out.values(supported(client.removedPins({ ...selection, signal })), formatRemoved)
     if (args.length === 0 && selection.since === undefined) {
-      throw new UsageError('give a CID or --since. To see the removed pins, use --list')
+      throw new UsageError('give a CID or --since. To see the removed files, use --list')
     }
     const counts = new Map<string, number>()
     const format = ({ outcome, pin, content, expiry_cleared: isCleared }: JsonObject): string => {
@@ -96,11 +96,11 @@ A file with missing content is restored too, in case another IPFS node provides 
     if (!dryRun && isPinswarm(context.program) && (counts.has('present') || unknown > 0)) {
       err('Restored content is not shared. If it had links, share it again.\n')
     }
-    if (unknown > 0) err(`The content of ${plural(unknown, 'pin')} could not be checked. Follow it with "status".\n`)
+    if (unknown > 0) err(`The content of ${plural(unknown, 'file')} could not be checked. Follow it with "status".\n`)
     if (missing > 0) err(missingNote(dryRun))
     failOn([
-      ...failed > 0 ? [`${plural(failed, 'pin')} failed`] : [],
-      ...missing > 0 ? [`the content of ${plural(missing, 'pin')} is missing`] : []
+      ...failed > 0 ? [`${plural(failed, 'file')} failed`] : [],
+      ...missing > 0 ? [`the content of ${plural(missing, 'file')} is missing`] : []
     ], dryRun ? 'would be restored' : 'was restored')
   }
 })

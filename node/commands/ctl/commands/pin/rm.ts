@@ -25,10 +25,10 @@ async function removeReappeared (context: CtlContext, isConfirmed: boolean): Pro
   for await (const pin of client.replicationPins('reappeared', { signal })) {
     pins.push(pinReplicationJson.decode(pin, 'pin'))
   }
-  if (pins.length === 0) return err('No pins have reappeared.\n')
+  if (pins.length === 0) return err('No files have reappeared.\n')
   if (!isConfirmed) {
     for (const { cid, name } of pins) err(name === '' ? `${cid}\n` : `${cid} | ${JSON.stringify(name)}\n`)
-    if (!await askToConfirm(`Unpin ${plural(pins.length, 'reappeared pin')}?`, context)) return
+    if (!await askToConfirm(`Remove ${plural(pins.length, 'reappeared file')}?`, context)) return
   }
   await processItems({
     items: pins,

@@ -100,7 +100,7 @@ The exit code is 1 if any file could not be changed.`,
       )
     }
     if (args.length === 0 && (filter !== undefined) === flags.all) {
-      throw new UsageError('select the pins with either CIDs, a filter such as --name-prefix, or --all')
+      throw new UsageError('select the files with either CIDs, a filter such as --name-prefix, or --all')
     }
     const edit = editOf(flags)
     let pins: string[] | SelectionRequest = args.length > 0 ? await resolveCids(context, args) : filter ?? {}
@@ -114,7 +114,7 @@ The exit code is 1 if any file could not be changed.`,
         cids.push(asText(cid, 'cid'))
         if (outcome !== 'unchanged') changes++
       }
-      if (changes > 0 && !await askToConfirm(`Change ${plural(changes, 'pin')}?`, context)) {
+      if (changes > 0 && !await askToConfirm(`Change ${plural(changes, 'file')}?`, context)) {
         throw new UsageError('not confirmed, so nothing was changed')
       }
       // Change only the pins that were counted, even if more match by now.
@@ -132,7 +132,7 @@ The exit code is 1 if any file could not be changed.`,
       labels: { changed: dryRun ? 'would be changed' : 'changed', unchanged: 'already had the values' },
       format
     }, context)
-    failOn(failed === 0 ? [] : [`${plural(failed, 'pin')} failed`], dryRun ? 'would be changed' : 'was changed')
-    if (matched === 0 && filter !== undefined) throw new UsageError('no pin matches the filter')
+    failOn(failed === 0 ? [] : [`${plural(failed, 'file')} failed`], dryRun ? 'would be changed' : 'was changed')
+    if (matched === 0 && filter !== undefined) throw new UsageError('no file matches the filter')
   }
 })

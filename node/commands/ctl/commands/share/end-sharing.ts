@@ -92,7 +92,7 @@ export async function endSharing (
       const wasPublic = innerPath(target) === '' && await makePrivate(client, target, { signal })
       results.set(target, wasPublic || own.length > 0)
       if (!wasPublic || info.announce === undefined || info.serves_all) return
-      notes.push('The DHT lists this peer as a provider for up to 48 more hours.')
+      notes.push('The DHT lists this machine as a provider for up to 48 more hours.')
     })
   }
   const { revoked, unconfirmed } = await revoke(context, ids)

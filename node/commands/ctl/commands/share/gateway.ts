@@ -11,7 +11,7 @@ import { infoOf, printNotes } from './targets.ts'
 function gatewayCalls ({ client, signal }: CtlContext, { private_links }: SharingInfo) {
   if (private_links === true) return clientOf(gatewayApi, client, { signal })
   throw new UsageError(
-    'this peer runs an older pinswarm, so its gateway is set only in service.json: add or remove "gateway": { "listen_multiaddress": "/ip4/0.0.0.0/tcp/8090" }, and restart it'
+    'this machine runs an older pinswarm, so its gateway is set only in service.json: add or remove "gateway": { "listen_multiaddress": "/ip4/0.0.0.0/tcp/8090" }, and restart it'
   )
 }
 

@@ -28,7 +28,7 @@ export async function infoOf ({ client, signal }: CtlContext): Promise<SharingIn
   } catch (cause) {
     if (!(cause instanceof Error && 'code' in cause && cause.code === 404)) throw cause
     throw new UsageError(
-      'this peer cannot share pins, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another peer',
+      'this machine cannot share files, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact another machine',
       { cause }
     )
   }
@@ -36,7 +36,7 @@ export async function infoOf ({ client, signal }: CtlContext): Promise<SharingIn
 
 export function requireLinks ({ private_links }: SharingInfo): void {
   if (private_links === true) return
-  throw new UsageError('this peer runs an older pinswarm, which has only public links to whole pins. Upgrade it')
+  throw new UsageError('this machine runs an older pinswarm, which has only public links to whole files. Upgrade it')
 }
 
 export const linksOf = async ({ client, signal }: CtlContext, info: SharingInfo): Promise<readonly LinkInfo[]> =>

@@ -40,7 +40,9 @@ names it, and exits with 1.`,
     const { args, flags } = context
     const isLink = (text: string): boolean => tokenIn(text) !== undefined
     const ids = await Promise.all([...flags.link, ...args.filter(isLink)].map(idOf))
-    if (args.length + ids.length === 0) throw new UsageError('give the name or CID of a shared pin. `share` lists them')
+    if (args.length + ids.length === 0) {
+      throw new UsageError('give the name or CID of a shared file. `share` lists them')
+    }
     await endSharing(context, await targetsOf(context, args.filter((text) => !isLink(text))), ids)
   }
 })

@@ -7,7 +7,7 @@ import { MemoryCluster, type MemoryMember, votersOf } from '../../../pinset/cons
 import { drainingAt, drainsOf, heldBy, holdersAt, repairing } from './drain-helpers.ts'
 
 const cid = testCid(1)
-const refusal = `holds the last replica of ${cid.toString()}`
+const refusal = `holds the last copy of ${cid.toString()}`
 const contextOf = ({ peer }: MemoryMember): ClusterPeer['context'] => (peer as ClusterPeer).context
 
 async function found (cluster: MemoryCluster): ReturnType<MemoryCluster['found']> {

@@ -119,7 +119,7 @@ describe('a drain', () => {
   it('is refused for an unknown peer, and on a peer that no server trusts', async () => {
     const { a, b, c } = await three({ crdt: { trustedPeers: [testPeer(1), testPeer(2)] } })
     await expect(drainsOf(a).drain(testPeer(99))).rejects.toThrow('is not a member')
-    await expect(drainsOf(c).drain(b.id)).rejects.toThrow('do not trust this peer')
+    await expect(drainsOf(c).drain(b.id)).rejects.toThrow('do not trust this machine')
     expect([a, b, c].flatMap(drainingAt)).toEqual([])
   })
 })
@@ -225,7 +225,7 @@ describe('peers rm with CRDT', () => {
     for (const { connector } of [a, b]) connector.fail('pin', new Error('no route'))
     await a.peer.pin(cid)
     await untilPinned(cluster, c)
-    const refusal = `holds the last replica of ${cid.toString()}`
+    const refusal = `holds the last copy of ${cid.toString()}`
     await expect(a.peer.peerRemove(c.id)).rejects.toThrow(refusal)
     await expect(rpcOf(c).call(a.id, 'Cluster.PeerRemove', c.id)).rejects.toThrow(refusal)
     c.connector.fail('pinStatus', new Error('connection refused'))
@@ -241,6 +241,6 @@ describe('peers rm with CRDT', () => {
     await untilPinned(cluster, c)
     await a.peer.consensus.log.put({ ...pin, allocations: [b.id] })
     await cluster.until(() => expect([...c.peer.retained?.() ?? []]).toHaveLength(1))
-    await expect(a.peer.peerRemove(c.id)).rejects.toThrow(`holds the last replica of ${cid.toString()}`)
+    await expect(a.peer.peerRemove(c.id)).rejects.toThrow(`holds the last copy of ${cid.toString()}`)
   })
 })
