@@ -78,7 +78,7 @@ it("shows the reconciler's report on another peer, and falls back to pings if it
       C | peer-3 | last seen … | 2 files allocated
 
     Fetching new copies:
-      B | peer-2 | 1 pin
+      B | peer-2 | 1 file
 
     Repair is on. Active reconciler: A | peer-1
 

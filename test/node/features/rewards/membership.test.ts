@@ -148,7 +148,7 @@ it('runs the membership commands, and fails if any part of the job is not done',
   expect(await atPayer(`reject --reason a\nb ${bob.id}`)).toContain('the reason must be one line')
   expect(await atPayer(`reject ${bob.id}`)).toMatch(/^The claim of .* test:bob is rejected/)
   expect(await atPayer(`admit ${bob.id} ${ann.id}`)).toMatch(
-    /^exit code 1: .*was rejected.*is admitted with payout address test:ann.*failed for 1 of 2 peers/s
+    /^exit code 1: .*was rejected.*is admitted with payout address test:ann.*failed for 1 of 2 machines/s
   )
   expect(await atOwner('leave')).toMatch(/^This machine is leaving/)
   community.drains.allocated = 0

@@ -73,7 +73,7 @@ it('reports the pins of a dead holder, and raises one alert after the grace peri
   // A second loss is reported without waiting for the daily reminder.
   await b.peer.stop()
   await cluster.clock.advance(2 * grace)
-  expect(alertsOf(a)).toEqual([expect.stringMatching(/^4 pins .*may be cut off/), expect.any(String)])
+  expect(alertsOf(a)).toEqual([expect.stringMatching(/^4 files .*may be cut off/), expect.any(String)])
 })
 
 it('raises no alert for outages that each end within the grace period', async () => {
