@@ -104,11 +104,15 @@ export class Holders {
   }
 
   /**
-   * Decides whether this peer may delete content that it is no longer meant to store. Returns the reason why it must
-   * keep the content, or undefined in either of these cases:
-   * - Other peers have confirmed the pin's minimum number of replicas.
-   * - The cluster never relied on this copy (`isSpare`), the pin has replication factor -1, and a server without a
-   *   storage budget refuses the status request. Go peers refuse such requests from their followers.
+   * Returns the reason why this peer must keep content that it is no longer meant to store, or undefined if it may
+   * delete the content. Deletion normally requires other peers to confirm the pin's minimum number of replicas.
+   *
+   * Go peers refuse status requests from their followers, so a follower may never get that confirmation. A refusal
+   * therefore also permits deletion if all of these are true:
+   * - The cluster never relied on this copy (`isSpare`).
+   * - The pin has replication factor -1.
+   * - The refusing server has no storage budget, so it is expected to store every such pin.
+   * - No server is still checking its copy.
    */
   async reasonToRetain (pin: Pin, options: AbortOptions, isSpare = false): Promise<string | undefined> {
     const isAll = isEverywhere(pin)

@@ -306,7 +306,8 @@ export class Replication implements ReplicationService {
     try {
       const text = await timedCall(this.#components, peerIdFromText(from), 'Replication.Report', isFresh, { signal })
       report = replicationJson.decode(parseJson(text), 'report')
-      // Discard a report that is based on pings. The holders refuse that server's requests, but may accept this peer's.
+      // A server bases its report on pings if the holders refuse its status requests. Discard such a report, so that
+      // this peer builds its own, because the holders may accept its requests.
       if (report.basis === 'pings') report = undefined
     } catch (error) {
       signal.throwIfAborted()

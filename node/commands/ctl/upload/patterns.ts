@@ -10,7 +10,7 @@ import { basename, dirname, isAbsolute, join, posix, relative, resolve, sep } fr
 /** The possible interpretations ("readings") of a user's pattern, such as relative to the working folder. */
 export interface Readings {
   readonly patterns: readonly string[]
-  /** True if a reading was dropped, because it would exclude the whole source. */
+  /** True if an interpretation was left out of `patterns`, because it would exclude the whole source. */
   readonly coversSource: boolean
 }
 

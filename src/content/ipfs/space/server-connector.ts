@@ -221,8 +221,8 @@ export class ServerConnector extends HeliaConnector {
     // Also look for the root block, because a pin removed before this peer has finished it may have no record.
     const isStored = recorded !== undefined || await storage.has(cid)
     if (isRemoved && isStored) await this.#bin.add({ cid, maxDepth: recorded ?? -1 })
-    // Take the pin's blocks out of the unclaimed set before the pin is gone. The collector normally does that, but may
-    // not have run since the blocks became unclaimed.
+    // Unclaimed blocks are protected from garbage collection until a pin uses them. Claim this pin's blocks before
+    // unpinning, or they would stay protected. The collector normally claims them, but may not have run yet.
     if (recorded !== undefined && this.#unclaimed.mayExist) {
       await this.#unclaimed.claim({ cid, maxDepth: recorded }, this.tasks)
     }
