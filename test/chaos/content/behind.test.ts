@@ -372,6 +372,6 @@ describe('a server is not behind', () => {
 // Without `LagWatch`, this seed fails with "reported safe".
 it('the simulation passes with full pinsets as its only fault', async () => {
   const { failures, trace } = await simulateContent(4, ['full-pinset'])
-  expect(trace.join('\n')).toContain('cannot write its file list')
+  expect(trace.join('\n')).toContain('cannot write its pinset')
   expect(failures, trace.join('\n')).toEqual([])
 })
