@@ -22,7 +22,7 @@ export interface Prepared {
   /** Every access has ended here, and each disk has a further file. */
   readonly current: State
   readonly accesses: readonly Access[]
-  /** The file that is in the older pinset, and in the current bin. */
+  /** The file that is in the older pinset, and in the current bin. It is on the first disk. */
   readonly removed: StoredFile
   /** The storage limit at which the current store is 93% full. */
   readonly limit: number
@@ -99,28 +99,30 @@ async function found (cluster: Cluster): Promise<void> {
   if (setup !== 'raft') await subject.must('peers mode closed --yes')
 }
 
-/** Adds a file to each disk. A store fills one disk before the next, so the other disk is unmounted meanwhile. */
-async function addToEachDisk (cluster: Cluster, age: string): Promise<readonly StoredFile[]> {
+/**
+ * Adds a file to one disk, by unmounting the other meanwhile. The store would otherwise choose the emptier one, which
+ * is a matter of chance for two folders of one file system.
+ */
+async function addToDisk (cluster: Cluster, disk: string, name: string): Promise<StoredFile> {
   const { subject, setup, root } = cluster
-  const files: StoredFile[] = []
-  for (const [index, hidden] of [secondDisk, firstDisk].entries()) {
-    const name = `${age}-${index + 1}`
-    const isOnlyCopy = name === 'early-2' || name === 'late-1'
-    if (setup !== 'packs') {
-      files.push(await addFile(subject, name, isOnlyCopy))
-      continue
-    }
-    // The other server stays stopped, because the subject would otherwise fetch the files of the unmounted disk.
-    await cluster.stop()
-    await rename(join(root, hidden), join(root, 'unmounted'))
-    await subject.start()
-    await subject.peer.ready()
-    const file = await eventually(async () => await addFile(subject, name, isOnlyCopy))
-    await eventually(async () => await isPinned(subject.peer, file.cid))
-    await subject.stop()
-    await rename(join(root, 'unmounted'), join(root, hidden))
-    files.push(file)
-  }
+  const isOnlyCopy = name === 'early-2' || name === 'late-1'
+  if (setup !== 'packs') return await addFile(subject, name, isOnlyCopy)
+  const hidden = disk === firstDisk ? secondDisk : firstDisk
+  // The other server stays stopped, because the subject would otherwise fetch the files of the unmounted disk.
+  await cluster.stop()
+  await rename(join(root, hidden), join(root, 'unmounted'))
+  await subject.start()
+  await subject.peer.ready()
+  const file = await eventually(async () => await addFile(subject, name, isOnlyCopy))
+  await eventually(async () => await isPinned(subject.peer, file.cid))
+  await subject.stop()
+  await rename(join(root, 'unmounted'), join(root, hidden))
+  return file
+}
+
+/** Adds a file to each disk, and restarts the cluster. */
+async function addToEachDisk (cluster: Cluster, age: string): Promise<readonly StoredFile[]> {
+  const files = [await addToDisk(cluster, firstDisk, `${age}-1`), await addToDisk(cluster, secondDisk, `${age}-2`)]
   await restart(cluster)
   return files
 }
@@ -154,8 +156,8 @@ export async function prepare (folder: string, setup: Setup, topology: Topology)
   const cluster = await Cluster.at(join(folder, 'origin'), setup, topology)
   try {
     await found(cluster)
+    const removed = await addToDisk(cluster, firstDisk, 'removed')
     const early = await addToEachDisk(cluster, 'early')
-    const removed = await addFile(cluster.subject, 'removed')
     // A lone payer closes no epoch while it has an admitted owner, because it takes itself to be offline.
     await nextEpoch(cluster)
     const accesses = [...await grantAccess(cluster, early[0] as StoredFile), removal(removed)]
