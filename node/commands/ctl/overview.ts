@@ -9,9 +9,10 @@ import { activitiesOf } from '../../../src/api/overview/activities.ts'
 import { type Headline, headlineOf } from '../../../src/api/overview/headline.ts'
 import { type Machine, machinesOf, type Member, spacesOf } from '../../../src/api/overview/machines.ts'
 import type { Noun } from '../../../src/api/overview/phrases.ts'
-import { type Task, tasksOf } from '../../../src/api/overview/tasks.ts'
+import { tasksOf } from '../../../src/api/overview/tasks.ts'
 import { asObject, asText } from '../../../src/base/encoding/go/json.ts'
 import type { Inventory } from '../../../src/features/repair/inventory/report.ts'
+import type { Problem } from '../../../src/model/problem.ts'
 import type { CtlContext } from './command.ts'
 
 type Context = Pick<CtlContext, 'client' | 'signal'>
@@ -20,7 +21,7 @@ export interface Summary {
   readonly headline: Headline
   readonly machines: readonly Machine[]
   readonly activities: readonly string[]
-  readonly tasks: readonly Task[]
+  readonly tasks: readonly Problem[]
 }
 
 /** Resolves to undefined if the peer lacks the route, or the token may not use it. */

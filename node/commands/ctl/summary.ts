@@ -5,7 +5,7 @@ import { roleText, statusNotes } from '../../../src/api/overview/access.ts'
 import { formatBytes, formatCount } from '../../../src/api/overview/format.ts'
 import type { Machine } from '../../../src/api/overview/machines.ts'
 import type { Noun } from '../../../src/api/overview/phrases.ts'
-import type { Remedy, Task } from '../../../src/api/overview/tasks.ts'
+import type { Action, Problem } from '../../../src/model/problem.ts'
 import { quoted } from '../invocation.ts'
 import { type CtlContext, nounOf } from './command.ts'
 import { table, wrapped } from './format/table.ts'
@@ -33,11 +33,12 @@ function formatMachines (machines: readonly Machine[], noun: Noun, limit = Infin
   return [...table(header, rows)].join('')
 }
 
-function commandsFor (remedy: Remedy, selectorOf: (machine: Machine) => string): readonly string[] {
+/** Returns the commands for an action. `machine` selects the affected machine. */
+function commandsFor (action: Action, machine: string): readonly string[] {
   const invite = 'To add a machine: pinswarm invite'
-  switch (remedy.kind) {
+  switch (action) {
     case 'replace':
-      return [invite, `To remove the lost one: pinswarm peers rm ${quoted(selectorOf(remedy.machine))}`]
+      return [invite, `To remove the lost one: pinswarm peers rm ${quoted(machine)}`]
     case 'add-machine':
       return [invite]
     case 'show-files':
@@ -59,9 +60,10 @@ function formatSummary (
   noun: Noun
 ): string {
   const selectorOf = machineSelectors(machines)
-  const taskLines = ({ title, text, remedy }: Task): readonly string[] => [
-    `  - ${title}. ${text}`,
-    ...remedy === undefined ? [] : commandsFor(remedy, selectorOf).map((each) => `    ${each}`)
+  const selectors = new Map(machines.map((machine) => [machine.id, selectorOf(machine)]))
+  const taskLines = ({ title, advice, action, peer = '' }: Problem): readonly string[] => [
+    `  - ${title}. ${advice}`,
+    ...action === undefined ? [] : commandsFor(action, selectors.get(peer) ?? peer).map((each) => `    ${each}`)
   ]
   return [
     wrapped(`${sentence}${cause === undefined ? '' : `: ${cause}`}${sentence.endsWith('…') ? '' : '.'}`, ...notes),

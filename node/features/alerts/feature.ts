@@ -1,7 +1,7 @@
 /** Attaches the history and the alerts to a server, and sends the requests of the webhook. */
 import { alertRoutes, historyRoutes } from '../../../src/api/routes/history.ts'
 import { Alerting } from '../../../src/features/alerts/alerting.ts'
-import { peerProblems } from '../../../src/features/alerts/problem-sources.ts'
+import { localSources } from '../../../src/features/alerts/local-problems.ts'
 import { maxResponseLength } from '../../../src/features/alerts/webhook-reason.ts'
 import type { Webhook, WebhookComponents } from '../../../src/features/alerts/webhook.ts'
 import type { Server } from '../../assembly/server.ts'
@@ -36,7 +36,7 @@ export function attachAlerts (
     ...peer.context,
     history: recorder.history,
     events: peer,
-    sources: [...peerProblems(peer, ipfs.diskProblems), ...features.flatMap(({ problems = [] }) => problems)],
+    sources: [...localSources(peer, ipfs.diskProblems), ...features.flatMap(({ problems = [] }) => problems)],
     members: () => peer.members(),
     report: async (isFresh) => await peer.replication?.report(isFresh),
     url: () => config().cluster.alertWebhookUrl,

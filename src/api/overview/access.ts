@@ -1,7 +1,7 @@
 /** Requests changes to the member list, and describes them to the user. Shared by the CLI and the dashboard. */
 import { plural } from '../../base/encoding/counts.ts'
 import { listText } from '../../base/format-list.ts'
-import { machineName } from '../../features/alerts/machines.ts'
+import { machineName } from '../../cluster/members/machine-name.ts'
 import type { ClientOf } from '../client/client-of.ts'
 import type {
   ListedPeer,

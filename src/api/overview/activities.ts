@@ -1,6 +1,6 @@
 /** Describes the copies that the cluster is making, or waiting to make. */
 import { timingFor } from '../../cluster/holders/timing.ts'
-import { machineName } from '../../features/alerts/machines.ts'
+import { machineName } from '../../cluster/members/machine-name.ts'
 import type { Inventory } from '../../features/repair/inventory/report.ts'
 import type { OfflineHolder, ReplicationReport } from '../../features/repair/reconciler/report.ts'
 import { plural } from './format.ts'

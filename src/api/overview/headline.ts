@@ -1,11 +1,12 @@
 /** Answers "are my files safe?" in one sentence. Only a current inventory without doubts may say "safe". */
 import { errorText } from '../../base/component.ts'
-import { machineName } from '../../features/alerts/machines.ts'
+import { machineName } from '../../cluster/members/machine-name.ts'
+import { offlineText } from '../../features/alerts/machines.ts'
 import type { Inventory, InventoryPeer } from '../../features/repair/inventory/report.ts'
 import { ApiError } from '../errors.ts'
 import { formatCount, plural } from './format.ts'
 import type { Machine } from './machines.ts'
-import { files, filesWithSize, machinesAre, type Noun, offlineText } from './phrases.ts'
+import { files, filesWithSize, machinesAre, type Noun } from './phrases.ts'
 
 export interface Headline {
   readonly tone: 'good' | 'busy' | 'bad' | 'idle'

@@ -1,8 +1,9 @@
 /** Combines what the member list, the inventory and the storage reports say about each machine. */
+import { machineName } from '../../cluster/members/machine-name.ts'
 import { storageUseOf } from '../../config/settings/storage-use.ts'
 import type { StorageUse } from '../../config/settings/types.ts'
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
-import { isLowOnSpace, lacksSpace, machineName } from '../../features/alerts/machines.ts'
+import { isFull, type MachineState } from '../../features/alerts/machines.ts'
 import type { Inventory, InventoryPeer } from '../../features/repair/inventory/report.ts'
 import type { RepoStat } from '../../model/blocks/connector.ts'
 import type { Identifier } from '../../model/pin/pin.ts'
@@ -38,18 +39,12 @@ export interface Member {
   readonly lastSeen?: number | undefined
 }
 
-export interface Machine {
+export interface Machine extends MachineState {
   readonly id: string
-  /** The peer name, or the end of the peer ID. */
-  readonly name: string
   readonly isTab: boolean
   readonly isSelf: boolean
   /** False for a peer that is no longer in the cluster, but is still allocated files. */
   readonly isMember: boolean
-  /** An `unresponsive` server sends pings, but it or its IPFS node does not respond to requests. */
-  readonly state: 'online' | 'awaited' | 'unresponsive' | 'offline'
-  /** Unix time in ms. It is kept up to date only while the machine is offline. */
-  readonly lastSeen: number | undefined
   readonly space: Space | undefined
   /** Undefined without an inventory, or if the machine should hold no files. */
   readonly holdings: InventoryPeer | undefined
@@ -61,13 +56,6 @@ export interface MachineSources {
   readonly inventory: Inventory | undefined
   readonly spaces: ReadonlyMap<string, Space>
 }
-
-/** Returns true if new files will fail on a server. */
-export const isFull = ({ state, space }: Machine): boolean =>
-  state !== 'offline' && space !== undefined && lacksSpace(space.free, space.use?.capacity)
-
-export const isLow = ({ space }: Machine): boolean =>
-  space?.use !== undefined && isLowOnSpace(space.free, space.use.capacity)
 
 const needsAttention = (machine: Machine): boolean =>
   machine.state === 'offline' || machine.state === 'unresponsive' || isFull(machine)

@@ -1,6 +1,5 @@
 /** Phrases that several parts of the overview share. */
 import { formatBytes, plural } from './format.ts'
-import type { Machine } from './machines.ts'
 
 /** The noun that a message uses for pins, as in "3 files" or "3 items". */
 export type Noun = 'file' | 'item'
@@ -12,16 +11,6 @@ export const files = (count: number, one: string, many: string, noun: Noun = 'fi
 /** Returns a phrase such as `2 files (1.2 MB)`. */
 export const filesWithSize = (total: { readonly files: number, readonly bytes: number }, noun: Noun = 'file'): string =>
   `${plural(total.files, noun)}${total.bytes > 0 ? ` (${formatBytes(total.bytes)})` : ''}`
-
-/** Formats a time of today as `18:49`, and an earlier one with its date. */
-export function moment (time: number): string {
-  const date = new Date(time)
-  const isToday = date.toDateString() === new Date().toDateString()
-  return date.toLocaleString(undefined, { timeStyle: 'short', dateStyle: isToday ? undefined : 'medium' })
-}
-
-export const offlineText = ({ name, lastSeen }: Pick<Machine, 'name' | 'lastSeen'>): string =>
-  lastSeen === undefined ? `${name} is offline` : `${name} has been offline since ${moment(lastSeen)}`
 
 /** Returns a phrase such as `a is`, `a and b are` or `a and 2 others are`. */
 export function machinesAre (names: readonly string[]): string {

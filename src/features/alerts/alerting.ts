@@ -5,7 +5,7 @@ import type { Cluster, ClusterEvents } from '../../cluster/cluster.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import { Alerts } from './alerts.ts'
 import type { History } from './history.ts'
-import { type ProblemComponents, ProblemFinder } from './problems.ts'
+import { type ProblemComponents, ProblemFinder } from './problem-finder.ts'
 import { repairRecorder } from './repairs.ts'
 import { Webhook, type WebhookComponents } from './webhook.ts'
 

@@ -6,12 +6,13 @@ import { hasShape } from './records.ts'
 import type { ActiveAlert } from './types.ts'
 import { alertNames } from './types.ts'
 
-export type Problem = Omit<ActiveAlert, 'since'>
+/** A problem in the form of the alert that it raises if it lasts. */
+export type Finding = Omit<ActiveAlert, 'since'>
 
 export interface Survey {
-  readonly problems: readonly Problem[]
+  readonly problems: readonly Finding[]
   /** Returns the text that resolves a problem that was not found, or undefined if it may still exist. */
-  readonly resolution: (problem: Problem) => string | undefined
+  readonly resolution: (problem: Finding) => string | undefined
 }
 
 export interface AlertsComponents {
@@ -48,7 +49,7 @@ const startupIntervals = 4
 const quietTime = 24 * 3_600_000
 const maxTracked = 1000
 
-const keyOf = ({ name, peer = '' }: Problem): string => `${name} ${peer}`
+const keyOf = ({ name, peer = '' }: Finding): string => `${name} ${peer}`
 const isTracked = (value: unknown): value is Tracked =>
   hasShape(value, { since: 'string', text: 'string', phase: 'string', at: 'number', raises: 'number' })
   && alertNames.includes((value as Tracked).name)
@@ -100,7 +101,7 @@ export class Alerts {
     this.#components.history.set(recordKey, next.filter((alert) => alert !== undefined))
   }
 
-  #present (problem: Problem, alert?: Tracked): Tracked {
+  #present (problem: Finding, alert?: Tracked): Tracked {
     const { history, clock, log } = this.#components
     const at = clock.now()
     if (alert === undefined || alert.phase === 'resolved') {

@@ -1,38 +1,35 @@
-/** Checks for the problems that only the affected server can detect. A feature can add its own checks. */
-import type { AbortOptions } from '../../base/component.ts'
-import { plural } from '../../base/encoding/counts.ts'
-import type { ClusterPeer } from '../../cluster/peer.ts'
-import { unclaimedProblem } from '../../content/ipfs/space/errors.ts'
-import { pinsetLossAdvice } from '../repair/lag/lag-advice.ts'
-import { machineName } from './machines.ts'
-import type { AlertName } from './types.ts'
+/** The list of the problems that a cluster can have. A server raises alerts for them, and the overview lists them. */
+import type { ProblemSource } from '../../model/problem.ts'
+import { type RepairFacts, repairSources } from '../repair/problems.ts'
+import { type ServersFacts, serverSources } from './server-problems.ts'
 
-export interface ProblemSource {
-  /** The name of the alert that is raised if the problem lasts. */
-  readonly name: AlertName
-  /** Returns the cause and the remedy while the problem exists. */
-  readonly find: (options: AbortOptions) => Promise<string | undefined> | string | undefined
+export interface ClusterFacts extends ServersFacts, RepairFacts {
+  /** Set if a Raft cluster has no leader, to the explanation. */
+  readonly withoutLeader?: string | undefined
 }
 
-/** Returns the sources that every server has. `diskProblems` describes the faults of a store that still works. */
-export function peerProblems (
-  peer: Pick<ClusterPeer, 'context' | 'ignoredChanges'>,
-  diskProblems: () => readonly string[] = () => []
-): readonly ProblemSource[] {
-  const { self, options, connector, hasLostChanges } = peer.context
-  const machine = (): string => machineName(self, options.peername)
-  const disk = (): string | undefined => {
-    const [first, ...others] = diskProblems()
-    const more = others.length === 0 ? '' : ` (and ${plural(others.length, 'more problem')})`
-    return first === undefined ? undefined : `A disk of ${machine()} needs attention: ${first}${more}`
-  }
-  const pinsetLoss = (): string =>
-    `The file list of ${machine()} has lost changes. It was deleted, restored from a copy or damaged. `
-    + `Expiry and retention are paused on that machine. ${pinsetLossAdvice('pinswarm')}`
-  return [
-    { name: 'disk', find: disk },
-    { name: 'unclaimed', find: () => unclaimedProblem(machine(), connector.unclaimedBytes()) },
-    { name: 'pinset_lost', find: () => hasLostChanges?.() === true ? pinsetLoss() : undefined },
-    { name: 'untrusted', find: () => peer.ignoredChanges }
-  ]
+const noLeader: ProblemSource<ClusterFacts, 'no_leader'> = {
+  name: 'no_leader',
+  shownAs: 'task',
+  find: ({ withoutLeader: advice }) =>
+    advice === undefined ? [] : [{ title: 'Files cannot be added or removed', advice, isUrgent: true }]
 }
+
+const oneServer: ProblemSource<ClusterFacts, 'one_server'> = {
+  name: 'one_server',
+  shownAs: 'task',
+  find: ({ hasOneServer }) =>
+    hasOneServer !== true ? [] : [{
+      title: 'Only one machine stores your files',
+      advice: 'A second machine protects your files against a disk failure.',
+      action: 'add-machine'
+    }]
+}
+
+/** A problem raises an alert if the name of its source is in `alertNames`. */
+export const problemSources: ReadonlyArray<ProblemSource<ClusterFacts>> = [
+  noLeader,
+  ...serverSources,
+  oneServer,
+  ...repairSources
+]

@@ -9,12 +9,12 @@ import { plural } from '../../base/encoding/counts.ts'
 import { listText } from '../../base/format-list.ts'
 import type { Store } from '../../base/store/store.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import { machineName } from '../../cluster/members/machine-name.ts'
 import type { Member } from '../../cluster/types.ts'
 import { versionPrefix } from '../../content/versions/syntax.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import type { PinsetHooks } from '../../pinset/consensus/consensus.ts'
 import { History } from './history.ts'
-import { machineName } from './machines.ts'
 import type { HistoryEntry } from './types.ts'
 
 export interface RecorderComponents {

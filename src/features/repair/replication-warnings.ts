@@ -1,11 +1,15 @@
-/** Logs the warnings of the periodic replication check, and raises the monitor's alert `replication`. */
+/** Reports the problems of the periodic replication check in the log, and as the monitor's alert `replication`. */
 import { monotonicTime } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import type { Timing } from '../../cluster/holders/timing.ts'
+import { problemText } from '../../model/problem.ts'
+import { copySources, repairOff } from './problems.ts'
 import type { ReplicationReport } from './reconciler/report.ts'
 
 type WarningComponents = Pick<PeerContext, 'self' | 'monitor' | 'log' | 'clock'>
+
+const files = (count: number): string => plural(count, 'file')
 
 export class ReplicationWarnings {
   readonly #components: WarningComponents
@@ -20,19 +24,19 @@ export class ReplicationWarnings {
   }
 
   /** Warns once per run that pins depend on single peers, and that no peer would replace them. */
-  warnWithoutRepair ({ repair, reconciler }: ReplicationReport): void {
-    if (this.#hasWarned || repair !== 'off' || reconciler !== undefined) return
+  warnWithoutRepair (report: ReplicationReport, hasAllocations: boolean): void {
+    const [problem] = repairOff.find({ report, files, hasAllocations })
+    if (this.#hasWarned || problem === undefined) return
     this.#hasWarned = true
-    this.#components.log.warn(
-      'repair is off: if a peer fails, the pins that are allocated to it keep one replica fewer. To replace lost replicas, run "pinswarm service replication enable" on the trusted servers'
-    )
+    this.#components.log.warn(problemText(problem))
   }
 
   /**
    * Raises the alert when pins become overdue or reappear. Repeats it daily, or after a grace period if there are more
    * such pins.
    */
-  alert ({ overdue, counts, caveats, reconciler }: ReplicationReport): void {
+  alert (report: ReplicationReport): void {
+    const { overdue, counts } = report
     const { self, monitor, log, clock } = this.#components
     const [last, now, pins] = [this.#alerted, monotonicTime(clock), overdue + counts.reappeared]
     if (pins === 0) {
@@ -43,16 +47,7 @@ export class ReplicationWarnings {
     }
     if (last !== undefined && now - last.at < this.#timing[pins > last.pins ? 'grace' : 'day']) return
     this.#alerted = { at: now, pins }
-    const have = (count: number): string => plural(count, 'file has', 'files have')
-    const value = [
-      ...overdue > 0 ? [`${have(overdue)} been under-replicated for the grace period`] : [],
-      ...counts.reappeared > 0 ? [`${have(counts.reappeared)} reappeared after a removal`] : [],
-      ...(['unavailable', 'blocked', 'unverified'] as const).filter((state) => counts[state] > 0)
-        .map((state) => `Files that are ${state}: ${counts[state]}`),
-      ...reconciler === undefined && overdue > 0 ? ['No machine is repairing files'] : [],
-      ...caveats.includes('isolated') ? ['No other server is online, so this machine may be cut off'] : [],
-      'Run "pinswarm health replication" on this machine'
-    ].join('. ')
+    const value = copySources.flatMap(({ find }) => find({ report, files })).map(problemText).join('. ')
     log.warn(value)
     monitor.raise({ peer: self, name: 'replication', value })
   }

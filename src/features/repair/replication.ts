@@ -391,6 +391,6 @@ export class Replication implements ReplicationService {
     this.#counts = isOutdated(report) ? undefined : report.counts
     if (this.#components.options.followerMode || isOutdated(report)) return
     this.#warnings.alert(report)
-    if (this.#reporter.hasAllocations) this.#warnings.warnWithoutRepair(report)
+    this.#warnings.warnWithoutRepair(report, this.#reporter.hasAllocations)
   }
 }

@@ -1,7 +1,7 @@
 /** Runs a fixed sequence of events on the peers of the content simulation, for tests of single faults. */
 import type { Added } from '../../../src/content/adder/adder.ts'
-import { peerProblems } from '../../../src/features/alerts/problem-sources.ts'
-import { ProblemFinder } from '../../../src/features/alerts/problems.ts'
+import { localSources } from '../../../src/features/alerts/local-problems.ts'
+import { ProblemFinder } from '../../../src/features/alerts/problem-finder.ts'
 import type { PinOptions } from '../../../src/model/pin/pin.ts'
 import type { CrdtConsensusOptions } from '../../../src/pinset/consensus/crdt/crdt-consensus.ts'
 import { collect } from '../../contract/values.ts'
@@ -88,7 +88,7 @@ export class Script {
     const finder = new ProblemFinder({
       ...peer.context,
       members: () => peer.members(),
-      sources: peerProblems(peer),
+      sources: localSources(peer),
       report: async (isFresh) => await replication.report(isFresh)
     })
     return (await this.run(finder.survey({}))).problems.map(({ name }) => name)

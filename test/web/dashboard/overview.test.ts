@@ -3,8 +3,9 @@ import { describe, expect, it } from 'vitest'
 import { ApiError } from '../../../src/api/client.ts'
 import { activitiesOf } from '../../../src/api/overview/activities.ts'
 import { headlineOf, type Knowledge } from '../../../src/api/overview/headline.ts'
-import { isFull, machinesOf, type Space, spaceOf } from '../../../src/api/overview/machines.ts'
+import { machinesOf, type Space, spaceOf } from '../../../src/api/overview/machines.ts'
 import { tasksOf } from '../../../src/api/overview/tasks.ts'
+import { isFull } from '../../../src/features/alerts/machines.ts'
 import type { FileState, Inventory, InventoryPeer } from '../../../src/features/repair/inventory/report.ts'
 import type { ReplicationReport } from '../../../src/features/repair/reconciler/report.ts'
 import type { Member } from '../../../web/dashboard/session/members.ts'
@@ -148,15 +149,15 @@ describe('machines', () => {
 
   it('get an early warning, which names garbage collection only for a store without a bin', () => {
     const tasks = [0n, undefined].flatMap((binSize) => tasksWith(spaceOf({ repoSize: 90n, storageMax: 100n, binSize })))
-    expect(tasks.map(({ title, text }) => [title, text.includes('ipfs gc')]))
+    expect(tasks.map(({ title, advice }) => [title, advice.includes('ipfs gc')]))
       .toEqual([['a is running out of space', false], ['a is running out of space', true]])
   })
 
   it('offer no retry for files that do not fit', () => {
     expect(tasksWith({ free: 1e9 }, { failed: 2, full: 2 }))
-      .toMatchObject([{ title: 'a lacks the space for 2 files', remedy: { kind: 'show-files' } }])
+      .toMatchObject([{ title: 'a lacks the space for 2 files', action: 'show-files' }])
     expect(tasksWith({ free: 1e9 }, { failed: 3, full: 2 })[1])
-      .toMatchObject({ title: 'a failed to store 1 file', remedy: { kind: 'retry' } })
+      .toMatchObject({ title: 'a failed to store 1 file', action: 'retry' })
   })
 
   it('that are behind get the remedy of the alert instead of a retry', () => {
@@ -176,7 +177,7 @@ describe('machines', () => {
       .toEqual(['a online', 'b offline', 'c online', 'phone online'])
     const remedies = (more: Partial<ReplicationReport>) => {
       const report = { repair: 'off', offline: [], blocked: {}, counts: {}, ...more } as ReplicationReport
-      return tasksOf({ machines, inventory, report, alerts: [] }).map(({ remedy }) => remedy?.kind)
+      return tasksOf({ machines, inventory, report, alerts: [] }).map(({ action }) => action)
     }
     expect(remedies({})).toEqual(['show-files', 'raise-limit', 'retry', 'enable-repair'])
     expect(remedies({ reconciler: { id: 'c', name: 'c' } })).not.toContain('enable-repair')
@@ -205,7 +206,7 @@ describe('machines', () => {
     const members = [member('a'), member('b', { state: 'silent' })]
     const machines = machinesOf({ self: 'a', members, inventory, spaces: new Map() })
     expect(tasksOf({ machines, inventory, report: undefined, alerts: [] })).toMatchObject([
-      { tone: 'bad', remedy: { kind: 'replace' } }
+      { isUrgent: true, action: 'replace', peer: 'b' }
     ])
   })
 })

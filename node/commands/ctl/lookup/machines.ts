@@ -4,7 +4,7 @@ import { type Machine, machinesOf, type Member } from '../../../../src/api/overv
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { readPeerId } from '../../../../src/base/input/peer-id.ts'
-import { machineName } from '../../../../src/features/alerts/machines.ts'
+import { machineName } from '../../../../src/cluster/members/machine-name.ts'
 import { isPinswarm } from '../../cli/command.ts'
 import { quoted } from '../../invocation.ts'
 import { UsageError } from '../command.ts'

@@ -186,8 +186,8 @@ it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTes
   }, waitOptions)
 
   await b.stop('SIGKILL')
-  await vi.waitFor(() => expect(a.log()).toContain('1 file has been under-replicated'), waitOptions)
-  expect((await a.ctl('health', 'alerts')).stdout.toString()).toContain('1 file has been under-replicated')
+  await vi.waitFor(() => expect(a.log()).toContain('1 file has too few copies'), waitOptions)
+  expect((await a.ctl('health', 'alerts')).stdout.toString()).toContain('1 file has too few copies')
   expect((await a.ctl('health', 'replication')).code).toBe(4)
   expect([...(await scrape(port)).get('ipfscluster_replication_pins')?.samples ?? []]).toEqual([
     ['ipfscluster_replication_pins{state="under_replicated"}', 1],

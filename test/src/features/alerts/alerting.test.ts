@@ -7,7 +7,7 @@ import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import { Alerting } from '../../../../src/features/alerts/alerting.ts'
 import { Alerts } from '../../../../src/features/alerts/alerts.ts'
 import { History } from '../../../../src/features/alerts/history.ts'
-import { peerProblems, type ProblemSource } from '../../../../src/features/alerts/problem-sources.ts'
+import { type LocalSource, localSources } from '../../../../src/features/alerts/local-problems.ts'
 import { repairRecorder } from '../../../../src/features/alerts/repairs.ts'
 import { Webhook, type WebhookComponents } from '../../../../src/features/alerts/webhook.ts'
 import { ManualClock, testCid } from '../../../contract/values.ts'
@@ -36,7 +36,7 @@ function running (loop: { readonly run: (signal: AbortSignal) => Promise<void> }
 
 /** Starts two peers. The first one watches, and the second one holds the only copy of a pin. */
 async function watching (
-  { source, diskProblems }: { readonly source?: ProblemSource, readonly diskProblems?: () => readonly string[] } = {},
+  { source, diskProblems }: { readonly source?: LocalSource, readonly diskProblems?: () => readonly string[] } = {},
   ofSecond?: MemberOptions
 ) {
   const cluster = new TestCluster()
@@ -48,7 +48,7 @@ async function watching (
     ...peer.context,
     history: new History({ store: a.store, clock: cluster.clock }),
     events: peer,
-    sources: [...peerProblems(peer, diskProblems), ...source === undefined ? [] : [source]],
+    sources: [...localSources(peer, diskProblems), ...source === undefined ? [] : [source]],
     members: () => peer.members(),
     report: async (isFresh) => await replication.report(isFresh),
     url: () => 'https://hooks.invalid/secret',
@@ -94,7 +94,10 @@ it('records a repair once its copies are complete, also on a server that is not 
 it('a dead server and its unreachable pin raise alerts, which end when it returns', async () => {
   const { cluster, a, b, receives, active } = await watching()
   cluster.network.partition([b.id])
-  await receives('firing: 1 file has no reachable copy. Offline: peer-2', 'firing: peer-2 is offline')
+  await receives(
+    'firing: 1 file has no reachable copy. Offline: peer-2',
+    'firing: peer-2 is offline. Start it again, or replace it if it is gone for good'
+  )
   expect(active()).toEqual(['offline', 'unavailable'])
   cluster.network.heal()
   await cluster.network.connectAll()
@@ -145,7 +148,7 @@ it('a full disk and a dead disk raise alerts, and a disk that dies while full do
   const repoStat = vi.spyOn(b.connector, 'repoStat').mockResolvedValue({ repoSize: 10n ** 9n, storageMax: 10n ** 9n })
   await receives(expect.stringMatching(/^firing: peer-2 is full\. .*ipfs gc --local/))
   repoStat.mockRejectedValue(new Error('EIO'))
-  await receives('firing: The storage of peer-2 does not work: EIO')
+  await receives('firing: The storage of peer-2 does not work: EIO. Check its disk and its IPFS daemon')
   expect(active()).toEqual(['storage_failed', 'storage_full'])
   repoStat.mockRestore()
   await receives('resolved: The storage of peer-2 works again', 'resolved: peer-2 has free space again')

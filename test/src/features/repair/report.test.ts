@@ -68,7 +68,9 @@ it('reports the pins of a dead holder, and raises one alert after the grace peri
 
   await cluster.clock.advance(3 * grace)
   expect(alertsOf(a)).toEqual([
-    expect.stringMatching(/^2 files have been under-replicated.*unavailable: 1\. No machine is repairing files\. Run/)
+    expect.stringMatching(
+      /^2 files have too few copies\. No machine has automatic repair.* 1 file has no reachable copy/
+    )
   ])
   // A second loss is reported without waiting for the daily reminder.
   await b.peer.stop()

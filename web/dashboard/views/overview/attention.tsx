@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
-import type { Remedy, Task } from '../../../../src/api/overview/tasks.ts'
+import type { Action, Problem } from '../../../../src/model/problem.ts'
 import { hrefOf, hrefWith } from '../../route.ts'
 import { inventoryOf } from '../../session/inventory.ts'
 import { mayChange } from '../../session/permissions.ts'
@@ -43,22 +43,24 @@ async function enableRepair (session: Session): Promise<void> {
   }
 }
 
-function RemedyButton ({ remedy, session, onOpen, onChanged }: Props & { readonly remedy: Remedy }): JSX.Element {
+function ActionButton (
+  { action, peer, session, onOpen, onChanged }: Props & { readonly action: Action, readonly peer: string | undefined }
+): JSX.Element {
   const [isBusy, setBusy] = useState(false)
-  const run = (action: (session: Session) => Promise<void>) => (): void => {
+  const run = (change: (session: Session) => Promise<void>) => (): void => {
     setBusy(true)
-    void action(session).finally(() => {
+    void change(session).finally(() => {
       setBusy(false)
       onChanged()
     })
   }
-  switch (remedy.kind) {
+  switch (action) {
     case 'replace':
-      return <Button onClick={() => onOpen(remedy.machine.id)}>Replace…</Button>
+      return <Button onClick={() => onOpen(peer)}>Replace…</Button>
     case 'add-machine':
       return <Button onClick={() => onOpen()}>Add a machine…</Button>
     case 'show-files':
-      return <LinkButton href={hrefWith(['pins'], { peer: remedy.machine.id })}>Show its files</LinkButton>
+      return <LinkButton href={hrefWith(['pins'], { peer })}>Show its files</LinkButton>
     case 'raise-limit':
       return <LinkButton href={hrefOf('settings')}>Raise the limit</LinkButton>
     case 'enable-repair':
@@ -70,19 +72,21 @@ function RemedyButton ({ remedy, session, onOpen, onChanged }: Props & { readonl
 
 const maxShown = 6
 
-export function Attention ({ tasks, ...props }: Props & { readonly tasks: readonly Task[] }): JSX.Element | null {
+export function Attention ({ tasks, ...props }: Props & { readonly tasks: readonly Problem[] }): JSX.Element | null {
   if (tasks.length === 0) return null
   return (
     <Panel title="Needs attention">
       <ul class="tasks">
-        {tasks.slice(0, maxShown).map(({ tone, title, text, remedy }) => (
-          <li key={title} class={tone}>
+        {tasks.slice(0, maxShown).map(({ title, advice, action, peer, isUrgent }) => (
+          <li key={title} class={isUrgent === true ? 'bad' : 'busy'}>
             <Icon name="warning" size={20} />
             <div>
               <h3>{title}</h3>
-              <p class="muted">{text}</p>
+              <p class="muted">{advice}</p>
             </div>
-            {remedy !== undefined && mayChange(props.session) && <RemedyButton remedy={remedy} {...props} />}
+            {action !== undefined && mayChange(props.session) && (
+              <ActionButton action={action} peer={peer} {...props} />
+            )}
           </li>
         ))}
       </ul>

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Machine } from '../../../../src/api/overview/machines.ts'
-import { machineName } from '../../../../src/features/alerts/machines.ts'
+import { machineName } from '../../../../src/cluster/members/machine-name.ts'
 import { isSynchronized } from '../../../../src/model/log-progress.ts'
 import type { PeerInfo } from '../../../../src/network/rpc/methods.ts'
 import { explainError } from '../../problem.ts'

@@ -1,8 +1,10 @@
 /** Shows each machine as a card, with its state, its storage and the files that depend on it. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { isFull, type Machine } from '../../../../src/api/overview/machines.ts'
-import { filesWithSize, moment } from '../../../../src/api/overview/phrases.ts'
+import type { Machine } from '../../../../src/api/overview/machines.ts'
+import { filesWithSize } from '../../../../src/api/overview/phrases.ts'
+import { isFull } from '../../../../src/features/alerts/machines.ts'
+import { moment } from '../../../../src/features/alerts/machines.ts'
 import { hrefWith } from '../../route.ts'
 import { Badge, Button, formatBytes, formatTime, Icon, plural, StorageMeter, Tag } from '../../ui/index.ts'
 

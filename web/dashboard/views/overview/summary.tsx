@@ -1,8 +1,9 @@
 /** Shows the headline: in full on the overview, and in short on the other pages. */
 import type { JSX } from 'preact'
 import type { Headline } from '../../../../src/api/overview/headline.ts'
-import { isFull, type Machine } from '../../../../src/api/overview/machines.ts'
+import type { Machine } from '../../../../src/api/overview/machines.ts'
 import { machinesAre } from '../../../../src/api/overview/phrases.ts'
+import { isFull } from '../../../../src/features/alerts/machines.ts'
 import { hrefOf, hrefWith } from '../../route.ts'
 import type { IconName, Tone } from '../../ui/index.ts'
 import { Icon, LinkButton } from '../../ui/index.ts'

@@ -20,7 +20,7 @@ import {
 } from '../../../../../src/api/overview/access.ts'
 import type { Json } from '../../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
-import { machineName } from '../../../../../src/features/alerts/machines.ts'
+import { machineName } from '../../../../../src/cluster/members/machine-name.ts'
 import { nextLine } from '../../../prompt.ts'
 import { type CtlContext, repeated, toggle, UsageError, type Values } from '../../command.ts'
 import { table, wrapped } from '../../format/table.ts'

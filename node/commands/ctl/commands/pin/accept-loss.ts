@@ -1,7 +1,7 @@
 /** `ipfs-cluster-ctl pin accept-loss`. */
 import { editingApi } from '../../../../../src/api/definitions/editing.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
-import { machineName } from '../../../../../src/features/alerts/machines.ts'
+import { machineName } from '../../../../../src/cluster/members/machine-name.ts'
 import { command, toggle, UsageError } from '../../command.ts'
 import { supported } from '../../editing.ts'
 import { wrapped } from '../../format/table.ts'

@@ -1,0 +1,38 @@
+/** The sources of the problems that only the affected server can detect. A feature can add its own. */
+import type { AbortOptions } from '../../base/component.ts'
+import { plural } from '../../base/encoding/counts.ts'
+import { machineName } from '../../cluster/members/machine-name.ts'
+import type { ClusterPeer } from '../../cluster/peer.ts'
+import { unclaimedProblem } from '../../content/ipfs/space/errors.ts'
+import { pinsetLossAdvice } from '../repair/lag/lag-advice.ts'
+import type { AlertName } from './types.ts'
+
+export interface LocalSource {
+  /** The name of the alert that is raised if the problem lasts. */
+  readonly name: AlertName
+  /** Returns the cause and the remedy while the problem exists. */
+  readonly find: (options: AbortOptions) => Promise<string | undefined> | string | undefined
+}
+
+/** Returns the sources that every server has. `diskProblems` describes the faults of a store that still works. */
+export function localSources (
+  peer: Pick<ClusterPeer, 'context' | 'ignoredChanges'>,
+  diskProblems: () => readonly string[] = () => []
+): readonly LocalSource[] {
+  const { self, options, connector, hasLostChanges } = peer.context
+  const machine = (): string => machineName(self, options.peername)
+  const disk = (): string | undefined => {
+    const [first, ...others] = diskProblems()
+    const more = others.length === 0 ? '' : ` (and ${plural(others.length, 'more problem')})`
+    return first === undefined ? undefined : `A disk of ${machine()} needs attention: ${first}${more}`
+  }
+  const pinsetLoss = (): string =>
+    `The file list of ${machine()} has lost changes. It was deleted, restored from a copy or damaged. `
+    + `Expiry and retention are paused on that machine. ${pinsetLossAdvice('pinswarm')}`
+  return [
+    { name: 'disk', find: disk },
+    { name: 'unclaimed', find: () => unclaimedProblem(machine(), connector.unclaimedBytes()) },
+    { name: 'pinset_lost', find: () => hasLostChanges?.() === true ? pinsetLoss() : undefined },
+    { name: 'untrusted', find: () => peer.ignoredChanges }
+  ]
+}

@@ -1,0 +1,209 @@
+/** Gathers the facts that this server can see, and runs the sources of problems on them. */
+import type { PeerId } from '@libp2p/interface'
+import { raceSignal } from '../../base/async/signals.ts'
+import type { AbortOptions } from '../../base/component.ts'
+import { errorText } from '../../base/component.ts'
+import { plural } from '../../base/encoding/counts.ts'
+import type { PeerContext } from '../../cluster/components.ts'
+import { isAuthorizationError } from '../../cluster/errors.ts'
+import { wrongClocks } from '../../cluster/members/clock-skew.ts'
+import { machineName } from '../../cluster/members/machine-name.ts'
+import type { Member } from '../../cluster/types.ts'
+import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
+import type { RepoStat } from '../../model/blocks/connector.ts'
+import { problemText } from '../../model/problem.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
+import { isOutdated, type ReplicationReport } from '../repair/reconciler/report.ts'
+import type { Finding, Survey } from './alerts.ts'
+import type { LocalSource } from './local-problems.ts'
+import { hasAmpleSpace, lacksSpace } from './machines.ts'
+import { type ClusterFacts, problemSources } from './problem-sources.ts'
+import type { ServerFacts } from './server-problems.ts'
+import { type AnnouncedSpace, StorageReadings } from './storage-readings.ts'
+import { type AlertName, alertNames } from './types.ts'
+
+export interface ProblemComponents
+  extends Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'rpc' | 'clock'>
+{
+  readonly members: () => readonly Member[]
+  readonly sources: readonly LocalSource[]
+  /** Returns the replication report. Unless `isFresh` is set, it may be several minutes old. */
+  readonly report: (isFresh: boolean) => Promise<ReplicationReport | undefined>
+}
+
+/** The number of surveys that request a fresh report after a peer has failed or recovered. */
+const freshReports = 8
+
+const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
+  offline: (peer) => `${peer} is online again`,
+  storage_failed: (peer) => `The storage of ${peer} works again`,
+  storage_full: (peer) => `${peer} has free space again`,
+  storage_low: (peer) => `${peer} is no longer running out of space`,
+  unavailable: () => 'Every file has a reachable copy again',
+  under_replicated: () => 'Every file has its minimum number of copies again',
+  clock: (peer) => `The clock of ${peer} is correct again`,
+  identity: (peer) => `Only one machine uses the identity of ${peer} now`,
+  history_gap: () => 'No change of the file list is missing any longer',
+  behind: (peer) => `${peer} is no longer behind the other online servers`,
+  no_reconciler: () => 'Repair is active again, or was turned off',
+  untrusted: (peer) => `The changes of ${peer} are accepted now`,
+  diverged: (peer) => `${peer} no longer reports changes that the members lack`,
+  site: (peer) => `${peer} serves all of its configured websites again`,
+  disk: (peer) => `The disks of ${peer} no longer need attention`,
+  unclaimed: (peer) => `${peer} has no unclaimed content any longer`,
+  pinset_lost: (peer) => `The lost changes of ${peer} were received again, or given up`
+}
+
+/** The problems of a server that can cost files their copies. */
+const failureNames: readonly AlertName[] = ['offline', 'storage_failed', 'storage_full', 'behind']
+
+/** What a server's storage has reported. */
+interface StorageState extends Pick<ServerFacts, 'state' | 'space' | 'storageError'> {
+  /** False if the server's free space is unknown. */
+  readonly isChecked: boolean
+}
+
+const withSpace = (stat: RepoStat): StorageState => ({
+  state: 'online',
+  isChecked: true,
+  space: {
+    free: Number(freeSpaceOf(stat)),
+    use: { capacity: Number(stat.storageMax), bin: stat.binSize === undefined ? undefined : Number(stat.binSize) }
+  }
+})
+
+/** Runs the sources that raise alerts. */
+const findingsOf = (facts: ClusterFacts): readonly Finding[] =>
+  problemSources.flatMap((source) => {
+    const name = alertNames.find((each) => each === source.name)
+    if (name === undefined) return []
+    return source.find(facts).map((problem) => ({ name, peer: problem.peer, text: problemText(problem) }))
+  })
+
+export class ProblemFinder {
+  readonly #components: ProblemComponents
+  readonly #readings: StorageReadings
+  #peerProblems = ''
+  #freshLeft = 0
+
+  constructor (components: ProblemComponents) {
+    this.#components = components
+    this.#readings = new StorageReadings(components.clock, async (peer, options) => await this.#repoStat(peer, options))
+  }
+
+  async survey (options: AbortOptions): Promise<Survey> {
+    const { self, members, options: { followerMode } } = this.#components
+    // A follower cannot fix other peers or the pinset, so it watches only itself.
+    const servers = members().filter(({ id, kind }) => followerMode ? id.equals(self) : kind === 'server')
+    const byId = new Map(servers.map((member) => [member.id.toString(), member]))
+    const announced = this.#announcedSpace(byId)
+    await this.#readings.update(announced, options)
+    const factsOf = this.#monitorFacts()
+    const states = await Promise.all(servers.map(async (member) => ({
+      ...factsOf(member),
+      ...await this.#storageOf(member, announced.has(member.id.toString()), options)
+    })))
+    const facts = { servers: states, files: (count: number) => plural(count, 'file') }
+    const failures = findingsOf(facts).filter(({ name }) => failureNames.includes(name))
+    const report = followerMode ? undefined : await raceSignal(this.#report(failures), options.signal)
+    return {
+      problems: [
+        ...findingsOf({ ...facts, report, hasFailedServer: failures.length > 0 }),
+        ...await this.#local(options)
+      ],
+      resolution: ({ name, peer }) => {
+        if (peer === undefined && report !== undefined && isOutdated(report)) return undefined
+        if (name === 'history_gap' || name === 'no_reconciler') return resolutions[name]('')
+        if (peer === undefined) {
+          const left = report?.counts[name === 'unavailable' ? name : 'under_replicated'] ?? 0
+          return left > 0 || report?.caveats.includes('syncing') === true ? undefined : resolutions[name]('')
+        }
+        const [member, server] = [byId.get(peer), states.find(({ id }) => id === peer)]
+        if (member === undefined || server === undefined) return `${machineName(peer)} is no longer in the cluster`
+        if (name === 'storage_low' && !hasAmpleSpace(server)) {
+          return this.#readings.get(peer) === 'refused' ? `${server.name} no longer reports its capacity` : undefined
+        }
+        if (name === 'behind' && this.#components.monitor.latestPing(member.id)?.lag !== undefined) return undefined
+        const isKnown = name.startsWith('storage_') || name === 'disk' || name === 'unclaimed'
+          ? server.isChecked
+          : member.state === 'present'
+        return isKnown ? resolutions[name](server.name) : undefined
+      }
+    }
+  }
+
+  /** Returns a function that gives the facts about a server that the monitor knows without a request. */
+  #monitorFacts (): (member: Member) => Omit<ServerFacts, 'state'> {
+    const { monitor } = this.#components
+    const [skewed, doubled] = [wrongClocks(this.#components), monitor.doubled()]
+    return ({ id, name, state }) => {
+      const { lag, lagCause } = monitor.latestPing(id) ?? {}
+      return {
+        id: id.toString(),
+        name: machineName(id, name),
+        isMember: true,
+        behind: state === 'present' && lag === 'behind' ? { cause: lagCause } : undefined,
+        hasWrongClock: skewed.some(({ peer }) => peer.equals(id)),
+        sharesIdentity: doubled.some((peer) => peer.equals(id))
+      }
+    }
+  }
+
+  async #storageOf ({ id, state }: Member, announcesSpace: boolean, options: AbortOptions): Promise<StorageState> {
+    if (state !== 'present') return { state: state === 'silent' ? 'offline' : 'awaited', isChecked: false }
+    const hasFailed = this.#components.monitor.latestPing(id)?.storageFailed === true
+    if (!hasFailed && announcesSpace) {
+      const stat = this.#readings.get(id.toString())
+      return typeof stat === 'object' ? withSpace(stat) : { state: 'online', isChecked: true }
+    }
+    try {
+      const stat = await this.#repoStat(id, options)
+      if (hasFailed) throw new Error('its log gives the cause')
+      return withSpace(stat)
+    } catch (error) {
+      options.signal?.throwIfAborted()
+      const isUnknown = isAuthorizationError(error) || !this.#hasStoppedAnnouncing(id)
+      if (isUnknown && !hasFailed) return { state: 'online', isChecked: false }
+      return { state: 'unresponsive', storageError: errorText(error).slice(0, 500), isChecked: false }
+    }
+  }
+
+  async #repoStat (peer: PeerId, options: AbortOptions): Promise<RepoStat> {
+    return await timedCall(this.#components, peer, 'IPFSConnector.RepoStat', {}, options)
+  }
+
+  /**
+   * Returns the announced free space of the servers whose `freespace` metric shows that they are not full. Servers that
+   * are left out are queried directly in every survey.
+   */
+  #announcedSpace (servers: ReadonlyMap<string, Member>): ReadonlyMap<string, AnnouncedSpace> {
+    return new Map(
+      this.#components.monitor.latestValid('freespace')
+        .map(({ peer, value }) => [peer.toString(), { id: peer, free: Number(value) || 0 }] as const)
+        .filter(([peer, { free }]) => servers.get(peer)?.state === 'present' && !lacksSpace(free))
+    )
+  }
+
+  /** A failed request alone may be a network problem. A peer whose storage has failed also stops its disk metric. */
+  #hasStoppedAnnouncing (peer: PeerId): boolean {
+    const { monitor } = this.#components
+    return !['freespace', 'reposize'].some((name) => monitor.latestValid(name).some((each) => each.peer.equals(peer)))
+  }
+
+  async #local (options: AbortOptions): Promise<readonly Finding[]> {
+    const { self, sources } = this.#components
+    const problems: Finding[] = []
+    for (const { name, find } of sources) {
+      const text = await find(options)
+      if (text !== undefined) problems.push({ name, peer: self.toString(), text })
+    }
+    return problems
+  }
+
+  async #report (failures: readonly Finding[]): Promise<ReplicationReport | undefined> {
+    const problems = failures.map(({ name, peer = '' }) => name + peer).join()
+    this.#freshLeft = problems === this.#peerProblems ? Math.max(0, this.#freshLeft - 1) : freshReports
+    this.#peerProblems = problems
+    return await this.#components.report(this.#freshLeft > 0)
+  }
+}

@@ -1,0 +1,124 @@
+/** The sources of the problems that a replication report shows. */
+import { machineName } from '../../cluster/members/machine-name.ts'
+import { type ProblemSource, sentences } from '../../model/problem.ts'
+import type { ReplicationReport } from './reconciler/report.ts'
+
+export interface RepairFacts {
+  /** Undefined in a tab, and on a follower. */
+  readonly report?: ReplicationReport | undefined
+  /** Formats a number of files, such as `3 files`. */
+  readonly files: (count: number) => string
+  /** True if a server is offline, full, behind or without working storage. */
+  readonly hasFailedServer?: boolean
+  /** True if the cluster has files, and only one server. */
+  readonly hasOneServer?: boolean
+  /** True if some files are not on every server. Only such files need repair. */
+  readonly hasAllocations?: boolean
+}
+
+type Source<Name extends string> = ProblemSource<RepairFacts, Name>
+
+const have = ({ files }: RepairFacts, count: number): string => `${files(count)} ${count === 1 ? 'has' : 'have'}`
+
+const unavailable: Source<'unavailable'> = {
+  name: 'unavailable',
+  shownAs: 'headline',
+  find: (facts) => {
+    if (facts.report === undefined) return []
+    const { counts, states, overdue, offline } = facts.report
+    // `counts` includes new files that are still being fetched. Unless a server has failed, such files are reported
+    // only after the grace period.
+    const waited = facts.hasFailedServer === true ? counts.unavailable : Math.min(counts.unavailable, overdue)
+    const count = Math.max(states?.unavailable ?? 0, waited)
+    const names = offline.slice(0, 3).map(({ id, name }) => machineName(id, name))
+    const advice = names.length === 0 ? '' : `Offline: ${names.join(', ')}.`
+    return count === 0 ? [] : [{ title: `${have(facts, count)} no reachable copy`, advice }]
+  }
+}
+
+const underReplicated: Source<'under_replicated'> = {
+  name: 'under_replicated',
+  shownAs: 'headline',
+  find: (facts) => {
+    const { report, files } = facts
+    if (report === undefined || report.overdue === 0) return []
+    const { overdue, counts: { blocked, unverified }, reconciler, repair, caveats } = report
+    return [{
+      title: `${have(facts, overdue)} too few copies`,
+      advice: sentences(
+        reconciler === undefined
+          && (repair === 'on' ? 'No machine is repairing files.' : 'No machine has automatic repair turned on.'),
+        blocked > 0 && `Repair is blocked for ${files(blocked)}.`,
+        unverified > 0 && `The copies of ${files(unverified)} could not be checked.`,
+        caveats.includes('isolated') && 'No other server is online, so this machine may be cut off.'
+      ),
+      instruction: 'For details, run "pinswarm health replication".'
+    }]
+  }
+}
+
+const historyGap: Source<'history_gap'> = {
+  name: 'history_gap',
+  shownAs: 'alert',
+  find: ({ report }) =>
+    (report?.missingChanges ?? 0) === 0 ? [] : [{
+      title: 'No machine has supplied a change of the file list for the grace period, so repair only adds copies',
+      advice: 'Start the machine that made the change, or run "pinswarm health sync --give-up".'
+    }]
+}
+
+const noReconciler: Source<'no_reconciler'> = {
+  name: 'no_reconciler',
+  shownAs: 'alert',
+  find: ({ report }) =>
+    report?.repair !== 'on' || report.reconciler !== undefined ? [] : [{
+      title: 'Repair is enabled, but no machine is repairing files',
+      advice: report.caveats.includes('syncing')
+        ? 'The file list is not synchronized: see "pinswarm health sync".'
+        : 'Check the clocks, and that a server with repair is in trusted_peers.'
+    }]
+}
+
+export const repairOff: Source<'repair_off'> = {
+  name: 'repair_off',
+  shownAs: 'task',
+  find: ({ report, hasAllocations, hasOneServer }) =>
+    report?.repair !== 'off' || report.reconciler !== undefined || hasAllocations !== true || hasOneServer === true
+      ? []
+      : [{
+        title: 'Automatic repair is off',
+        advice: 'If a machine fails, its copies are not replaced.',
+        action: 'enable-repair',
+        instruction: 'To turn it on, run "pinswarm service replication enable" on the trusted servers.'
+      }]
+}
+
+const noEligiblePeer: Source<'no_eligible_peer'> = {
+  name: 'no_eligible_peer',
+  shownAs: 'task',
+  find: ({ report, files, hasOneServer }) => {
+    const count = report?.blocked['no eligible peer'] ?? 0
+    return count === 0 || hasOneServer === true ? [] : [{
+      title: `${files(count)} cannot get another copy`,
+      advice: 'No other machine is online with free space.',
+      action: 'add-machine'
+    }]
+  }
+}
+
+const reappeared: Source<'reappeared'> = {
+  name: 'reappeared',
+  shownAs: 'task',
+  find: (facts) => {
+    const count = facts.report?.counts.reappeared ?? 0
+    return count === 0 ? [] : [{
+      title: `${have(facts, count)} reappeared after a removal`,
+      advice: 'To list them, run "pinswarm health replication --list reappeared".'
+    }]
+  }
+}
+
+/** The sources whose problems make up the text of the monitor's alert `replication`. */
+export const copySources = [underReplicated, unavailable, reappeared] as const
+
+export const repairSources = [...copySources, historyGap, noReconciler, repairOff, noEligiblePeer] as const
