@@ -87,7 +87,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
     backup: lazy('Copy all files into a folder', async () => (await import('./backup/backup.ts')).backup),
     restore: lazy('Bring back the files of a backup', async () => (await import('./backup/restore.ts')).restore),
     pin: {
-      summary: 'Manage the file list',
+      summary: 'Manage the pinset',
       commands: {
         add: lazy('Pin a CID or path', async () => (await import('./commands/pin/add.ts')).pinAdd),
         rm: lazy('Unpin a CID or path', async () => (await import('./commands/pin/rm.ts')).pinRm),
@@ -160,7 +160,7 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
           async () => (await import('./commands/health/retained.ts')).healthRetained
         ),
         sync: lazy(
-          'Show how far the file list is synchronized',
+          'Show how far the pinset is synchronized',
           async () => (await import('./commands/health/sync.ts')).healthSync
         ),
         raft: lazy(

@@ -192,7 +192,7 @@ a pinswarm or Go peer is running in the folder.`,
       summary: 'Print a service.json for migrating back to a Go peer',
       flags: { for: withDefault('go', text('go', 'target implementation')), file: outputFile },
       examples: [
-        ['state export -f pins.json', 'export the file list, for `state import` on the Go peer'],
+        ['state export -f pins.json', 'export the pinset, for `state import` on the Go peer'],
         [
           'config export --for go -f go-folder/service.json',
           'export the configuration; also copy identity.json and peerstore'

@@ -32,7 +32,7 @@ export async function requireSynced (
   // A peer that lags does not know how many changes it lacks, so treat that number as infinite.
   const read = async (): Promise<LogProgress> => ({ ...consensus.progress(), ...lag?.() && { known: Infinity } })
   if (await catchesUp(read, clock, abort)) return
-  throw new PinRefusedError('this machine is still receiving the file list. Follow it with "health sync"', {
+  throw new PinRefusedError('this machine is still receiving the pinset. Follow it with "health sync"', {
     errorCode: 'conflict'
   })
 }

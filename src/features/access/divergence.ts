@@ -56,7 +56,7 @@ export class DivergenceWatch implements Startable {
     this.#unannounced = new Map(heads.map((head) => [head, (this.#unannounced.get(head) ?? -1) + 1]))
     if (![...this.#unannounced.values()].some((minutes) => minutes >= maxMinutes)) this.problem = undefined
     else if (this.problem === undefined) {
-      const value = this.problem = 'This reader has changes of the file list that no member has. '
+      const value = this.problem = 'This reader has changes of the pinset that no member has. '
         + 'To discard them, stop it, run "pinswarm state cleanup", and start it again'
       log.warn(value)
       monitor.raise({ peer: self, name: 'diverged', value })

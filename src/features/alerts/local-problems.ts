@@ -27,7 +27,7 @@ export function localSources (
     return first === undefined ? undefined : `A disk of ${machine()} needs attention: ${first}${more}`
   }
   const pinsetLoss = (): string =>
-    `The file list of ${machine()} has lost changes. It was deleted, restored from a copy or damaged. `
+    `The pinset of ${machine()} has lost changes. It was deleted, restored from a copy or damaged. `
     + `Expiry and retention are paused on that machine. ${pinsetLossAdvice('pinswarm')}`
   return [
     { name: 'disk', find: disk },

@@ -43,7 +43,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   under_replicated: () => 'Every file has its minimum number of copies again',
   clock: (peer) => `The clock of ${peer} is correct again`,
   identity: (peer) => `Only one machine uses the identity of ${peer} now`,
-  history_gap: () => 'No change of the file list is missing any longer',
+  history_gap: () => 'No change of the pinset is missing any longer',
   behind: (peer) => `${peer} is no longer behind the other online servers`,
   no_reconciler: () => 'Repair is active again, or was turned off',
   untrusted: (peer) => `The changes of ${peer} are accepted now`,

@@ -42,7 +42,7 @@ export async function* orphanedPins (
     )
   }
   const doubt = drop ? await doubtOf(components, abort) : undefined
-  if (doubt !== undefined) throw new PinRefusedError(`nothing was dropped. The file list is not synchronized: ${doubt}`)
+  if (doubt !== undefined) throw new PinRefusedError(`nothing was dropped. The pinset is not synchronized: ${doubt}`)
   const handle = async ({ cid }: { readonly cid: CID }): Promise<CID | []> =>
     await isOrphan(components, cid, abort) && (!drop || await unpinNow(components, cid, abort)) ? cid : []
   yield* inChunks(connector.pins(abort), async (pins) => (await Promise.all(pins.map(handle))).flat(), abort)

@@ -128,7 +128,7 @@ class EditRequest {
     check?.(root)
     const parts = await Promise.all((await partsOf(this.#components, root, { signal })).map(async (cid) => {
       const part = await pinset.get(cid, { signal })
-      if (part === undefined) throw new PinRefusedError(`its part ${cid.toString()} is not in the file list`)
+      if (part === undefined) throw new PinRefusedError(`its part ${cid.toString()} is not in the pinset`)
       return part
     }))
     if (parts.length > 0 && this.#edit.replicationFactorMin !== undefined) await findFloors()

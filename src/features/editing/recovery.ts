@@ -73,7 +73,7 @@ export const recovery = (components: PinEditorComponents): Recovery => ({
     const doubt = force ? undefined : await doubtOf(components, { signal })
     if (doubt !== undefined) {
       throw new PinRefusedError(
-        `nothing was deleted, because the cluster may still list this content. The file list is not synchronized: ${doubt}. `
+        `nothing was deleted, because the cluster may still list this content. The pinset is not synchronized: ${doubt}. `
           + 'To delete it regardless, add --force'
       )
     }

@@ -62,7 +62,7 @@ const historyGap: Source<'history_gap'> = {
   shownAs: 'alert',
   find: ({ report }) =>
     (report?.missingChanges ?? 0) === 0 ? [] : [{
-      title: 'No machine has supplied a change of the file list for the grace period, so repair only adds copies',
+      title: 'No machine has supplied a change of the pinset for the grace period, so repair only adds copies',
       advice: 'Start the machine that made the change, or run "pinswarm health sync --give-up".'
     }]
 }
@@ -74,7 +74,7 @@ const noReconciler: Source<'no_reconciler'> = {
     report?.repair !== 'on' || report.reconciler !== undefined ? [] : [{
       title: 'Repair is enabled, but no machine is repairing files',
       advice: report.caveats.includes('syncing')
-        ? 'The file list is not synchronized: see "pinswarm health sync".'
+        ? 'The pinset is not synchronized: see "pinswarm health sync".'
         : 'Check the clocks, and that a server with repair is in trusted_peers.'
     }]
 }

@@ -53,7 +53,7 @@ const blockedCodes = {
 } as const
 
 const outdatedError = (): Error =>
-  new CodedError('this machine lacks changes of the file list. Run the command on another server', {
+  new CodedError('this machine lacks changes of the pinset. Run the command on another server', {
     errorCode: 'conflict'
   })
 

@@ -43,7 +43,7 @@ it('a reconciler whose pinset is on a full disk does not speak for the cluster',
   }
 
   for (const server of [full, other]) {
-    await eventually(async () => expect(await problems(server)).toMatch(/is behind.*disk with its file list is full/))
+    await eventually(async () => expect(await problems(server)).toMatch(/is behind.*disk with its pinset is full/))
     const { code, stdout } = await server.ctl('health', 'replication')
     expect([code, stdout.toString()]).toEqual([4, expect.stringContaining('Free space there')])
     expect(await reportOf(server)).toMatchObject({

@@ -47,7 +47,7 @@ const forgetSecondDisk = 'service store disk forget $ROOT/second-disk'
 const addSecondDisk = 'service store disk add --force $ROOT/second-disk'
 
 const lostChanges = /leveldb has lost .*ipfs verify/
-const lostPins = /alert: The file list of subject has lost changes.*ipfs verify.*health sync --give-up/
+const lostPins = /alert: The pinset of subject has lost changes.*ipfs verify.*health sync --give-up/
 const badTable = /leveldb is damaged: .* failed checksum verification.*state crdt repair/
 const damagedRaftLog = /the Raft log of this peer is damaged.*state export.*not a majority, see "Recover/
 const noStoreId = /has no store ID. Mount the right disk, or run .* (accept|disk forget)/

@@ -44,7 +44,7 @@ async function* selectedPins ({ client, flags, signal }: Context, cids: readonly
 async function whyIncomplete ({ client, signal, program }: Context): Promise<string | undefined> {
   if (!await hasFileList(client, signal)) return `${stillReceiving}. Follow it with "${program} health sync"`
   return (await clientOf(healthApi, client, { signal }).sync().catch(rethrow)).lostChanges === true
-    ? `the file list of this machine has lost changes. Follow the advice of "${program} health replication"`
+    ? `the pinset of this machine has lost changes. Follow the advice of "${program} health replication"`
     : undefined
 }
 

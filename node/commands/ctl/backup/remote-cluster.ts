@@ -44,7 +44,7 @@ export function rethrow (cause: unknown, describe = (error: ApiError): string =>
   throw new IncompleteFileError(describe(cause), { cause })
 }
 
-export const stillReceiving = 'this machine is still receiving the file list'
+export const stillReceiving = 'this machine is still receiving the pinset'
 
 /** Waits a few seconds for the peer's pinset to catch up with the cluster. Returns false if it still lacks changes. */
 export const hasFileList = async (client: JsonClient, signal: AbortSignal): Promise<boolean> =>

@@ -75,8 +75,8 @@ fetches it again, and with kubo it gets the status PIN_ERROR. Nothing else is fe
 removes a file. Content that no machine has is listed as NOT REPAIRED. To replace a block, kubo (0.39 or later) scans its
 whole repository and deletes all corrupt blocks in it.
 
-Content that the embedded store has pinned but that is not in the file list is listed too, but does not change the exit code. --drop-orphans
-moves it to the bin, and refuses while the file list is not synchronized. To keep it, use "pin add".`,
+Content that the embedded store has pinned but that is not in the pinset is listed too, but does not change the exit code. --drop-orphans
+moves it to the bin, and refuses while the pinset is not synchronized. To keep it, use "pin add".`,
   examples: [
     ['ipfs verify', 'list lost files'],
     ['ipfs verify --repair', 'restore them'],
@@ -86,7 +86,7 @@ moves it to the bin, and refuses while the file list is not synchronized. To kee
   flags: {
     full: toggle('read and hash the content of every file'),
     repair: toggle('fetch lost files and damaged blocks again'),
-    dropOrphans: toggle('unpin the content of the embedded store that is not in the file list')
+    dropOrphans: toggle('unpin the content of the embedded store that is not in the pinset')
   },
   run: async ({ client, flags, out, signal, err }) => {
     const isLive = isInteractive()
@@ -115,7 +115,7 @@ moves it to the bin, and refuses while the file list is not synchronized. To kee
       err(
         `This machine stores ${
           plural(orphans.length, 'file')
-        } outside the file list. Keep content with "pin add", or free its space with "ipfs verify --drop-orphans".\n`
+        } outside the pinset. Keep content with "pin add", or free its space with "ipfs verify --drop-orphans".\n`
       )
     }
     const left = count(last, 'damaged') - count(last, 'mended')

@@ -42,8 +42,8 @@ export function drainProgress (status: DrainStatus): string {
     return unconfirmed > 0
       ? `${plural(unconfirmed, 'file')} not yet confirmed by another server`
       : hasGap === true
-      ? 'a change of the file list is missing. Start the machine that made it, or run "health sync --give-up"'
-      : 'waiting for the file list to synchronize'
+      ? 'a change of the pinset is missing. Start the machine that made it, or run "health sync --give-up"'
+      : 'waiting for the pinset to synchronize'
   }
   return [
     `${plural(allocated, 'file')} left to move`,

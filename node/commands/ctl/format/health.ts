@@ -61,7 +61,7 @@ export function formatSync (sync: JsonObject, isPlain = false): string {
     } | dirty: ${asBoolean(sync['dirty'], 'dirty') ? 'yes' : 'no'}\n`
     + `pin_queued: ${count('pin_queued')} | pinning: ${count('pinning')} | pin_error: ${count('pin_error')}\n`
     + (sync['lost_changes'] === true
-      ? 'The file list has lost changes. For the remedy, see "health replication".\n'
+      ? 'The pinset has lost changes. For the remedy, see "health replication".\n'
       : '')
 }
 

@@ -22,11 +22,10 @@ const caveatTexts: Readonly<Record<ReplicationCaveat, string>> = {
   starting: 'The reporting machine has just started, and may not have received the pings of all other machines yet.',
   isolated:
     'No other server is online, so the reporting machine may be cut off. Check its network, or run this on another machine.',
-  syncing: 'The file list of the reporting machine is not fully synchronized, so the report may miss files.',
+  syncing: 'The pinset of the reporting machine is not fully synchronized, so the report may miss files.',
   catching_up: 'It has not applied all changes yet. Run this command on another server, or wait.',
   behind: 'It is behind the other servers, so these counts prove nothing. Run this command on one of them.',
-  pinset_lost:
-    'The file list of this machine or of the reporting machine has lost changes, so the report may miss files.'
+  pinset_lost: 'The pinset of this machine or of the reporting machine has lost changes, so the report may miss files.'
 }
 const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
   'no source': 'A file without a source needs one of its holders back, or its content added again.',
@@ -100,9 +99,9 @@ function sourceLines ({ reconciler, basis, repair }: ReplicationReport): readonl
   }
   const why = {
     on:
-      'Repair is enabled on this machine, but it is still starting, its file list or clock is out of date, or the other machines do not trust it.',
+      'Repair is enabled on this machine, but it is still starting, its pinset or clock is out of date, or the other machines do not trust it.',
     off: `To turn repair on, ${enable}.`,
-    follower: 'This machine is a follower, and cannot change the file list.'
+    follower: 'This machine is a follower, and cannot change the pinset.'
   }
   return [
     'No machine is repairing files, so lost copies are not replaced.',
@@ -167,7 +166,7 @@ function remedies (report: ReplicationReport, program: string): readonly string[
 export function formatReplication (report: ReplicationReport, program: string, now: number, isPlain = false): string {
   const { offline, behind = [], transfers, draining, caveats } = report
   const gap = (report.missingChanges ?? 0) === 0 ? [] : [
-    `A change of the file list is missing, so repair only adds copies. Start the machine that made it, or run "${program} health sync --give-up".`
+    `A change of the pinset is missing, so repair only adds copies. Start the machine that made it, or run "${program} health sync --give-up".`
   ]
   const lags = behind.slice(0, maxListed).map(({ id, name, cause }) =>
     `${name === '' ? id : name} does not apply the changes of other servers. ${lagAdvice(cause)}.`

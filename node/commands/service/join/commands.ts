@@ -13,7 +13,7 @@ machine must be running and reachable at that time. If the cluster has a member 
 Otherwise, the invitation contains the cluster secret itself, and never expires. Piped or redirected, the command then
 also prints the other ways to join and a QR code. A closed cluster has no such invitations.
 
-The role \`member\` may change the file list, and \`reader\` only follows it. A restricted or closed cluster enforces the role.
+The role \`member\` may change the pinset, and \`reader\` only follows it. A restricted or closed cluster enforces the role.
 In an open one, only \`consensus.crdt.trusted_peers\` of the other machines decides whose changes are accepted.`,
   flags: {
     role: optional(
@@ -57,7 +57,7 @@ invitation has a key instead of the secret, the machine that created it must be 
 
 Joining the same cluster again keeps this machine's identity and data, and replaces the key of the member list.
 
-The file list of the previous cluster is not carried over. It is saved to a file, and its content stays pinned on this machine
+The pinset of the previous cluster is not carried over. It is saved to a file, and its content stays pinned on this machine
 regardless of changes in the new cluster, until you use --keep-pins or --drop-pins. You can do that now, or later
 without an invitation.`,
   flags: {

@@ -13,7 +13,7 @@ const crdt = command({
       summary: 'Print the heads, the height and whether blocks are missing',
       notes:
         `Heads are the newest changes: blocks that no other change builds on. Machines with the same heads and height have the same
-file list. "Dirty" means that blocks are or may be missing; when it runs, pinswarm fetches them from the other machines. The numbers
+pinset. "Dirty" means that blocks are or may be missing; when it runs, pinswarm fetches them from the other machines. The numbers
 of files, blocks and missing blocks are printed to stderr.`,
       run: async (context) => await (await import('./crdt.ts')).crdtInfo(context)
     }),
@@ -37,9 +37,9 @@ changes. If files differ between machines that have the same heads, use \`state 
       run: async (context) => await (await import('./crdt.ts')).crdtMark(context, false)
     }),
     repair: command({
-      summary: 'Repair a damaged store, and rebuild the file list from its blocks',
+      summary: 'Repair a damaged store, and rebuild the pinset from its blocks',
       notes:
-        `Use this if the store does not open ("is damaged"), or if its file list differs from that of the other machines. Readable data
+        `Use this if the store does not open ("is damaged"), or if its pinset differs from that of the other machines. Readable data
 is kept, and unreadable database files are moved to the folder "lost" inside the store. Each block is verified against its hash.
 Missing blocks are fetched from the other machines when pinswarm runs. A file is lost if its blocks are damaged and no other
 machine has it.
@@ -52,15 +52,15 @@ backing up the folder first.`,
 })
 
 export const stateCommand = command({
-  summary: 'Manage the file list while pinswarm is stopped',
+  summary: 'Manage the pinset while pinswarm is stopped',
   commands: {
     export: command({
-      summary: 'Export the file list, one JSON object per line',
+      summary: 'Export the pinset, one JSON object per line',
       flags: { file: outputFile },
       run: async (context) => await (await import('./export.ts')).stateExport(context, context.flags.file)
     }),
     import: command({
-      summary: 'Replace the file list with an export from a file or stdin',
+      summary: 'Replace the pinset with an export from a file or stdin',
       usage: '[file]',
       flags: {
         force,
@@ -72,7 +72,7 @@ export const stateCommand = command({
       run: async (context) => await (await import('./import.ts')).stateImport(context, context.args[0], context.flags)
     }),
     cleanup: command({
-      summary: 'Remove the file list',
+      summary: 'Remove the pinset',
       flags: { force },
       run: async (context) => await (await import('./cleanup.ts')).stateCleanup(context, context.flags.force)
     }),

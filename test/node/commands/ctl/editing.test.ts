@@ -83,7 +83,7 @@ it('pin restore lists removed pins, and exits with 1 if content is missing', asy
     code: 1,
     out: `${one.toString()} | a/1 | content missing\n1 restored\n`,
     error: expect.stringMatching(
-      /is back in the file list.*Add the original files again.*\n.*content of 1 file is missing\n$/
+      /is back in the pinset.*Add the original files again.*\n.*content of 1 file is missing\n$/
     ) as string
   })
   expect(await ctl('pin', 'restore', String(one))).toMatchObject({ code: 0, out: '0 restored, 1 already pinned\n' })

@@ -137,7 +137,7 @@ it('a server that is behind raises an alert with the cause, which ends when it h
   const batch = vi.spyOn(b.store, 'batch').mockRejectedValue(new Error('EROFS'))
   await a.peer.pin(testCid(2), { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [a.id] })
   await receives(
-    expect.stringMatching(/^firing: peer-2 is behind: .*It cannot write its file list\. Fix the disk error/)
+    expect.stringMatching(/^firing: peer-2 is behind: .*It cannot write its pinset\. Fix the disk error/)
   )
   batch.mockRestore()
   await receives('resolved: peer-2 is no longer behind the other online servers')

@@ -15,7 +15,7 @@ One server asks all holders for their statuses: the active reconciler, which rep
 
 A file is unavailable if it has no healthy copy, blocked if it needs a copy that cannot be added, unverified if a holder refuses status requests, and reappeared if it was probably removed during a repair.
 
-The exit code is 4 if any file has too few copies, or 1 if the machine cannot tell, because it has just started, or its file list lacks changes or has lost some. With --list, the exit code does not depend on the files.`,
+The exit code is 4 if any file has too few copies, or 1 if the machine cannot tell, because it has just started, or its pinset lacks changes or has lost some. With --list, the exit code does not depend on the files.`,
   examples: [
     ['health replication', 'print the report'],
     ['health replication --list unavailable', 'list the files that have no healthy copy'],
@@ -35,11 +35,11 @@ The exit code is 4 if any file has too few copies, or 1 if the machine cannot te
     const { counts: { under_replicated: short }, caveats } = replicationJson.decode(json, 'report')
     if (short === 0 && isOutdated({ caveats })) {
       throw new Error(
-        'the reporting machine lacks changes of the file list. Run the command on another server, or wait'
+        'the reporting machine lacks changes of the pinset. Run the command on another server, or wait'
       )
     }
     if (short === 0 && caveats.includes('pinset_lost')) {
-      throw new Error('the file list has lost changes, so the report may be incomplete')
+      throw new Error('the pinset has lost changes, so the report may be incomplete')
     }
     if (short === 0) return
     if (caveats.includes('starting')) throw new Error('the machine has just started. Run the command again in a minute')

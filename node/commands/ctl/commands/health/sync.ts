@@ -5,7 +5,7 @@ import { formatSync } from '../../format/health.ts'
 
 export const healthSync = command({
   description:
-    `Shows how far the contacted machine has synchronized its file list: how many of the known changes (DAG blocks) are merged,
+    `Shows how far the contacted machine has synchronized its pinset: how many of the known changes (DAG blocks) are merged,
 how many are being fetched, how many ancestors of merged changes are missing, and how many files are pending in IPFS.
 
 If a machine died before the others had fetched its last changes, those stay missing. Repair then only adds copies, and no
@@ -13,7 +13,7 @@ drain completes. Use --give-up if that machine will not return. The other server
 missing changes added or removed keep their earlier state.
 
 --give-up also ends the alert pinset_lost of the contacted machine. Files then expire, and old versions are removed, as its
-file list says.`,
+pinset says.`,
   examples: [
     ['health sync', 'check whether the machine is up to date'],
     ['--enc json health sync', 'print JSON'],
@@ -25,7 +25,7 @@ file list says.`,
       const result = await client.giveUpMissing({ signal })
       const [changes, wasLost] = [Number(result['changes']), result['lost'] === true]
       if (changes > 0) err(`Gave up ${plural(changes, 'missing change')}.\n`)
-      if (wasLost) err('Gave up the changes that the file list had lost. Expiry and retention apply again.\n')
+      if (wasLost) err('Gave up the changes that the pinset had lost. Expiry and retention apply again.\n')
       if (changes === 0 && !wasLost) {
         throw new Error('nothing was given up, because no change has been missing for half a minute')
       }

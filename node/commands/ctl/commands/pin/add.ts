@@ -10,7 +10,7 @@ import { printChanges, waitFlags } from '../../wait.ts'
 export const pinAdd = command({
   usage: '<CID|path>…',
   description:
-    `Pins a CID, or the CID that a path or gateway URL resolves to. Returns once the file is in the file list; the machines then
+    `Pins a CID, or the CID that a path or gateway URL resolves to. Returns once the file is in the pinset; the machines then
 fetch the content. Prints the status of a single file, or one line for each of several files.
 
 Pinning a CID again replaces all of its options, including its name and metadata. To change only some, use \`pin set\`.

@@ -28,7 +28,7 @@ be fetched. Existing files are not changed, so you can interrupt the command and
       `pin import --service https://pins.example.org`,
       `import the service's files, using the token in $${tokenVariable}`
     ],
-    ['pin import --service https://pins.example.org --no-wait', 'return once all files are in the file list']
+    ['pin import --service https://pins.example.org --no-wait', 'return once all files are in the pinset']
   ],
   flags: {
     service: text('URL', 'URL of the Pinning Service API to import from'),

@@ -25,7 +25,7 @@ const formatRemoved = (pin: JsonObject): string =>
 const missingNote = (dryRun: boolean): string =>
   `A file marked "content missing" ${
     dryRun ? 'would be' : 'is'
-  } back in the file list, but no former holder has all of its blocks, `
+  } back in the pinset, but no former holder has all of its blocks, `
   + 'usually because of a garbage collection. It stays unreadable unless another IPFS node provides them. '
   + `Add the original files again${dryRun ? '' : ', or remove the file with "pin rm CID"'}.\n`
 

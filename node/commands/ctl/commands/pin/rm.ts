@@ -64,7 +64,7 @@ export const pinRm = command({
   usage: '<NAME|CID|path>…',
   notes: namesNote,
   description:
-    `Removes CIDs from the file list. Every machine unpins them. The embedded store keeps the content in its bin until the space
+    `Removes CIDs from the pinset. Every machine unpins them. The embedded store keeps the content in its bin until the space
 is needed, and kubo until its next garbage collection. See also \`pin restore\` and \`pin erase\`.
 
 A published name is removed with all of its versions, after a confirmation. NAME@VERSION removes one version.
