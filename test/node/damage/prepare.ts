@@ -106,7 +106,12 @@ async function found (cluster: Cluster): Promise<void> {
 async function addToDisk (cluster: Cluster, disk: string, name: string): Promise<StoredFile> {
   const { subject, setup, root } = cluster
   const isOnlyCopy = name === 'early-2' || name === 'late-1'
-  if (setup !== 'packs') return await addFile(subject, name, isOnlyCopy)
+  if (setup !== 'packs') {
+    const file = await addFile(subject, name, isOnlyCopy)
+    // A server that restarts between an upload and its pin protects the blocks for a day, even from `pin erase`.
+    await settle(cluster, { files: [file], accesses: [], works: true })
+    return file
+  }
   const hidden = disk === firstDisk ? secondDisk : firstDisk
   // The other server stays stopped, because the subject would otherwise fetch the files of the unmounted disk.
   await cluster.stop()
