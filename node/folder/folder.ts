@@ -124,7 +124,7 @@ function inspectSecret (document: JsonObject, { cluster }: Config, environment: 
   ) return
   findings.warn(
     'CLUSTER_SECRET',
-    ' differs from cluster.secret in the configuration and takes precedence. If started without this variable, the peer will switch back to the configured cluster. To keep the peer in its current cluster, stop it and run `pinswarm join`'
+    ' differs from cluster.secret in the configuration and takes precedence. If started without this variable, the server will switch back to the configured cluster. To keep the server in its current cluster, stop it and run `pinswarm join`'
   )
 }
 

@@ -21,8 +21,8 @@ export class ForeignStoreError extends Error {
   constructor (engine: string, path: string, storePath: string) {
     super(
       `${path} holds the state of a Go peer (${engine}), which pinswarm cannot read, and ${storePath} has no pinswarm state yet. To migrate the pinset, run `
-        + '`ipfs-cluster-service state export -f pins.json` with the Go program, then `ipfs-cluster-service state import pins.json` with pinswarm. '
-        + `To start with an empty pinset and sync it from the other peers, run \`ipfs-cluster-service daemon --resync\`. ${
+        + '`ipfs-cluster-service state export -f pins.json` with the Go program, then `pinswarm state import pins.json`. '
+        + `To start with an empty pinset and sync it from the other machines, run \`pinswarm service daemon --resync\`. ${
           basename(path)
         }/ is not modified`
     )

@@ -69,7 +69,7 @@ export async function needsSetup (folder: Folder): Promise<boolean> {
   if (!await exists(folder.identity) || !await hasStore(folder.at('leveldb'))) return true
   throw new InvalidConfigError(
     folder.config,
-    'is missing, but the folder has the data of a peer. Restore it from a backup, or write a new one with `pinswarm service init`'
+    'is missing, but the folder has the data of a server. Restore it from a backup, or write a new one with `pinswarm service init`'
   )
 }
 

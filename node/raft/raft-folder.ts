@@ -71,7 +71,7 @@ export class RaftFolder implements RaftStorage {
     if (!await this.hasGoData()) return
     throw new StoreError(
       'unavailable',
-      `${this.path} contains the Raft data of a Go peer, which pinswarm cannot read. First save the pins with Go's \`state export\`. If the other members are running, rejoin them with \`daemon --bootstrap <address of a member>\`, which backs up the old data. If the whole cluster is stopped, load the export with pinswarm's \`state import\``
+      `${this.path} contains the Raft data of a Go peer, which pinswarm cannot read. First save the pinset with Go's \`state export\`. If the other members are running, rejoin them with \`daemon --bootstrap <address of a member>\`, which backs up the old data. If the whole cluster is stopped, load the export with pinswarm's \`state import\``
     )
   }
 

@@ -79,12 +79,12 @@ export class ConfigFile {
   /** Reads the file, or returns why no part of it can be edited. Details are omitted, because any reader sees them. */
   async #load (): Promise<(ReadConfig & { readonly stored: JsonObject }) | string> {
     const { folder, environment } = this.#components
-    if (environment === undefined) return 'The program that runs this peer supplies its configuration.'
+    if (environment === undefined) return 'The program that runs this server supplies its configuration.'
     const invalid = 'service.json is unreadable or invalid. Run "pinswarm config check".'
     try {
       const stored = await readDocument(folder)
       if (sourceOf(stored) !== undefined) {
-        return 'The configuration comes from a remote source. Change it there, and restart this peer.'
+        return 'The configuration comes from a remote source. Change it there, and restart pinswarm.'
       }
       const read = this.#read(stored)
       return read.findings.errors.length > 0 ? invalid : { ...read, stored }
@@ -107,5 +107,5 @@ export class ConfigFile {
 
 function overridden ({ findings }: ReadConfig, key: string): string | undefined {
   const variable = findings.variableOf(key)
-  return variable && `The environment variable ${variable} sets this. Change it there, and restart this peer.`
+  return variable && `The environment variable ${variable} sets this. Change it there, and restart pinswarm.`
 }

@@ -41,7 +41,7 @@ function whyUnavailable ({ cluster, ipfsConnector }: Config, name: SettingName):
     return 'kubo has its own limit. Run "ipfs config Datastore.StorageMax 500GB", and restart kubo.'
   }
   return cluster.followerMode && (name === 'repair' || name.startsWith('replication_'))
-    ? 'This peer is a follower, so it does not add or repair pins.'
+    ? 'This server is a follower, so it does not add or repair files.'
     : undefined
 }
 

@@ -5,7 +5,7 @@ import { StoreError } from '../../src/base/store/errors.ts'
 import { writableAdvice } from '../system/files.ts'
 
 /** The remedy that error messages give for a damaged folder. */
-const repairAdvice = 'stop the peer and run `pinswarm state crdt repair`'
+const repairAdvice = 'stop pinswarm and run `pinswarm state crdt repair`'
 
 /** Returns the codes of an error and its causes, outermost first. */
 function codesOf (error: unknown): string[] {

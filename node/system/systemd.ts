@@ -70,18 +70,18 @@ function obstacleOf (
   if (!lacking().includes('consensus')) {
     if (isEmbedded === true) {
       return [
-        `waiting for the embedded store in ${ipfs}; this peer cannot add or pin content until it is ready`,
+        `waiting for the embedded store in ${ipfs}; this server cannot add or pin content until it is ready`,
         'A large store takes longer to start. If the log shows a storage error, check that its disk is mounted and writable'
       ]
     }
     return [
-      `waiting for the IPFS node at ${ipfs} to respond; this peer cannot add or pin content until then`,
+      `waiting for the IPFS node at ${ipfs} to respond; this server cannot add or pin content until then`,
       'Start kubo at that address, change ipfs_connector.ipfshttp.node_multiaddress, or use "init --ipfs helia" for the embedded store'
     ]
   }
   if (isRaft !== true) return undefined
   return [
-    'waiting for a Raft leader to send its log; this peer cannot add or pin content until then',
+    'waiting for a Raft leader to send its log; this server cannot add or pin content until then',
     'Catching up with a large pinset takes time. `pinswarm health raft` shows the progress, and what to do if there is no leader'
   ]
 }

@@ -115,7 +115,7 @@ function readCluster (section: Json | undefined, peername: string, findings: Fin
   const before = findings.errors.length
   const cluster = readSection(clusterSchema, section, 'cluster', findings)
   if (cluster.secret === '' && findings.errors.length === before) {
-    findings.warn('cluster.secret', ' is empty: this peer accepts connections from any peer')
+    findings.warn('cluster.secret', ' is empty: this machine accepts connections from any machine')
   }
   if (findings.errors.length === before) warnAboutReplication(cluster, findings)
   return cluster.peername === '' ? { ...cluster, peername } : cluster
@@ -203,7 +203,7 @@ function readDatastore (engines: Components, consensus: Components, findings: Fi
   }
   findings.warn(
     `datastore.${name}`,
-    ' is not used: this peer stores its state in LevelDB, in the folder "leveldb". The section is kept in the file'
+    ' is not used: this machine stores its state in LevelDB, in the folder "leveldb". The section is kept in the file'
   )
   return { leveldb: defaultsOf(leveldbSchema), replaced: replacedEngine(name, section ?? {}) }
 }

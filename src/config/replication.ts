@@ -67,7 +67,7 @@ export function warnAboutReplication (cluster: ClusterConfig, findings: Findings
   findings.warn(
     'cluster.disable_repinning',
     repair === undefined
-      ? ` is false or absent, which enables repair. The replicas of an offline peer are replaced after cluster.replication.grace_period (${
+      ? ` is false or absent, which enables repair. The copies of an offline machine are replaced after cluster.replication.grace_period (${
         formatDuration(gracePeriod)
       }), not as soon as its ping expires. Go peers and pinswarm 0.2.0 must set this key to true. To remove this warning, run "pinswarm service replication enable"`
       : ' has no effect, because cluster.replication.repair is set. Set it to true'

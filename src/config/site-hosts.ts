@@ -8,7 +8,7 @@ export function warnAboutSiteHosts ({ gateway, consensus }: Config, findings: Fi
   const warn = (text: string): void => findings.warn('gateway.site_hosts', text)
   if (consensus.raft === undefined && consensus.crdt.trustedPeers === '*') {
     warn(
-      ' lets every peer that knows the cluster secret replace these websites, because consensus.crdt.trusted_peers is "*". List only your servers there'
+      ' lets every machine that knows the cluster secret replace these websites, because consensus.crdt.trusted_peers is "*". List only your servers there'
     )
   }
   for (const host of gateway.siteHosts) {

@@ -110,7 +110,7 @@ describe('Raft peer processes', { timeout: 300_000 }, () => {
     const { code, stderr } = await run('ipfs-cluster-service', ['daemon'], { env: peer.env })
     expect([code, stderr]).toEqual([1, expect.stringMatching(/is damaged.* 1 pin: .*`state export.*docs\/raft\.md\n$/)])
     const cleanup = await run('ipfs-cluster-service', ['state', 'cleanup'], { env: peer.env })
-    expect(cleanup.stderr).toContain('This peer has 1 pin. To keep a copy, run `state export')
+    expect(cleanup.stderr).toContain('This server has 1 file. To keep a copy, run `state export')
   })
 
   it('refuse pins on a full disk, and accept them again when space is freed', async ({ skip }) => {

@@ -19,46 +19,46 @@ const settingNotes =
 apply to that run only. CLUSTER_STATELESS_MAXSTORAGE also sets the storage limit.`
 
 const cluster = command({
-  summary: 'Manage the follower peer of a cluster',
+  summary: 'Manage the follower of a cluster',
   usage: '[command] [command options] [arguments]',
   notes: 'The default command is `info`.',
   defaultCommand: 'info',
   commands: {
     info: command({
-      summary: 'Show information about the follower peer',
+      summary: 'Show information about the follower',
       run: async (context) => await (await import('./info.ts')).info(context)
     }),
     init: command({
-      summary: 'Initialize the follower peer',
+      summary: 'Initialize the follower',
       usage: '[template_URL]',
       flags: settingFlags,
       notes: `[template_URL] is the HTTP(S) URL, DNSLink name or IPFS path of the configuration.\n\n${settingNotes}`,
       run: async (context) => await (await import('./init.ts')).init(context, context.args[0], context.flags)
     }),
     run: command({
-      summary: 'Run the follower peer',
+      summary: 'Run the follower',
       flags: {
         ...settingFlags,
-        init: optional('URL', 'initialize cluster peer with the given URL before running'),
+        init: optional('URL', 'initialize the follower with the given URL before running'),
         resync: toggle("ignore a Go peer's state in the folder, and fetch the pinset from the cluster")
       },
       notes:
-        `Initialize the peer with \`init\` first, or pass --init. The peer waits for a running IPFS daemon (kubo). With
-\`--ipfs helia\`, it stores the content itself, and fetches it from the cluster peers and their IPFS nodes. With
+        `Initialize the follower with \`init\` first, or pass --init. The follower waits for a running IPFS daemon (kubo). With
+\`--ipfs helia\`, it stores the content itself, and fetches it from the other machines and their IPFS nodes. With
 CLUSTER_HELIA_NETWORK=public and CLUSTER_HELIA_FETCH=all, it also fetches from the public IPFS network.
 
---max-storage is a hard limit. The size of each pin is checked before it is fetched. A pin that does not fit is left to
-other peers, and gets the status "remote". Pins are ranked by a hash of the peer ID and the CID, so different followers
-store different subsets. The subset persists across restarts, shrinks and grows with the limit, and takes in new pins
+--max-storage is a hard limit. The size of each file is checked before it is fetched. A file that does not fit is left to
+other machines, and gets the status "remote". Files are ranked by a hash of the peer ID and the CID, so different followers
+store different subsets. The subset persists across restarts, shrinks and grows with the limit, and takes in new files
 that rank higher.
 
 ${settingNotes}
 
-To query the running peer, use \`ipfs-cluster-ctl --host /unix/<folder>/api-socket status --local\`.`,
+To query the running follower, use \`pinswarm ctl --host /unix/<folder>/api-socket status --local\`.`,
       run: async (context) => await (await import('./run.ts')).run(context, context.flags)
     }),
     list: command({
-      summary: 'List the pinset, with the status of each pin if the peer is running',
+      summary: 'List the pinset, with the status of each file if the follower is running',
       run: async (context) => await (await import('./list.ts')).list(context)
     })
   }
@@ -67,10 +67,10 @@ To query the running peer, use \`ipfs-cluster-ctl --host /unix/<folder>/api-sock
 export const followProgram: Program<FollowContext> = {
   name: programName,
   version: `${programName} version ${version}`,
-  summary: 'Run follower peers',
+  summary: 'Run followers',
   description:
-    `Runs follower peers. A follower stores the content that the trusted peers of a cluster pin. It cannot change the
-pinset, read information from other peers, or trigger actions on them.
+    `Runs followers. A follower stores the content that the trusted machines of a cluster add. It cannot change the
+pinset, read information from other machines, or trigger actions on them.
 
 You can follow several clusters at once. Each has its own identity, configuration and datastore in
 \`~/.ipfs-cluster-follow/<clusterName>\`.`,
@@ -88,9 +88,9 @@ You can follow several clusters at once. Each has its own identity, configuratio
   examples: [
     ['', 'list the configured followers'],
     ['mycluster init collab.example.org', 'initialize from a DNSLink name, HTTP(S) URL or /ipfs/<CID>'],
-    ['mycluster run', 'run the peer until it is stopped'],
-    ['mycluster list', 'list the pinset and the status of each pin'],
-    ['mycluster info', 'show information about the peer'],
+    ['mycluster run', 'run the follower until it is stopped'],
+    ['mycluster list', 'list the pinset and the status of each file'],
+    ['mycluster info', 'show information about the follower'],
     [
       'mycluster run --init https://example.org/service.json --ipfs helia --max-storage 75GB',
       'initialize and run without kubo, storing at most 75 GB'

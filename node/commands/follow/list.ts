@@ -102,7 +102,7 @@ export async function list (context: FollowContext): Promise<number> {
     await offline(context)
   } catch (error) {
     const reason = error instanceof ForeignStoreError
-      ? `${error.path} was written by the Go implementation, so pinswarm cannot read it. List the pins with the Go ipfs-cluster-follow, or see --resync in "run --help"`
+      ? `${error.path} was written by the Go implementation, so pinswarm cannot read it. List the files with the Go ipfs-cluster-follow, or see --resync in "run --help"`
       : errorText(error)
     throw new FollowError(`error obtaining the pinset: ${reason}`, { cause: error })
   }

@@ -22,7 +22,7 @@ const init = command({
 })
 
 const daemon = command({
-  summary: 'Run the peer',
+  summary: 'Run the server',
   flags: daemonFlags,
   run: async (context) => await (await import('./daemon.ts')).daemon(context, context.flags)
 })
@@ -52,7 +52,7 @@ To lock out a machine, leave it out of these steps. It keeps its access until th
 Go peers support only one secret: in step 2, put the new one in their service.json and restart them. A Go peer with the
 old secret cannot connect to a Go peer with the new one, but both can connect to machines that run pinswarm.
 
-Browser tabs need a new link from \`invite\`. Restart followers, and programs that use \`ipfs-cluster-ctl --secret\`, with
+Browser tabs need a new link from \`invite\`. Restart followers, and programs that use \`pinswarm ctl --secret\`, with
 the new secret.`,
       run: async (context) => await (await import('./secret.ts')).rotate(context, context.flags)
     }),
@@ -67,10 +67,10 @@ is disconnected until it gets the new secret.`,
 })
 
 const identity = command({
-  summary: 'Manage the identity of this peer',
+  summary: 'Manage the identity of this server',
   commands: {
     new: command({
-      summary: 'Generate a new identity for a peer whose folder was copied from another peer',
+      summary: 'Generate a new identity for a server whose folder was copied from another one',
       notes: 'The daemon must be stopped. The previous identity is saved to a file.',
       run: async (context) => await (await import('./identity.ts')).newIdentity(context)
     })
@@ -78,11 +78,11 @@ const identity = command({
 })
 
 const memberList = command({
-  summary: 'Manage the member list of a stopped peer',
+  summary: 'Manage the member list of a stopped server',
   commands: {
     new: command({
-      summary: 'Start a new member list, with this peer as its manager, and print its public key',
-      flags: { mode: withDefault('closed', text('open|restricted|closed', 'the rights of unlisted peers')) },
+      summary: 'Start a new member list, with this server as its manager, and print its public key',
+      flags: { mode: withDefault('closed', text('open|restricted|closed', 'the rights of unlisted machines')) },
       notes:
         `Use this if the list is lost and no other server has it. The new list knows no earlier revocation, so only the mode closed keeps revoked machines out. The other machines must then join again. If one of them still has the lost list, its roles and its mode return.`,
       run: async (context) => await (await import('./join/member-list.ts')).newMemberList(context, context.flags)
@@ -141,11 +141,11 @@ users/<name>/. It needs --max-bytes, and its only other possible scope is share.
 })
 
 const replication = command({
-  summary: 'Configure the repair of lost replicas',
+  summary: 'Configure the repair of lost copies',
   commands: {
     enable: command({
-      summary: 'Replace lost replicas automatically, and check stored content every 30 days',
-      flags: { rebalance: toggle('also move replicas to peers that hold less than their share, such as new peers') },
+      summary: 'Replace lost copies automatically, and check stored content every 30 days',
+      flags: { rebalance: toggle('also move copies to machines that hold less than their share, such as new ones') },
       notes:
         `Sets \`repair\` and \`scrub_interval\` under \`cluster.replication\` in service.json, and sets \`cluster.disable_repinning\`
 to true. A grace period or scrub interval that is already in the file is kept. Run it on every trusted server. Only
@@ -158,15 +158,15 @@ To turn repair off again, set \`cluster.replication.repair\` to false.`,
 })
 
 const rewards = command({
-  summary: 'Pay peer owners for verified storage',
+  summary: 'Pay the owners of machines for verified storage',
   commands: {
     init: command({
-      summary: 'Make this peer the payer and auditor, and write rewards.json',
+      summary: 'Make this server the payer and auditor, and write rewards.json',
       flags: {
         rate: required('amount', 'payment per TiB and day, such as 0.08'),
         pool: required('amount', 'maximum total payment per day, such as 10'),
         unit: required('name', 'currency of both amounts, such as EUR'),
-        onlyThisPeerPins: toggle('set `consensus.crdt.trusted_peers` to this peer only'),
+        onlyThisPeerPins: toggle('set `consensus.crdt.trusted_peers` to this server only'),
         statements: toggle('pay by monthly statements instead of daily payout files'),
         minimumPayout: optional('amount', 'smallest payment in a statement, such as 5; implies --statements')
       },
@@ -214,7 +214,7 @@ export const folderCommands = { secret, token, config, state: stateCommand, stor
 export const serviceProgram: Program<ServiceContext> = {
   name,
   version: `${name} version ${version}`,
-  summary: 'Run an IPFS Cluster peer, which shares a pinset with other peers and stores its allocated pins in IPFS',
+  summary: 'Run a server, which shares a pinset with other machines and stores its copies in IPFS',
   flags: {
     ...commonFlags,
     force: toggle('no effect; accepted for compatibility. Commands have their own --force', 'f'),

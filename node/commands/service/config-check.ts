@@ -43,7 +43,7 @@ export async function configCheck (
     const isRunning = await inspectStart({ folder, config: inspected.config, findings }, { resync })
     await inspectRewards(folder, inspected.identity?.peerId.toString(), inspected.config.rewards, findings)
     if (isRunning) {
-      err('Skipped the check for ports in use, because a peer is running in this folder.\n')
+      err('Skipped the check for ports in use, because a server is running in this folder.\n')
     }
   } catch (error) {
     findings.add(error, folder.config)

@@ -23,7 +23,7 @@ function reportFindings ({ err }: ServiceContext, document: JsonObject): void {
   for (const finding of [...findings.errors, ...findings.all.filter(({ level }) => level === 'warning')]) {
     err(findingLine(finding, 'service.json'))
   }
-  if (findings.errors.length > 0) err('A pinswarm peer would not start with this configuration.\n')
+  if (findings.errors.length > 0) err('A pinswarm server would not start with this configuration.\n')
 }
 
 export async function configExport (context: ServiceContext, { for: program, file }: ConfigExportFlags): Promise<void> {

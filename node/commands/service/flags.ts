@@ -28,7 +28,7 @@ export const initFlags = {
     'crdt',
     text(
       'crdt|raft',
-      'consensus type: crdt suits peers that come and go; raft suits a few servers that need strictly ordered changes'
+      'consensus type: crdt suits machines that come and go; raft suits a few servers that need strictly ordered changes'
     )
   ),
   datastore: withDefault(
@@ -39,9 +39,9 @@ export const initFlags = {
     )
   ),
   ipfs: withDefault('kubo', text('kubo|helia', 'IPFS node: kubo (over HTTP) or helia (embedded)')),
-  copies: copiesFlag('default copies of new pins'),
+  copies: copiesFlag('default copies of new files'),
   customSecret: toggle('prompt for the cluster secret', 's'),
-  peers: optional('multiaddresses', 'comma-separated peers to connect to and trust'),
+  peers: optional('multiaddresses', 'comma-separated addresses of machines to connect to and trust'),
   force: toggle('overwrite an existing configuration without confirmation', 'f'),
   randomports: toggle('listen on free ports instead of the default ports')
 } as const
@@ -49,7 +49,7 @@ export const initFlags = {
 /** The flags of `daemon`. */
 export const daemonFlags = {
   ...peerFlags,
-  resync: toggle("ignore a Go peer's state in the folder, and fetch the pinset from the other peers"),
+  resync: toggle("ignore a Go peer's state in the folder, and fetch the pinset from the other machines"),
   stats: toggle('serve Prometheus metrics, like `observations.metrics.enable_stats`'),
   tracing: toggle('send traces to `observations.tracing.otlp_endpoint`, like `enable_tracing`'),
   upgrade: toggle('no effect; accepted for compatibility', 'u'),

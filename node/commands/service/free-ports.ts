@@ -27,7 +27,7 @@ export async function takeFreePorts ({ folder, err }: Pick<ServiceContext, 'fold
       err(
         `Ports in use by another program: ${
           taken.map(([, address]) => address).join(', ')
-        }. Saved free ports in the configuration of this peer (${changed.cluster.peername}).\n`
+        }. Saved free ports in the configuration of this server (${changed.cluster.peername}).\n`
       )
     })
   })
@@ -46,7 +46,7 @@ export async function startErrors (
   const ports = taken.map(([key, address]) => `${address} (${key})`).join(', ')
   const remedy = command === undefined
     ? ''
-    : `. To switch this peer to free ports, run: ${command} --randomports`
+    : `. To switch this server to free ports, run: ${command} --randomports`
   return (error) => {
     const failure = new CommandError('starting cluster', error)
     if (taken.length > 0) failure.message += `. Already in use by another program: ${ports}${remedy}`

@@ -44,9 +44,9 @@ export async function newIdentity (context: ServiceContext): Promise<void> {
     })
     out(`${next.peerId.toString()}\n`)
     err(
-      `At its next start, this peer joins as a new member. Its name is still ${
+      `At its next start, this server joins as a new member. Its name is still ${
         JSON.stringify(config.cluster.peername)
-      } (cluster.peername). If other peers list IDs in trusted_peers, add the new ID there.\n`
+      } (cluster.peername). If other machines list IDs in trusted_peers, add the new ID there.\n`
     )
     if (ipfs.kind === 'ipfshttp') {
       err('If the kubo repository was also copied, give it a new identity: ipfs key rotate --oldkey former\n')

@@ -29,23 +29,26 @@ function notes ({ cluster }: Config): readonly string[] {
   const { replication: { gracePeriod, scrubInterval, rebalance }, followerMode, disableRepinning } = cluster
   const scrub = scrubInterval === 0
     ? 'Stored content is not checked, because cluster.replication.scrub_interval or its variable is 0s.'
-    : `This peer hashes its stored content once every ${formatDuration(scrubInterval)}.`
+    : `This server hashes its stored content once every ${formatDuration(scrubInterval)}.`
   if (followerMode) {
-    return [scrub, 'This peer is a follower, so it repairs no other peer. Run this command on the trusted servers.']
+    return [
+      scrub,
+      'This server is a follower, so it repairs no other machine. Run this command on the trusted servers.'
+    ]
   }
   return [
-    `The replicas of a peer that is offline for ${graceText(gracePeriod)} are replaced.`,
+    `The copies of a server that is offline for ${graceText(gracePeriod)} are replaced.`,
     rebalance
-      ? 'Replicas also move to peers that hold less than their share.'
-      : 'To also move replicas to new peers, add --rebalance.',
+      ? 'Copies also move to machines that hold less than their share.'
+      : 'To also move copies to new machines, add --rebalance.',
     scrub,
     '',
     'Run this command on every trusted server. Go peers and pinswarm 0.2.0 need cluster.disable_repinning: true.',
     ...disableRepinning ? [] : ['CLUSTER_DISABLEREPINNING no longer has an effect. Unset it.'],
     ...cluster.replicationFactorMin === -1
       ? [
-        'The default replication factor is -1 (every peer), so only pins with their own factors are repaired. To store',
-        'new pins on some peers only, set cluster.replication_factor_min and replication_factor_max, such as 2 and 3.'
+        'By default, every server stores every file, so only files with their own number of copies are repaired. To store',
+        'new files on some machines only, set cluster.replication_factor_min and replication_factor_max, such as 2 and 3.'
       ]
       : []
   ]
@@ -59,7 +62,7 @@ export async function enableReplication (
   const document = await localDocument(
     folder,
     enabling,
-    `Merge this into that configuration, and restart its peers: ${JSON.stringify(withRepair({}, mode))}`
+    `Merge this into that configuration, and restart the servers that use it: ${JSON.stringify(withRepair({}, mode))}`
   )
   // Validate first, so that a malformed section is reported instead of overwritten.
   await doing('loading configurations', () => decoded(applyEnvironment(document, environment)))
@@ -71,7 +74,7 @@ export async function enableReplication (
   }
   await doing('saving configuration', async () => await writeAtomic(folder.config, configText(changed), 0o600))
   const effect = mode === 'rebalance'
-    ? 'Restart this peer to start rebalancing.'
-    : 'A running peer applies the changes within a few seconds.'
+    ? 'Restart pinswarm to start rebalancing.'
+    : 'A running server applies the changes within a few seconds.'
   err([`Updated ${folder.config}:`, ...changes, '', ...notes(config), '', effect, ''].join('\n'))
 }

@@ -36,12 +36,12 @@ function factorsText (
   { replicationFactorMin: min, replicationFactorMax: max }: ClusterConfig
 ): string {
   if (min < 0) {
-    return 'The environment sets the replication factors to -1, so every peer stores every pin, and each is paid for only a part of it. Unset CLUSTER_REPLICATIONFACTORMIN and CLUSTER_REPLICATIONFACTORMAX.'
+    return 'The environment sets the number of copies to -1, so every machine stores every file, and each is paid for only a part of it. Unset CLUSTER_REPLICATIONFACTORMIN and CLUSTER_REPLICATIONFACTORMAX.'
   }
-  return `The default replication factors ${
-    before.replicationFactorMin < 0 ? 'were -1 (all peers), and are now' : 'remain'
+  return `The default numbers of copies ${
+    before.replicationFactorMin < 0 ? 'were -1 (all machines), and are now' : 'remain'
   } ${min} to ${max}.
-Existing pins keep their factors. To change them, run this on the running peer:
+Existing files keep their numbers of copies. To change them, run this on the running server:
   pinswarm pin set --all --replication-min ${min} --replication-max ${max}`
 }
 
@@ -61,12 +61,12 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
     }
     if (await exists(path)) {
       throw new Error(
-        `${path} already exists. To change the reward terms, edit that file. A running peer signs the new terms automatically`
+        `${path} already exists. To change the reward terms, edit that file. A running server signs the new terms automatically`
       )
     }
     if (raft === undefined && crdt.trustedPeers === '*' && flags.onlyThisPeerPins !== true) {
       throw new Error(
-        'all peers are trusted, so any peer owner could pin their own content and be paid for storing it. Add --only-this-peer-pins, or restrict consensus.crdt.trusted_peers'
+        'all machines are trusted, so the owner of any machine could pin their own content and be paid for storing it. Add --only-this-peer-pins, or restrict consensus.crdt.trusted_peers'
       )
     }
     const given = {
@@ -93,7 +93,7 @@ export async function rewardsInit (context: ServiceContext, flags: RewardsInitFl
     await writeAtomic(path, `${JSON.stringify(terms, null, 2)}\n`, 0o644)
     return factorsText(config.cluster, cluster)
   })
-  err(`This peer is the payer and the auditor. The terms are in ${path}.
+  err(`This server is the payer and the auditor. The terms are in ${path}.
 Repair, rebalancing and scrubbing are enabled in cluster.replication.
 ${factors}
 ${
@@ -101,7 +101,7 @@ ${
     ? 'Owners are paid by monthly statements: see `pinswarm rewards statement --help`.'
     : `Each day gets its own payout file. To pay by monthly statements instead, add "rules": ${latestRules} and "statements": {} to ${termsName}.`
 }
-Start or restart the peer. Rewards accrue from the next midnight (UTC).
-Then send peer owners the output of \`pinswarm invite\`.
+Start or restart pinswarm. Rewards accrue from the next midnight (UTC).
+Then send the owners of other machines the output of \`pinswarm invite\`.
 `)
 }

@@ -99,7 +99,7 @@ async function runUntilStopped (context: ServiceContext, options: RunOptions): P
     try {
       await reloader.start()
       await serve(peer, context, options, abort.signal)
-      if (end !== undefined && end.name !== 'RemovedError') throw new CommandError('running the peer', end)
+      if (end !== undefined && end.name !== 'RemovedError') throw new CommandError('running the server', end)
     } finally {
       await reloader.stop()
       await peer.stop().catch((error: unknown) => {

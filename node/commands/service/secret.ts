@@ -22,7 +22,7 @@ async function ownDocument ({ folder, environment }: ServiceContext): Promise<Js
   if (name !== undefined) {
     throw new CommandError(
       changing,
-      `${name} is set and overrides service.json. To rotate, set CLUSTER_SECRET to the new secret and CLUSTER_PREVIOUSSECRETS to the old one. Once every peer has the new secret, unset CLUSTER_PREVIOUSSECRETS`
+      `${name} is set and overrides service.json. To rotate, set CLUSTER_SECRET to the new secret and CLUSTER_PREVIOUSSECRETS to the old one. Once every machine has the new secret, unset CLUSTER_PREVIOUSSECRETS`
     )
   }
   return document
@@ -38,18 +38,18 @@ export async function rotate (context: ServiceContext, { customSecret }: RotateF
   const document = await ownDocument(context)
   const next = customSecret === true ? await promptSecret(context) : randomBytes(32).toString('hex')
   if (next.toLowerCase() === secretOf(document).toLowerCase()) {
-    context.err('This peer already has that secret. Nothing was changed.\n')
+    context.err('This server already has that secret. Nothing was changed.\n')
     return
   }
   await save(context, await doing(changing, () => withNewSecret(document, next)))
   if (customSecret !== true) context.out(`${next}\n`)
   const { program = 'ipfs-cluster-service' } = context
   context.err(
-    `Saved the new secret in ${context.folder.config}, and kept the old one. Restart this peer${
+    `Saved the new secret in ${context.folder.config}, and kept the old one. Restart pinswarm${
       customSecret === true
         ? ''
         : `, then give the new secret to every other member:\n  ${program} secret rotate -s`
-    }\nOnce all peers that stay have it, run on each: ${program} secret finish\n`
+    }\nOnce all machines that stay have it, run on each: ${program} secret finish\n`
   )
 }
 
@@ -60,5 +60,5 @@ export async function finish (context: ServiceContext): Promise<void> {
     return
   }
   await save(context, withoutPreviousSecrets(document))
-  context.err('Removed the old secret. Restart this peer.\n')
+  context.err('Removed the old secret. Restart pinswarm.\n')
 }

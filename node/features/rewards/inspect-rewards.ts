@@ -21,6 +21,6 @@ export async function inspectRewards (
       findings.warn(termsName, ` cannot be used, so the payer signs no new terms: ${errorText(error)}`)
     })
   } else if (await exists(folder.at(termsName))) {
-    findings.warn(termsName, ' has no effect, because rewards.payer is not the ID of this peer')
+    findings.warn(termsName, ' has no effect, because rewards.payer is not the ID of this server')
   }
 }

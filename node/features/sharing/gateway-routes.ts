@@ -52,7 +52,7 @@ export function gatewayRoutes ({ gateway, links, exposure, file, config }: Gatew
         // Refuse while a change to the gateway settings awaits a restart. After that restart, the gateway could serve
         // more content than the caller was shown.
         if ((await file.state()).waiting.some((key) => key === 'gateway' || key === 'gateway.serve')) {
-          throw new ApiError(409, 'gateway.serve was changed in service.json. Restart this peer first')
+          throw new ApiError(409, 'gateway.serve was changed in service.json. Restart pinswarm first')
         }
         await save(onAllAddresses(await freePort(defaultPort)))
       }

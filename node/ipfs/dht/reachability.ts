@@ -115,7 +115,9 @@ export class Reachability implements Startable {
   async #check (signal: AbortSignal): Promise<Result> {
     const { node, dht, dialBack } = this.#components
     const direct = this.#own().filter((address) => !isRelayed(address))
-    if (direct.length === 0) return this.#unreachable(`The peer has no address. Set ${section}.listen_multiaddress.`)
+    if (direct.length === 0) {
+      return this.#unreachable(`This machine has no address. Set ${section}.listen_multiaddress.`)
+    }
     const ports = new Set(direct.map(portOf))
     // Servers ignore DNS names, so a name is replaced with an IP address.
     const targets = direct.map((address) => isNamed(address) ? multiaddr(`/ip4/0.0.0.0${portOf(address)}`) : address)
@@ -152,7 +154,7 @@ export class Reachability implements Startable {
     if (!this.#isConfigured || own.some((address) => isNamed(address) || address.equals(confirmed))) {
       return { reachability: 'reachable', advice: '', confirmed }
     }
-    const advice = `DHT servers reach the peer at ${confirmed}, which is not in ${section}.announce_multiaddress.`
+    const advice = `DHT servers reach this machine at ${confirmed}, which is not in ${section}.announce_multiaddress.`
     return { reachability: 'unknown', advice }
   }
 

@@ -18,7 +18,7 @@ export const rereadDelay = (attempts: number): number => backoffTime(attempts, 5
 export const damageProblem = (count: number, folder: string): string =>
   `${
     plural(count, 'block')
-  } in ${folder} cannot be read correctly. The peer retries the reads, and asks other peers for `
+  } in ${folder} cannot be read correctly. The server retries the reads, and asks other machines for `
   + 'copies. Check the disk, and run "pinswarm ipfs verify" to list the affected files'
 
 export interface DamagedBlocksComponents {

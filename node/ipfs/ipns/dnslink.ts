@@ -42,7 +42,9 @@ export async function resolveDnsLink (
   const records = await resolver.resolveTxt(name).catch((cause: NodeJS.ErrnoException) => {
     signal?.throwIfAborted()
     if (cause.code === 'ENOTFOUND' || cause.code === 'ENODATA') return []
-    throw new ApiError(503, `the DNS query for ${name} failed (${cause.code}). Check the peer's DNS server`, { cause })
+    throw new ApiError(503, `the DNS query for ${name} failed (${cause.code}). Check the DNS settings of the server`, {
+      cause
+    })
   }).finally(unlisten)
   const [path] = records.flatMap((parts) => pathIn(parts.join('').trim()) ?? []).sort()
   if (path !== undefined) return path

@@ -47,7 +47,7 @@ export async function selectRecord (name: string, records: readonly Uint8Array[]
   throw new ApiError(
     404,
     hasExpired
-      ? `the IPNS record of ${name} has expired. Its owner must publish it again, unless the peer's clock is wrong`
+      ? `the IPNS record of ${name} has expired. Its owner must publish it again, unless the server's clock is wrong`
       : `the DHT has no valid IPNS record for ${name}. Check the name, or ask its owner to publish it again`
   )
 }

@@ -63,7 +63,7 @@ export class Maintenance {
         `the disk of ${folder} is full, and deleting a pack freed no space. Delete snapshots of its file system`
       ),
       ...stuck.map(({ folder }) =>
-        `the other disks have no space for the blocks in ${folder}. Add a disk, or remove pins and run "ipfs gc"`
+        `the other disks have no space for the blocks in ${folder}. Add a disk, or remove files and run "ipfs gc"`
       ),
       ...failed.slice(0, 1).map((pack) => keptText(pack, failed.length - 1)),
       ...Array.from(

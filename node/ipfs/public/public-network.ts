@@ -55,7 +55,7 @@ async function dialProvider (
 }
 
 const remedy = (cid: CID): string =>
-  `It was not pinned by CID on a public peer, so the public IPFS network is not asked. To ask it, run: pinswarm pin set --set-metadata ${externalKey}=${cid} ${cid}`
+  `It was not pinned by CID on a server in the public network, so the public IPFS network is not asked. To ask it, run: pinswarm pin set --set-metadata ${externalKey}=${cid} ${cid}`
 
 export async function publicNetwork (
   { node, cluster, blocks, logger, wrapStream }: PublicNetworkComponents

@@ -75,10 +75,10 @@ export class DiskEditor {
     const { peer, store } = folders
     await refuseHalfConverted(folders)
     if (await formatOf(store) === 'files') {
-      throw new Error(`${store} has block files, which use one disk. Stop the peer, and run \`store convert packs\``)
+      throw new Error(`${store} has block files, which use one disk. Stop pinswarm, and run \`store convert packs\``)
     }
     const { id } = await identify(peer, [recordsFolder(store, 'packs')])
-    if (id === undefined) throw new Error(`${store} has no store yet. Start the peer to create it`)
+    if (id === undefined) throw new Error(`${store} has no store yet. Start pinswarm to create it`)
     return new DiskEditor(folders, id)
   }
 

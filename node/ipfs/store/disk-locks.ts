@@ -10,7 +10,7 @@ const releaseTimeout = 5000
 
 export const lockedDisk = (peer: string, folder: string): WrongDiskError =>
   new WrongDiskError(
-    `another process uses ${folder}, such as a copy of this peer. Stop one of them. If this peer is the copy and has `
+    `another process uses ${folder}, such as a copy of this server. Stop one of them. If this server is the copy and has `
       + `other disks, you can run \`${storeCommand(peer)} disk forget "${folder}"\``
   )
 

@@ -54,7 +54,7 @@ export async function moveAllPacks (
 
   if (await isFolderLocked(peer)) {
     await wait(async () => {
-      if (!await isFolderLocked(peer)) throw new Error('the peer has stopped. Run the command again to continue')
+      if (!await isFolderLocked(peer)) throw new Error('the server has stopped. Run the command again to continue')
     })
   } else {
     const lock = await reserves.withRoom(async () => await lockFolder(peer))
@@ -76,7 +76,7 @@ export async function moveAllPacks (
   // Wait for a running peer to reread the disk list and release its lock, which prevents unmounting the disk.
   for (let polls = 0; await isDiskLocked(path); polls++) {
     if (polls >= pollsWithProblem) {
-      throw new Error(`${path} has no packs, but the peer still has it open. Restart the peer`)
+      throw new Error(`${path} has no packs, but the server still has it open. Restart pinswarm`)
     }
     await sleep(pollInterval)
   }

@@ -22,9 +22,8 @@ interface Requirements {
 
 type Token = Grant & Pick<Rights, 'expiresAt'>
 
-const noAdminToken =
-  'this needs an admin token. On the peer\'s machine, run "pinswarm settings link", or send its admin.token'
-const noInviteToken = "this needs a token with the scope invite, such as the peer's invite.token"
+const noAdminToken = 'this needs an admin token. On the server, run "pinswarm settings link", or send its admin.token'
+const noInviteToken = "this needs a token with the scope invite, such as the server's invite.token"
 
 /** The rights of a caller of the in-process API. `admin` is not among them, because that API has no admin routes. */
 export const localRights: Rights = { whyNot: { admin: noAdminToken, invite: undefined } }
@@ -44,7 +43,7 @@ function whyNotAdmin (isUser: boolean, token: Token | undefined): string | undef
   if (!hasScope(token, 'admin')) return 'this token lacks the scope admin'
   // Such a token could otherwise create one without its limits.
   return token.namePrefix !== undefined || token.maxPins !== undefined
-    ? 'a token with a name prefix or a pin limit has no admin rights'
+    ? 'a token with a name prefix or a file limit has no admin rights'
     : undefined
 }
 

@@ -71,7 +71,7 @@ export function grantProblem (grant: Grant): string | undefined {
     return 'the scope publish can be combined only with share, because other scopes reach the files of other users'
   }
   if (namePrefix !== undefined || maxPins !== undefined) {
-    return `an upload token takes no name prefix or pin limit. Its names always begin with ${uploadPrefix(grant)}`
+    return `an upload token takes no name prefix or file limit. Its names always begin with ${uploadPrefix(grant)}`
   }
   return maxBytes !== undefined && Number.isSafeInteger(maxBytes) && maxBytes >= minVersionBytes
     ? undefined

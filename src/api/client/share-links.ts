@@ -75,7 +75,7 @@ export const announceSummary = ({ announced, roots }: AnnounceInfo): string =>
 
 const addressNotes = ({ url }: SharingInfo): readonly string[] =>
   isLoopbackUrl(url)
-    ? ['The link works only on the machine of the peer. For others, set gateway.url to the public address.']
+    ? ['The link works only on the computer that runs the server. For others, set gateway.url to the public address.']
     : []
 
 /** Returns the notes that accompany a new public link. */

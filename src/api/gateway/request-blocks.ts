@@ -84,7 +84,7 @@ export class RequestBlocks {
     const loading = this.#ahead.get(key) ?? this.#load(cid)
     this.#ahead.delete(key)
     const block = await loading
-    if (block === undefined) throw new ApiError(502, 'no reachable peer has this content. Try again later')
+    if (block === undefined) throw new ApiError(502, 'no reachable machine has this content. Try again later')
     const { bytes } = block
     this.#shared.budget.touch(block)
     this.#recent.push({ key, block })

@@ -148,7 +148,7 @@ export async function serveContent (path: string, context: RouteContext): Promis
         504,
         `${path} was not found within ${
           timeout / 1000
-        } s. Check that a peer with this content is online, or raise the timeout parameter`
+        } s. Check that a machine with this content is online, or raise the timeout parameter`
       )
     )
   })

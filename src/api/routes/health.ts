@@ -62,7 +62,7 @@ export const healthRoutes: readonly RestRoute[] = [
   }),
   // The response is not sent until verification yields its first result or fails, which takes at most one second.
   handle(healthApi.verify, ({ cluster, request: { signal } }, options) => {
-    if (cluster.verify === undefined) throw new ApiError(404, 'this peer does not support pin verification')
+    if (cluster.verify === undefined) throw new ApiError(404, 'this machine does not support the verification of files')
     return mapped(
       cluster.verify({ ...options, signal }),
       (step) => 'progress' in step ? step : { ...withCidText(step.pin), error: step.pin.error || undefined }

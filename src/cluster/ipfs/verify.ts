@@ -305,7 +305,7 @@ class Verification {
         .catch((cause: unknown) => {
           if (!isCorrupt(cause)) throw cause
           throw new Error(
-            `block ${cid} is corrupt, and no peer supplied a copy. Retry the repair when a pinswarm peer that has the block is online`,
+            `block ${cid} is corrupt, and no machine supplied a copy. Retry the repair when a pinswarm server that has the block is online`,
             { cause }
           )
         })

@@ -79,7 +79,7 @@ export class Acceptance {
     const verdict = await this.check()
     if (verdict === 'refused') {
       throw new PinRefusedError(
-        `no trusted peer accepts changes from this peer. Make the change on a trusted peer. Or: ${
+        `no trusted machine accepts changes from this one. Make the change on a trusted machine. Or: ${
           remedy(self.toString())
         }`,
         { errorCode: 'untrusted_peer' }
@@ -104,7 +104,7 @@ export class Acceptance {
       this.#hasUnconfirmed = false
       this.problem = undefined
     } else if (verdict === 'refused' && this.problem === undefined) {
-      const value = this.problem = `No trusted peer takes the changes that this peer made while it was offline. ${
+      const value = this.problem = `No trusted machine takes the changes that this one made while it was offline. ${
         remedy(self.toString())
       } to apply them, including any removals`
       log.warn(value)

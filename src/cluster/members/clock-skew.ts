@@ -73,7 +73,7 @@ export class ClockSkewReporter {
       if (this.#reported.has(peer.toString())) continue
       const value = `its clock is ${formatDuration(Math.abs(off))} ${
         off > 0 ? 'ahead of' : 'behind'
-      } the clocks of the other peers`
+      } the clocks of the other machines`
       monitor.raise({ peer, name: kind, value })
       log.warn(
         `${peer.equals(self) ? 'this peer' : peer.toString()}: ${value}.`,

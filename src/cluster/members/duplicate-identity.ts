@@ -17,7 +17,7 @@ export const duplicateCheckInterval = 60_000
 /** Number of peers queried per check. */
 const sampleSize = 2
 const problem = 'another machine uses the same identity, because a configuration folder was copied'
-const remedy = 'Stop the peer on one of the two machines, and run `pinswarm service identity new` there'
+const remedy = 'Stop pinswarm on one of the two machines, and run `pinswarm service identity new` there'
 
 export class DuplicateIdentityDetector {
   readonly #components: Components

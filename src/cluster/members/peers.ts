@@ -98,7 +98,7 @@ export class PeersService {
     const { self, transport, consensus } = this.#components
     if (consensus.name === 'raft') {
       throw new Error(
-        'a Raft peer can only join at startup: restart it with `daemon --bootstrap <address of a member>`'
+        'a Raft server can only join at startup: restart it with `daemon --bootstrap <address of a member>`'
       )
     }
     const named = address.getComponents().findLast(({ name }) => name === 'p2p')?.value
@@ -157,7 +157,7 @@ export class PeersService {
  * may see nothing but this message in `peers ls`.
  */
 const otherSecret =
-  'the peer uses a different cluster secret. To join its cluster, run `pinswarm invite` on that peer. Then stop the local peer, and run `pinswarm join` with that invitation'
+  'that machine uses a different cluster secret. To join its cluster, run `pinswarm invite` there. Then stop pinswarm here, and run `pinswarm join` with that invitation'
 
 const unreachablePeer = (id: PeerId, error: string): PeerInfo => ({
   id,

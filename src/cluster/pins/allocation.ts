@@ -83,7 +83,7 @@ export class PinAllocation {
       : pin.userAllocations.find((peer) => isTab(monitor, peer))
     if (unwanted !== undefined) {
       throw new PinRefusedError(
-        `${unwanted.toString()} is a light peer (a browser tab), which may go offline at any time. Set cluster.allow_light_peers to true to allocate pins to it`
+        `${unwanted.toString()} is a browser tab, which may go offline at any time. Set cluster.allow_light_peers to true to allocate files to it`
       )
     }
     const draining = this.#components.draining?.()

@@ -14,7 +14,7 @@ export const crdtSchema = schema({
    */
   trustedPeers: field<TrustedPeers>(trustedPeersKind, '*', {
     whenMissing: [],
-    whenEmptied: 'this peer trusts only itself'
+    whenEmptied: 'this machine trusts only itself'
   }),
   batching: schema({
     /**

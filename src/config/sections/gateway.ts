@@ -40,7 +40,7 @@ function checkSites (sites: Readonly<Record<string, string>>): string | undefine
     try {
       plainCid(cid)
     } catch {
-      return `the value for ${host} must be the CID of a pin`
+      return `the value for ${host} must be the CID of a file`
     }
   }
   return undefined

@@ -14,7 +14,7 @@ const parsedString = (expected: string, read: (text: string) => string): Kind<st
 function readPayer (text: string): string {
   const payer = readPeerId(text)
   if (!payer.startsWith('12D3KooW')) {
-    throw new Error('must be the ID of a peer with an Ed25519 key (such IDs begin with 12D3KooW)')
+    throw new Error('must be the ID of a machine with an Ed25519 key (such IDs begin with 12D3KooW)')
   }
   return payer
 }
@@ -35,6 +35,6 @@ export const rewardsSchema = schema({
 export type RewardsConfig = SchemaValues<typeof rewardsSchema>
 
 export const noRewardsWithTrustAll =
-  'while all peers are trusted, any peer could pin its own content and be paid for storing it. Replace "*" in consensus.crdt.trusted_peers with the IDs of the peers that may pin'
+  'while all machines are trusted, any machine could pin its own content and be paid for storing it. Replace "*" in consensus.crdt.trusted_peers with the IDs of the machines that may add files'
 export const noRewardsInRaft =
   'CRDT consensus is required, because any Raft member could pin its own content and be paid for storing it'

@@ -71,7 +71,9 @@ export const nameReader = (pinset: Pinset): Pick<Names, 'get' | 'list'> => ({
   get: async (name, options) => {
     const state = await readName(pinset, parseName(name), options)
     if (state !== 'unknown') return state
-    throw new PinRefusedError(`a later release of pinswarm has written ${JSON.stringify(name)}. Upgrade this peer`)
+    throw new PinRefusedError(
+      `a later release of pinswarm has written ${JSON.stringify(name)}. Upgrade pinswarm on this machine`
+    )
   },
   async *list (options) {
     for await (const { versions, ...heads } of readNames(pinset, options)) {

@@ -64,10 +64,10 @@ export class ClaimIntake {
     const { self, ledger, community } = this.#context
     const { policy } = ledger
     if (policy === undefined || !ledger.writers.includes(self)) {
-      throw new RewardsError('this peer is neither the payer nor an auditor, so it cannot write to the ledger')
+      throw new RewardsError('this machine is neither the payer nor an auditor, so it cannot write to the ledger')
     }
     const record = await verifyRecord(bytes, community)
-    if (record.signer !== from) throw new RewardsError('a record must be submitted by the peer that signed it')
+    if (record.signer !== from) throw new RewardsError('a record must be submitted by the machine that signed it')
     await this.#mutex.run(async () => {
       const before = (await ledger.list(record.type, subjectOf(record))).filter(({ signer }) => signer === from)
       if (before.some(({ cid }) => cid.equals(record.cid))) return
@@ -78,7 +78,7 @@ export class ClaimIntake {
       else if (record.type === 'vouch') await this.#checkVouch(record)
       else if (record.type === 'leave') await this.#checkLeave(record, policy)
       else if (record.type === 'slice') await this.#checkSlice(record)
-      else throw new RewardsError(`records of type ${record.type} cannot be submitted by other peers`)
+      else throw new RewardsError(`records of type ${record.type} cannot be submitted by other machines`)
       await ledger.put(record)
     })
   }
@@ -88,9 +88,11 @@ export class ClaimIntake {
     adapters[policy.adapter].validateAddress(operator)
     checkNewAddress(operator)
     const newest = newestByPeer(await ledger.list('claim', peer)).get(peer)
-    if (seq <= (newest?.body.seq ?? -1)) throw new RewardsError('the ledger already has a newer claim from this peer')
+    if (seq <= (newest?.body.seq ?? -1)) {
+      throw new RewardsError('the ledger already has a newer claim from this machine')
+    }
     if (timeSince(clock, this.#claimedAt.get(peer) ?? -Infinity) < policy.slots * policy.slotSeconds * 1000) {
-      throw new RewardsError('a peer may submit only one claim per epoch. The claim will be resent automatically')
+      throw new RewardsError('a machine may submit only one claim per epoch. The claim will be resent automatically')
     }
     if (!(await ledger.roster()).admitted.has(peer)) this.#spend()
     this.#claimedAt.set(peer, clock.now())
@@ -100,7 +102,7 @@ export class ClaimIntake {
     const { admitted } = await this.#context.ledger.roster()
     if (admitted.get(signer)?.body.operator !== body.operator) {
       throw new RewardsError(
-        `only an admitted peer with the payout address ${body.operator} can vouch for another peer to use that address`
+        `only an admitted machine with the payout address ${body.operator} can vouch for another machine to use that address`
       )
     }
     this.#spend()
@@ -109,20 +111,22 @@ export class ClaimIntake {
   async #checkLeave ({ body: { peer, seq } }: LedgerRecord<'leave'>, policy: Policy): Promise<void> {
     requireLatestRules(policy, 'leaving')
     if ((await this.#context.ledger.roster()).admitted.get(peer)?.body.seq !== seq) {
-      throw new RewardsError("the request to leave does not match the peer's current admission")
+      throw new RewardsError("the request to leave does not match the machine's current admission")
     }
   }
 
   async #checkSlice ({ signer, body }: LedgerRecord<'slice'>): Promise<void> {
     const { trust, log: { pinset } } = this.#context.consensus
-    if (!trust.isTrusted(peerIdOfText(signer))) throw new RewardsError('only trusted peers may sign a Merkle tree root')
+    if (!trust.isTrusted(peerIdOfText(signer))) {
+      throw new RewardsError('only trusted machines may sign a Merkle tree root')
+    }
     if (!await pinset.has(decodeCid(body.cid))) throw new RewardsError(`${body.cid} is not pinned`)
   }
 
   #spend (): void {
     if (this.#newcomers.take(1)) return
     throw new RewardsError(
-      `the limit of ${claimsPerDay} new claims per day has been reached. The payer can admit a peer without a claim`
+      `the limit of ${claimsPerDay} new claims per day has been reached. The payer can admit a machine without a claim`
     )
   }
 }

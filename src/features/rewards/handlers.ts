@@ -32,13 +32,13 @@ export function rewardsHandlers (
   const requireAuditor = async (caller: string): Promise<void> => {
     const { policies } = await ledger.roster()
     if (!policies.some(({ signer, body }) => signer === caller || body.auditors.includes(caller))) {
-      throw new RewardsError('the audited peer has not received a policy that lists this auditor')
+      throw new RewardsError('the audited machine has not received a policy that lists this auditor')
     }
   }
   return {
     NotHeld: async function* (_, caller, options) {
       await requireAuditor(caller)
-      if (!isReady()) throw new RewardsError('the peer is still starting')
+      if (!isReady()) throw new RewardsError('the machine is still starting')
       const cids: string[] = []
       // Report pins with the status `remote` as missing too. A peer with a storage budget uses this status for a pin
       // that it should store but has no room for.
@@ -56,9 +56,9 @@ export function rewardsHandlers (
     AuditMe: async (_, caller, options) => {
       const { admitted } = await ledger.roster()
       if (ledger.policy === undefined || !ledger.writers.includes(self)) {
-        throw new RewardsError('this peer is not an auditor')
+        throw new RewardsError('this machine is not an auditor')
       }
-      if (!admitted.has(caller)) throw new RewardsError('a peer must be admitted before it can be audited')
+      if (!admitted.has(caller)) throw new RewardsError('a machine must be admitted before it can be audited')
       if (cooldown.isWaiting(caller)) throw new RewardsError(`wait ${auditPause / 1000} s between audits`)
       cooldown.failed(caller)
       return await auditor.auditNow(caller, ledger.policy, options)

@@ -74,7 +74,7 @@ export async function admit (
   if (!renews && before?.operator === operator && before.fromEpoch <= fromEpoch) return before
   checkNewAddress(operator)
   if (before === undefined && admitted.size >= maxAdmitted) {
-    throw new RewardsError(`the ledger has reached the limit of ${maxAdmitted} peers`)
+    throw new RewardsError(`the ledger has reached the limit of ${maxAdmitted} machines`)
   }
   const siblings = [...admitted.values()].flatMap(({ body }) =>
     body.operator === operator && body.peer !== peer ? body.peer : []
@@ -87,14 +87,14 @@ export async function admit (
   )
   if (payTo === undefined && siblings.length > 0 && !isVouched) {
     throw new RewardsError(
-      `${operator} is already the payout address of peer ${
+      `${operator} is already the payout address of ${
         siblings[0]
-      }. To share the address, its owner must run this command on that peer: pinswarm rewards vouch ${peer}`
+      }. To share the address, its owner must run this command on that machine: pinswarm rewards vouch ${peer}`
     )
   }
   if (auditorsOf(policy, fromEpoch, operator, [peer, ...siblings]).length === 0) {
     throw new RewardsError(
-      'an operator cannot audit its own peers, and there is no other auditor: add one to the policy first'
+      'an operator cannot audit its own machines, and there is no other auditor: add one to the policy first'
     )
   }
   const body = { peer, operator, seq: nextNumber(before?.seq ?? removed.get(peer)?.body.seq, clock.now()), fromEpoch }

@@ -235,7 +235,7 @@ export class Rewards implements Startable {
     const { self, ledger } = this.context
     const operator = (await ledger.roster()).admitted.get(self)?.body.operator
     if (operator === undefined) {
-      throw new RewardsError('this peer is not admitted: run the vouch command on an admitted peer')
+      throw new RewardsError('this machine is not admitted: run the vouch command on an admitted machine')
     }
     await this.#intake.submit(await ledger.sign('vouch', { peer, operator }), options)
     return { peer, operator }
@@ -250,13 +250,13 @@ export class Rewards implements Startable {
     const policy = await this.reader.policy()
     if (peer !== self) {
       if (!ledger.writers.includes(self)) {
-        throw new RewardsError('only the payer and the auditors can audit other peers')
+        throw new RewardsError('only the payer and the auditors can audit other machines')
       }
       return await this.#auditor.auditNow(peer, policy, options)
     }
     const connected = new Set(transport.connectedPeers().map(String))
     const auditor = policy.auditors.find((each) => connected.has(each))
-    if (auditor === undefined) throw new RewardsError('this peer is not connected to any auditor')
+    if (auditor === undefined) throw new RewardsError('this machine is not connected to any auditor')
     return await within(
       clock,
       6 * policy.deadlineMs,

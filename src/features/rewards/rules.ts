@@ -32,7 +32,7 @@ export const hasLatestRules = (policy: Versioned | undefined): boolean => policy
 export function requireLatestRules (policy: Versioned | undefined, feature: string): void {
   if (hasLatestRules(policy)) return
   throw new RewardsError(
-    `${feature} needs version ${latestRules} of the ledger rules, which peers of pinswarm 0.2.0 cannot read. Upgrade the auditors and the members, and then add "rules": ${latestRules} to the payer's rewards.json`
+    `${feature} needs version ${latestRules} of the ledger rules, which pinswarm 0.2.0 cannot read. Upgrade the auditors and the members, and then add "rules": ${latestRules} to the payer's rewards.json`
   )
 }
 

@@ -159,7 +159,7 @@ export const fileJson = object({ name: text, text })
 export type FileJson = Infer<typeof fileJson>
 
 export const whatAnAuditShows =
-  'An audit proves that a peer could return randomly chosen bytes at a random time, within a deadline. It does not prove that the peer stores its own copy.'
+  'An audit proves that a machine could return randomly chosen bytes at a random time, within a deadline. It does not prove that the machine stores its own copy.'
 
 export const auditText = ({ verdict, question, reason }: AuditJson): string =>
   [verdict, question, reason].filter((part) => part !== '').join(': ')
@@ -197,11 +197,11 @@ export function termsText (
       pooled < rate ? ` At present, the pool covers only ${perTB(pooled)} of that.` : ''
     }`,
     ...offered > 0 ? [estimate.join(' ')] : [],
-    `Each auditor sends ${slots} challenges ${epoch}. A time slot is unpaid if the peer is offline or takes longer than ${
+    `Each auditor sends ${slots} challenges ${epoch}. A time slot is unpaid if the machine is offline or takes longer than ${
       terms.deadlineMs / 1000
     } s.`,
-    `Each 1 % of challenges that the peer misses reduces its pay by ${terms.missFactor} %.`,
-    `A pin stored on all peers earns the pay for ${terms.copies} copies in total. Each payout address is paid for at most ${
+    `Each 1 % of challenges that the machine misses reduces its pay by ${terms.missFactor} %.`,
+    `A file stored on all machines earns the pay for ${terms.copies} copies in total. Each payout address is paid for at most ${
       bytesText(maxBytes)
     } of storage.`,
     `The reward pool is ${

@@ -31,7 +31,7 @@ export class UnsupportedCodecError extends Error {
   constructor (cid: CID) {
     super(
       `block ${cid} uses the unsupported codec ${unsupportedCodecName(cid.code)}, so its links cannot be followed; `
-        + 'remove the pin, and pin its blocks in direct mode'
+        + 'remove the file, and pin its blocks in direct mode'
     )
   }
 }
@@ -43,9 +43,9 @@ export class UnreadablePinError extends Error {
   constructor (
     pin: CID,
     cause: unknown,
-    remedy = 'add its content again, start a peer that has it, or remove the pin'
+    remedy = 'add its content again, start a machine that has it, or remove the file'
   ) {
-    super(`garbage collection deleted nothing because pin ${pin} is unreadable: ${errorText(cause)}; ${remedy}`, {
+    super(`garbage collection deleted nothing because the file ${pin} is unreadable: ${errorText(cause)}; ${remedy}`, {
       cause
     })
   }

@@ -66,7 +66,7 @@ export class InvalidJoinLinkError extends Error {
   override name = 'InvalidJoinLinkError'
 }
 
-export const noTabsInRaft = 'a browser cannot join a Raft cluster. Use the dashboard or API of an existing peer'
+export const noTabsInRaft = 'a browser cannot join a Raft cluster. Use the dashboard or API of an existing machine'
 
 const prefix = 'join='
 /** The base64url encoding of `{"v":`, which starts the JSON of every link. */
@@ -90,7 +90,7 @@ export function encodeJoinFragment (link: JoinLink): string {
   }
   if (trustedPeers.length > maxTrusted) {
     throw new InvalidJoinLinkError(
-      `a join link is limited to ${maxTrusted} trusted peers, but this cluster has ${trustedPeers.length}`
+      `a join link is limited to ${maxTrusted} trusted machines, but this cluster has ${trustedPeers.length}`
     )
   }
   return fragmentOf({

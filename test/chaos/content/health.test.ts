@@ -157,7 +157,7 @@ describe('a peer that its own list of trusted peers omits', () => {
       await script.add(a, file)
       await script.wait(1000)
       trustOnly([a], a, b)
-      const refusal = 'no trusted peer accepts changes from this peer'
+      const refusal = 'no trusted machine accepts changes from this one'
       await expect(script.run(b.peer.unpin(file.root))).rejects.toThrow(refusal)
       await expect(script.run(b.peer.pin(testCid(1)))).rejects.toThrow(refusal)
       await expect(script.add(b, file)).rejects.toThrow(refusal)

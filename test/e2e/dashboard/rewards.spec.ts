@@ -52,7 +52,7 @@ test("the paying peer admits a storage peer, and that peer's owner can see and v
     await page.route(`${owner.base}/rewards/epochs/${epoch}`, async (route) => await route.fulfill({ json }))
     await page.reload()
     await recompute.click()
-    await expect(page.getByText('the values that the peer reports do not match the signed records')).toBeVisible()
+    await expect(page.getByText('the values that the machine reports do not match the signed records')).toBeVisible()
 
     const file = join(payer.folder, 'rewards.json')
     const terms = JSON.parse(await readFile(file, 'utf8')) as object

@@ -216,6 +216,6 @@ test('rejects a DER certificate with an error that names the format', async () =
 
 test('state import rejects a list of CIDs and suggests pin add --from', async () => {
   await expect(inFile('pins.json', imported)(Buffer.from(`${cid}\n`))).rejects.toThrow(
-    'expected a JSON object, found "b" at line 1 column 1. To pin a list of CIDs, start the peer and run: pinswarm pin add --from FILE'
+    'expected a JSON object, found "b" at line 1 column 1. To pin a list of CIDs, start pinswarm and run: pinswarm pin add --from FILE'
   )
 })

@@ -48,8 +48,8 @@ test("rejects a Go peer's store of any engine, explains how to migrate it, and l
     expect([refused.code, refused.stdout.toString()], engine).toEqual([1, ''])
     for (const instruction of [
       '`ipfs-cluster-service state export -f pins.json` with the Go program',
-      '`ipfs-cluster-service state import pins.json`',
-      '`ipfs-cluster-service daemon --resync`'
+      '`pinswarm state import pins.json`',
+      '`pinswarm service daemon --resync`'
     ]) expect(refused.stderr).toContain(instruction)
     expect((await service(['state', 'crdt', 'info'])).code).toBe(1)
     expect((await service(['state', 'import', '-f'], '{"cid":"x"}')).code).toBe(1)

@@ -38,7 +38,7 @@ describe('garbage collection', () => {
     await peer.add(dag)
     await peer.start()
     await peer.damage(dag.root, kind)
-    const message = `garbage collection deleted nothing because pin ${dag.root.cid} is unreadable`
+    const message = `garbage collection deleted nothing because the file ${dag.root.cid} is unreadable`
     await expect(gc(peer)).rejects.toThrow(message)
     await peer.waitForStatus(dag, 'pin_error')
     // After a restart, the blocks of the damaged pin must still be kept, even by automatic garbage collection.

@@ -54,7 +54,7 @@ describe('service.json', () => {
     const { config, warnings } = read(go)
     expect(configText(encodeConfig(config, go))).toBe(JSON.stringify(goCrdt, null, 2))
     expect(warnings).toEqual([
-      'datastore.pebble is not used: this peer stores its state in LevelDB, in the folder "leveldb". The section is kept in the file'
+      'datastore.pebble is not used: this machine stores its state in LevelDB, in the folder "leveldb". The section is kept in the file'
     ])
   })
 

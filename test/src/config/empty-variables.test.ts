@@ -108,7 +108,7 @@ test('an empty number, boolean or required variable causes an error that names t
 
 test('an empty CLUSTER_CRDT_TRUSTEDPEERS warns that no other peer is trusted', () => {
   expect(read(unusual, { CLUSTER_CRDT_TRUSTEDPEERS: '' }).warnings).toContain(
-    'consensus.crdt.trusted_peers is [], not ["*"], because the variable is set, but empty: this peer trusts only itself (CLUSTER_CRDT_TRUSTEDPEERS)'
+    'consensus.crdt.trusted_peers is [], not ["*"], because the variable is set, but empty: this machine trusts only itself (CLUSTER_CRDT_TRUSTEDPEERS)'
   )
 })
 

@@ -156,7 +156,7 @@ If you reach the dashboard at another address, paste the link there when it asks
     const address = local?.host.split(',').find((each) => each.includes('/tcp/'))
     if (local?.adminToken === undefined || address === undefined) {
       throw new UsageError(
-        'found no admin.token of a running peer with a TCP listener. Run "pinswarm settings link" as the user of the peer, and name its folder with --config'
+        'found no admin.token of a running server with a TCP listener. Run "pinswarm settings link" as the user of the server, and name its folder with --config'
       )
     }
     const [endpoint] = await parseHosts(address, local.https)

@@ -125,7 +125,7 @@ async function inspect (context: Context, name: string, path: string, state: Nam
   const totals = await content.totals()
   if (flags.share && walk.withKeys.size > 0) {
     throw new UsageError(
-      `${path} is the folder of a peer, so sharing it would make its private key public. Choose another folder`
+      `${path} is the folder of a server, so sharing it would make its private key public. Choose another folder`
     )
   }
   const [hidden, excluded] = [

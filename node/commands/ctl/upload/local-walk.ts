@@ -108,7 +108,7 @@ export class LocalWalk {
       ...this.#notes,
       ...Array.from(
         this.withKeys,
-        (path) => `warning: ${path} is the folder of a peer. Every member can read the private key in it`
+        (path) => `warning: ${path} is the folder of a server. Every member can read the private key in it`
       ),
       ...this.#special.size === 0 ? [] : [`warning: skipped sockets, FIFOs and devices: ${shortList(this.#special)}`],
       ...this.#exclusions.unmatched().map((option) =>

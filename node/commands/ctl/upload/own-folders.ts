@@ -15,7 +15,7 @@ export interface OwnFolder {
 }
 
 const ownFolders: readonly OwnFolder[] = [
-  { owner: 'a pinswarm peer', hasKey: true, names: ['identity.json', 'service.json'], pattern: /"private_key"/ },
+  { owner: 'a pinswarm server', hasKey: true, names: ['identity.json', 'service.json'], pattern: /"private_key"/ },
   { owner: 'a kubo node', hasKey: true, names: ['datastore_spec', 'config'], pattern: /"type":/ },
   { owner: 'a pinswarm store', hasKey: false, names: ['store-id'], pattern: /^[\da-f]{32}\b/ },
   { owner: 'a pinswarm backup', hasKey: false, names: ['format'], pattern: /^pinswarm backup \d/ }

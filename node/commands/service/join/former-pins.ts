@@ -34,7 +34,7 @@ export async function saveFormerPins (
         const state = await readCrdtState(context, store, config.consensus.crdt.datastoreNamespace)
         await writeOut(context, join(aside, 'pins.json'), 'the pinset', pinsetText(state.pinset))
         const count = await doing(
-          'saving the previous pins',
+          'saving the previous pinset',
           async () => await addFormerPins(next, formerPins(store)) + await addFormerPins(next, state.pinset.pins())
         )
         if (choice !== undefined) await chooseForFormer(next, choice)

@@ -20,7 +20,7 @@ export function readInvitation (text: string): Invited {
   if (trimmed.startsWith('/')) return { addresses: parsePeers(trimmed.replaceAll(/\s+/g, ','), 'the invitation') }
   const link = decodeJoinLink(trimmed, true)
   if (link === undefined || link.addresses.length === 0) {
-    throw new InvalidJoinLinkError('the invitation contains no peer address')
+    throw new InvalidJoinLinkError('the invitation contains no address')
   }
   const [min, max] = link.copies ?? [-1, -1]
   if (min === -1 ? max !== -1 : min < 1 || min > max || max >= 2 ** 31) {

@@ -68,7 +68,7 @@ export function peerInvitation (
   const [address, ...others] = joinAddresses(config, self.toString(), interfaces)
   if (address === undefined) {
     throw inviteError(
-      'this peer has no fixed TCP address: set cluster.listen_multiaddress or cluster.announce_multiaddress'
+      'this server has no fixed TCP address: set cluster.listen_multiaddress or cluster.announce_multiaddress'
     )
   }
   const { secret, ...link } = invitationOf(config, self, [])
@@ -105,7 +105,7 @@ function forPeers (
   const byInvitation = [
     ...isLong
       ? [
-        `The invitation lists ${trustedPeers.length} trusted peers and is too long to paste. Save this output to a file, and copy it to the other machine:`,
+        `The invitation lists ${trustedPeers.length} trusted machines and is too long to paste. Save this output to a file, and copy it to the other machine:`,
         `  ipfs-cluster-service invite > ${file}`,
         ''
       ]
@@ -114,11 +114,11 @@ function forPeers (
       ? 'This invitation contains the cluster secret. Share it like a password.'
       : 'Send the cluster secret separately. `join` prompts for it; in the commands below, it replaces SECRET.',
     '',
-    'On another machine with pinswarm installed (start the peer afterwards):',
+    'On another machine with pinswarm installed (start it afterwards):',
     `  ipfs-cluster-service join ${text}`,
-    'In a clone of pinswarm, after `npm ci` (also starts the peer):',
+    'In a clone of pinswarm, after `npm ci` (also starts it):',
     `  npm start -- join ${text}`,
-    'On this machine, as a second peer with its own folder:',
+    'On this computer, as a second server with its own folder:',
     `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${invocation.start} join ${text}`,
     ...config.rewards === undefined ? [] : [rewardsHint],
     ''
@@ -129,7 +129,7 @@ function forPeers (
       'Or with environment variables, which also works for Go peers:',
       `  ${environment} ipfs-cluster-service init --consensus raft && ipfs-cluster-service daemon --bootstrap ${address}`,
       '',
-      'The new peer will be a Raft voter. The cluster works only while more than half of its members are running.',
+      'The new machine will be a Raft voter. The cluster works only while more than half of its members are running.',
       `No join link for browsers: ${noTabsInRaft}.`
     ]
   }
@@ -141,16 +141,16 @@ function forPeers (
     `  ${environment} npm start -- --bootstrap ${address}`,
     'On another machine with pinswarm installed:',
     `  ${environment} ipfs-cluster-service init --ipfs helia && ipfs-cluster-service daemon --bootstrap ${address}`,
-    'On this machine, as a second peer with its own folder and ports:',
+    'On this computer, as a second server with its own folder and ports:',
     `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${environment} npm start -- --randomports --bootstrap ${address}`,
-    ...others.length === 0 ? [] : ['', 'Other addresses of this peer:', ...others.map((other) => `  ${other}`)],
+    ...others.length === 0 ? [] : ['', 'Other addresses of this server:', ...others.map((other) => `  ${other}`)],
     ...trustedPeers === '*'
       ? []
       : [
         '',
         role === 'reader'
           ? followerHint
-          : 'The new peer can only read and replicate the pinset. To let it pin, add its ID to consensus.crdt.trusted_peers.'
+          : 'The new machine can only read and replicate the pinset. To let it add files, add its ID to consensus.crdt.trusted_peers.'
       ],
     ...isLong ? ['', 'The invitation:', `  join=${whole}`] : []
   ]
@@ -160,7 +160,7 @@ function forPeers (
 const certificateNote = (fingerprint: string | undefined): readonly string[] =>
   fingerprint === undefined ? [] : [
     '',
-    'The browser will warn that the connection is not private, because this peer made its own certificate. Choose',
+    'The browser will warn that the connection is not private, because this server made its own certificate. Choose',
     'Advanced, then Proceed. On a network that you do not trust, first compare the SHA-256 fingerprint:',
     `  ${fingerprint}`
   ]
@@ -179,11 +179,11 @@ function forPhones (
     '',
     `  ${first}`,
     '',
-    qrCode(first)?.trimEnd() ?? 'No QR code: the link lists too many trusted peers.',
+    qrCode(first)?.trimEnd() ?? 'No QR code: the link lists too many trusted machines.',
     ...certificateNote(fingerprint),
     '',
     `If the page does not load, check that the phone can reach ${new URL(first).host} through any firewall.`,
-    ...others.length === 0 ? [] : ['Links for the other addresses of this peer:', ...others.map((url) => `  ${url}`)]
+    ...others.length === 0 ? [] : ['Links for the other addresses of this server:', ...others.map((url) => `  ${url}`)]
   ]
 }
 
@@ -206,28 +206,28 @@ function forBrowsers (
   }
   return [
     '',
-    `In a browser, as a ${role}${isRunning ? '' : ' (start this peer first)'}:`,
+    `In a browser, as a ${role}${isRunning ? '' : ' (start pinswarm first)'}:`,
     ...(short.length > maxCopied ? urls.slice(0, 1) : urls).map((each) => `  ${each}`),
     '',
-    qrCode(short)?.trimEnd() ?? 'No QR code: the link lists too many trusted peers.',
+    qrCode(short)?.trimEnd() ?? 'No QR code: the link lists too many trusted machines.',
     ...certificateNote(fingerprint),
     ...isLocal
       ? [
         '',
-        'These links work only on this machine: browsers require localhost or HTTPS, and a reachable peer address. For other devices, use --phone.'
+        'These links work only on this machine: browsers require localhost or HTTPS, and a reachable server address. For other devices, use --phone.'
       ]
       : [],
     ...role === 'reader'
       ? [
         '',
-        'The reader role is not enforced. Each peer accepts changes based only on its consensus.crdt.trusted_peers.'
+        'The reader role is not enforced. Each machine accepts changes based only on its consensus.crdt.trusted_peers.'
       ]
       : [],
     ...isRunning
       ? []
       : [
         '',
-        'To include a webrtc-direct address, run invite while the peer is running. HTTPS pages can dial that address without a domain name.'
+        'To include a webrtc-direct address, run invite while the server is running. HTTPS pages can dial that address without a domain name.'
       ]
   ]
 }
@@ -240,7 +240,7 @@ function commandSummary (
 ): readonly string[] {
   if (whole.length > maxCopied) {
     return [
-      'The invitation lists too many trusted peers to be copied from a terminal.',
+      'The invitation lists too many trusted machines to be copied from a terminal.',
       `Run this command again with \`> ${file}\`, and on the other machine:`,
       '',
       `  pinswarm join - < ${file}`
@@ -331,7 +331,7 @@ export async function invite (context: ServiceContext, flags: InviteFlags): Prom
   if (flags.list) return await listInvitations(context, loaded.config)
   if (flags.cancel !== undefined) return await cancelInvitation(context, loaded.config, flags.cancel)
   if (loaded.config.cluster.secret === '') {
-    throw inviteError('cluster.secret is empty, so anyone can join this peer. Set a secret first')
+    throw inviteError('cluster.secret is empty, so anyone can join this server. Set a secret first')
   }
   const { config, identity } = await createListIfNew(context, loaded) ? await loadConfig(context) : loaded
   const role = flags.role ?? (flags.public ? 'reader' : defaultRole(config.rewards?.payer))

@@ -49,8 +49,8 @@ const fail = (reason: string): never => {
   throw new CommandError(joining, reason)
 }
 const nextStart = {
-  keep: 'The previous pins will be added to the new cluster at the next start',
-  drop: 'The content of the previous pins will be unpinned at the next start'
+  keep: 'The previous files will be added to the new cluster at the next start',
+  drop: 'The content of the previous files will be unpinned at the next start'
 } as const satisfies Record<FormerChoice, string>
 
 function choiceOf ({ keepPins, dropPins }: JoinFlags): FormerChoice | undefined {
@@ -62,7 +62,7 @@ function choiceOf ({ keepPins, dropPins }: JoinFlags): FormerChoice | undefined 
 async function whileStopped<T> ({ folder }: ServiceContext, use: () => Promise<T>): Promise<T> {
   const lock = await lockFolder(folder.path).catch((error: unknown) => {
     if (error instanceof FolderLockedError && error.cause === undefined) {
-      fail(`a peer is running in ${folder.path}. Stop it first. ${error.message}`)
+      fail(`a server is running in ${folder.path}. Stop it first. ${error.message}`)
     }
     throw new CommandError('obtaining execution lock', error)
   })
@@ -135,14 +135,14 @@ async function decide (context: ServiceContext, choice: FormerChoice): Promise<v
       async () => decoded(applyEnvironment(await readDocument(folder), environment))
     )
     const none =
-      'this peer has no pins from a previous cluster. To join a cluster, pass an invitation, or - to read it from stdin'
+      'this server has no files from a previous cluster. To join a cluster, pass an invitation, or - to read it from stdin'
     if (!await hasStore(folder.at(leveldb.folder))) fail(none)
     await withStore(context, leveldb.folder, async (store) => {
       if ((await formerPins(store).next()).done === true) fail(none)
       await chooseForFormer(store, choice)
     })
   })
-  context.err(`${nextStart[choice]}, once this peer has reached another member.\n`)
+  context.err(`${nextStart[choice]}, once this server has reached another member.\n`)
 }
 
 /**
@@ -169,7 +169,7 @@ async function backUp (
   err(
     choice !== undefined
       ? `${nextStart[choice]}.\n`
-      : `The content of the previous pins stays pinned here until you stop the peer and run one of:
+      : `The content of the previous files stays pinned here until you stop pinswarm and run one of:
   ${invocation.service} join --keep-pins    add them to the new cluster
   ${invocation.service} join --drop-pins    unpin their content\n`
   )
@@ -221,15 +221,15 @@ async function replace (
   const place = isLeaving ? await freeName(folder, 'leveldb', 2) : undefined
   const changed = joined(document, next, place)
   if (configText(changed) === configText(document)) {
-    return err(`This peer is already in ${next.clusterName}. Nothing was changed.\n`)
+    return err(`This server is already in ${next.clusterName}. Nothing was changed.\n`)
   }
   const { raft = config.consensus.raft } = (await doing(joining, () => decoded(changed))).consensus
   const raftLog = context.logger.forComponent('raft')
   const storage = raft && new RaftFolder(folder, raft, raftLog)
   if (storage !== undefined && await storage.hasData()) {
-    const count = await storage.hasGoData() ? '' : ` (pins: ${(await readRaftInfo(storage, raftLog)).pinCount})`
+    const count = await storage.hasGoData() ? '' : ` (files: ${(await readRaftInfo(storage, raftLog)).pinCount})`
     fail(
-      `this peer has data from a Raft cluster${count}, and that cluster may still need this peer's vote. Before joining, remove this peer from that cluster with \`peers rm\`. Alternatively, save the pins with \`${invocation.service} state export\`, then run \`${invocation.service} state cleanup\``
+      `this server has data from a Raft cluster${count}, and that cluster may still need this server's vote. Before joining, remove this server from that cluster with \`peers rm\`. Alternatively, save the pinset with \`${invocation.service} state export\`, then run \`${invocation.service} state cleanup\``
     )
   }
   const pins = isLeaving ? await useCrdtState(context, config, async (state) => state.info().pins) : undefined
@@ -257,11 +257,11 @@ async function save (
   })
   err(
     `Joined ${crdt.clusterName}. Updated ${folder.config}${
-      starts === true ? '' : '; the peer connects at its next start'
+      starts === true ? '' : '; the server connects at its next start'
     }.\n`
   )
   if (rewards?.payTo === '') err('This cluster pays for storage. To be paid, join again with --pay-to.\n')
-  else if (rewards !== undefined) err('Once the peer is running, see its earnings with `pinswarm rewards`.\n')
+  else if (rewards !== undefined) err('Once the server is running, see its earnings with `pinswarm rewards`.\n')
 }
 
 /** Joins from a folder that has no configuration yet. Nothing is replaced, so no confirmation is needed. */

@@ -55,7 +55,7 @@ const change = (key: string, from: string, to: string): readonly string[] =>
   from === to ? [] : [`  ${key}: ${from === '' ? '(none)' : from} -> ${to}`]
 const outcomes = {
   keep: 'they will be added to the new cluster',
-  drop: 'their content will be unpinned on this peer'
+  drop: 'their content will be unpinned on this server'
 } as const satisfies Record<FormerChoice, string>
 
 /** Describes the changes for the confirmation prompt. `pins` is the size of the old pinset, if it is being replaced. */
@@ -91,7 +91,7 @@ export function changesText (
     ...next.maxStorage === undefined
       ? []
       : change('max_storage', String(pinTracker.stateless.maxStorage), String(next.maxStorage)),
-    ...pins === undefined ? [] : [`  the pinset (pins: ${pins}). The pins are exported to a file, and ${outcome}`],
+    ...pins === undefined ? [] : [`  the pinset (files: ${pins}). It is exported to a file, and ${outcome}`],
     ''
   ].join('\n')
 }

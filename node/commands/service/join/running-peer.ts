@@ -45,7 +45,7 @@ export async function runningClient (
   scope: 'invite' | 'admin'
 ): Promise<ClusterClient> {
   const client = await localClient(context, config, changeTimeout, await readLocalToken(context.folder, scope))
-  if (client === undefined) throw new Error('this peer is not running, or has no REST API. Start it first')
+  if (client === undefined) throw new Error('this server is not running, or has no REST API. Start it first')
   return client
 }
 

@@ -10,7 +10,7 @@ async function recommendExport (context: ServiceContext): Promise<void> {
   await withState(context, async (state) => {
     const count = await state.count?.() ?? 0
     if (count === 0) return
-    context.err(`This peer has ${plural(count, 'pin')}. To keep a copy, run \`state export -f pins.json\` first.\n`)
+    context.err(`This server has ${plural(count, 'file')}. To keep a copy, run \`state export -f pins.json\` first.\n`)
   }).catch((error: unknown) => context.logger.forComponent('service').debug('failed to count the pins:', error))
 }
 

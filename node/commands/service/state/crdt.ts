@@ -64,7 +64,7 @@ export async function crdtMark (context: ServiceContext, dirty: boolean): Promis
   })
   context.out(`Datastore marked '${dirty ? 'dirty' : 'clean'}'\n`)
   if (!dirty && missing > 0) {
-    context.err(`${missing} blocks are known to be missing, and will still be fetched when the peer runs\n`)
+    context.err(`${missing} blocks are known to be missing, and will still be fetched when pinswarm runs\n`)
   }
 }
 
@@ -87,7 +87,7 @@ export async function crdtRepair (context: ServiceContext): Promise<void> {
       // For a Raft peer, repair only the store's files. The command supports Raft peers because the error message for a
       // damaged store suggests running it.
       await repairStore(path, { onDamage })
-      return 'The Raft data is checked each time the peer starts. If it is damaged, rejoin this peer to the cluster.'
+      return 'The Raft data is checked each time pinswarm starts. If it is damaged, rejoin this server to the cluster.'
     })
   })
   context.out(`Datastore repaired. ${outcome}\n`)

@@ -6,7 +6,7 @@ import { locateJsonError } from '../../../../src/base/input/json-error-position.
 const maxLength = 1 << 20
 
 /** Hint added to the error if a line starts like a CID. */
-const cidListHint = '. To pin a list of CIDs, start the peer and run: pinswarm pin add --from FILE'
+const cidListHint = '. To pin a list of CIDs, start pinswarm and run: pinswarm pin add --from FILE'
 
 /** The text of an object and its start position. */
 export interface JsonPiece {

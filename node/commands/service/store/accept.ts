@@ -12,11 +12,11 @@ export async function accept (context: ServiceContext, given: string | undefined
     const isAccepted = await acceptStore(located, format)
     if (isAccepted) {
       context.out(
-        `Accepted ${store}. The peer checks its pins and fetches what is missing, now or at its next start.\n`
+        `Accepted ${store}. The server checks its files and fetches what is missing, now or at its next start.\n`
       )
     }
     const disks = hasAddedDisks(await readDisks(store)) ? await (await DiskEditor.open(located)).list() : []
     for (const { error } of disks) if (error !== undefined) throw new Error(error)
-    if (!isAccepted) context.out(`Nothing to accept: the peer can already use ${store}.\n`)
+    if (!isAccepted) context.out(`Nothing to accept: the server can already use ${store}.\n`)
   })
 }

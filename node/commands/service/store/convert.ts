@@ -45,6 +45,6 @@ export async function convert (context: ServiceContext, target: string, flags: S
       : `Nothing to convert: ${located.store} already has ${formatNames[target]}.`
   ))
   if (count.skipped === 0) return 0
-  context.err(wrapped('Some content was damaged. At its next start, the peer fetches what its pins lack.'))
+  context.err(wrapped('Some content was damaged. At its next start, the server fetches what its files lack.'))
   return damageFound
 }

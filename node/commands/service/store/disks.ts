@@ -36,7 +36,7 @@ export async function addDisk (context: ServiceContext, path: string, flags: For
   )
   if (!isAdded) return context.out(wrapped(`Nothing to add: the store already uses ${path}.`))
   context.out(wrapped(
-    `Added ${path}. A running peer uses it within seconds.`,
+    `Added ${path}. A running server uses it within seconds.`,
     'To raise the limit, run `pinswarm settings set storage-limit=SIZE`.'
   ))
 }
@@ -47,7 +47,7 @@ export async function forgetDisk (context: ServiceContext, path: string, flags: 
     async () => await (await editorOf(context, flags)).forget(path, flags.force)
   )
   if (!isRemoved) return context.out(wrapped(`Nothing to give up: the store no longer uses ${path}.`))
-  context.out(wrapped(`Gave up ${path}. The peer fetches what is missing, now or at its next start.`))
+  context.out(wrapped(`Gave up ${path}. The server fetches what is missing, now or at its next start.`))
 }
 
 export async function emptyDisk (context: ServiceContext, path: string, flags: StoreFlags): Promise<void> {

@@ -31,7 +31,7 @@ export async function locateStore (
   if (ipfs.kind !== 'helia') {
     throw new CommandError(
       'finding the store',
-      `this peer is configured for kubo. For a follower that runs with \`--ipfs helia\`, name its store: \`${example}\``
+      `this server is configured for kubo. For a follower that runs with \`--ipfs helia\`, name its store: \`${example}\``
     )
   }
   const reserves = peerReserves(folder, config, ipfs.helia)

@@ -87,7 +87,7 @@ export async function convertStore (
  */
 async function prepare ({ peer, store }: StoreFolders, target: StoreFormat): Promise<string | undefined> {
   const [format, disks, isResumed] = [await formatOf(store), await readDisks(store), await isHalfConverted(store)]
-  if (format === undefined) throw new Error(`${store} has no store. Mount its disk, or start the peer to create one`)
+  if (format === undefined) throw new Error(`${store} has no store. Mount its disk, or start pinswarm to create one`)
   const parts = isResumed ? conversionParts(store, format) : essentialParts(store, format, disks)
   let { id } = await identify(peer, parts)
   if (!isResumed) {

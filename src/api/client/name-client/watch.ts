@@ -30,7 +30,7 @@ const idleTimeout = 50_000
 async function* subscribe ({ client, clock }: WatchComponents, options: AbortOptions): AsyncGenerator<Uint8Array> {
   const connection = new AbortController()
   const unlink = abortWith(connection, options.signal)
-  const watchdog = () => startTimer(clock, idleTimeout, () => connection.abort(new ApiError(0, 'the peer is silent')))
+  const watchdog = () => startTimer(clock, idleTimeout, () => connection.abort(new ApiError(0, 'the server is silent')))
   let stopTimer = watchdog()
   try {
     const { body } = await client.requestBytes('GET', '/events?types=pin:added,pin:removed', connection)

@@ -117,11 +117,11 @@ class BudgetKeeper implements Keeper {
 
   refusal (cid: CID): Error {
     return this.#later.has(cid.toString())
-      ? new CodedError("the pin's size is unknown, because no reachable peer supplied its root block", {
+      ? new CodedError("the file's size is unknown, because no reachable machine supplied its root block", {
         errorCode: 'content_unavailable'
       })
       : new CodedError(
-        `the pin does not fit in this peer's storage budget of ${this.#selection.budget} bytes. Raise pin_tracker.stateless.max_storage (--max-storage), or allocate the pin to another peer`,
+        `the file does not fit in this machine's storage budget of ${this.#selection.budget} bytes. Raise pin_tracker.stateless.max_storage (--max-storage), or allocate the file to another machine`,
         { errorCode: 'out_of_space' }
       )
   }

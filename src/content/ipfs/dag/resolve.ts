@@ -27,7 +27,7 @@ export class PathNotFoundError extends Error {
 export function parsePath (path: string): { readonly root: CID, readonly segments: readonly string[] } {
   const [first = '', ...rest] = path.split('/').filter((segment) => segment !== '')
   if (first === 'ipns') {
-    throw new InvalidValueError('path', `${path}: a name can only be pinned, through a server peer`, {
+    throw new InvalidValueError('path', `${path}: a name can only be pinned, through a server`, {
       errorCode: 'invalid_request'
     })
   }

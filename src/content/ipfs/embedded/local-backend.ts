@@ -115,7 +115,7 @@ async function putProtected (
   for (const { cid, bytes } of blocks) {
     if (bytes.length <= maxBlockSize) continue
     throw new RangeError(
-      `block ${cid} exceeds the ${maxBlockSize} bytes that peers exchange; split it into smaller blocks`
+      `block ${cid} exceeds the ${maxBlockSize} bytes that machines exchange; split it into smaller blocks`
     )
   }
   const keys = blocks.map(({ cid }) => blockKey(cid))

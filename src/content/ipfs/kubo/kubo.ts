@@ -320,8 +320,8 @@ export class KuboConnector implements IpfsConnector {
     }
     if (damaged.length > 0) {
       throw new GcRefusedError(
-        `it could delete intact blocks of damaged pins (${damaged.join(', ')})`,
-        'Run pinswarm ipfs verify --repair, or remove these pins'
+        `it could delete intact blocks of damaged files (${damaged.join(', ')})`,
+        'Run pinswarm ipfs verify --repair, or remove these files'
       )
     }
     yield* this.#guard.collect(() => this.#collect(options), options)

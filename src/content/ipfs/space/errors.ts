@@ -4,8 +4,8 @@ import type { RepoStat } from '../../../model/blocks/connector.ts'
 import { StorageFullError } from '../../../model/blocks/errors.ts'
 import { freeSpaceOf } from '../disk-space.ts'
 
-const limitRemedy = 'Remove pins, or run `pinswarm settings set storage-limit=SIZE` on that peer'
-export const diskRemedy = 'Remove pins, or free space on its disk'
+const limitRemedy = 'Remove files, or run `pinswarm settings set storage-limit=SIZE` on that machine'
+export const diskRemedy = 'Remove files, or free space on its disk'
 
 export class LimitReachedError extends StorageFullError {
   constructor (used: bigint, limit: bigint) {
@@ -24,8 +24,8 @@ export class PinTooLargeError extends StorageFullError {
     this.needed = needed
     this.free = Number(freeSpaceOf(stat))
     const cause = needed > this.free
-      ? `this pin needs at least ${needed} bytes, and ${this.free} are free`
-      : 'the disk rejected the last attempts to store this pin'
+      ? `this file needs at least ${needed} bytes, and ${this.free} are free`
+      : 'the disk rejected the last attempts to store this file'
     const isLimit = needed > this.free && stat.storageMax === limit
     this.message = `the IPFS store is full: ${cause}. ${isLimit ? limitRemedy : diskRemedy}`
   }

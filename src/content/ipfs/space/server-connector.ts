@@ -164,7 +164,7 @@ export class ServerConnector extends HeliaConnector {
     const { passes } = this.#unclaimed
     await this.#collector.measure(true)
     if (passes === this.#unclaimed.passes && await this.#unclaimed.exist()) {
-      throw new Error('cannot tell which blocks the pins use. Run "ipfs gc --local" for the cause')
+      throw new Error('cannot tell which blocks the files use. Run "ipfs gc --local" for the cause')
     }
     yield* this.#unclaimed.roots(options)
   }

@@ -32,8 +32,8 @@ export class SelfRepair {
     const [key, isMissed] = [cid.toString(), audit.verdict === 'missed']
     const value = `${isMissed ? 'missed' : 'failed'} an audit by ${auditor} (${audit.question}: ${audit.reason}). ${
       isMissed
-        ? 'This reduces the pay for the epoch. Run "pinswarm ipfs verify --full --repair" to check all pins'
-        : 'The peer checks and repairs this pin now'
+        ? 'This reduces the pay for the epoch. Run "pinswarm ipfs verify --full --repair" to check all files'
+        : 'The machine checks and repairs this file now'
     }`
     this.counts[isMissed ? 'missed' : 'failed']++
     this.#log.warn('%s', value)

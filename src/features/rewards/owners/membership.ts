@@ -36,7 +36,7 @@ export class Membership {
     return await this.#decide('admit', peer, async (policy, owner) => {
       if (payTo === undefined && owner?.rejected !== undefined) {
         throw new RewardsError(
-          `the address ${owner.rejected.operator} of ${peer} was rejected. To admit the peer, pass its address with --pay-to`
+          `the address ${owner.rejected.operator} of ${peer} was rejected. To admit the machine, pass its address with --pay-to`
         )
       }
       const isReturning = owner?.state === 'leaving' || owner?.removal !== undefined
@@ -50,11 +50,11 @@ export class Membership {
   /** Rejects the pending claim of a peer. An admitted peer keeps its previous address. */
   async reject (peer: string, reason: string): Promise<{ readonly peer: string, readonly operator: string }> {
     return await this.#decide('reject', peer, async (policy, owner) => {
-      requireLatestRules(policy, 'rejecting a peer')
+      requireLatestRules(policy, 'rejecting a machine')
       if (owner?.rejected !== undefined) return { peer, operator: owner.rejected.operator }
       if (owner?.pending === undefined) {
         throw new RewardsError(
-          `${peer} does not wait to be admitted. To end the pay of an admitted peer, use "rewards remove"`
+          `${peer} does not wait to be admitted. To end the pay of an admitted machine, use "rewards remove"`
         )
       }
       const { ledger } = this.#components
@@ -66,7 +66,7 @@ export class Membership {
   /** Stops paying a peer after the current epoch, and drains it. Payment stops even if the drain cannot start. */
   async remove (peer: string, reason: string, options: AbortOptions): Promise<RemovedJson> {
     return await this.#decide('remove', peer, async (policy, owner) => {
-      requireLatestRules(policy, 'removing a peer')
+      requireLatestRules(policy, 'removing a machine')
       if (owner?.admission === undefined) {
         throw new RewardsError(`${peer} has not been admitted. To decline an applicant, use "rewards reject"`)
       }
@@ -95,7 +95,7 @@ export class Membership {
     requireLatestRules(await reader.policy(), 'leaving')
     const [owner] = await ownersOf(ledger, self)
     if (owner?.admission === undefined || owner.state === 'removed' || owner.state === 'applicant') {
-      throw new RewardsError('this peer is not admitted, so it has nothing to leave')
+      throw new RewardsError('this machine is not admitted, so it has nothing to leave')
     }
     if (owner.state === 'admitted') {
       await intake.submit(await ledger.sign('leave', { peer: self, seq: owner.admission.body.seq }), options)
@@ -197,7 +197,7 @@ export class Membership {
     decide: (policy: Policy, owner: Owner | undefined) => Promise<T>
   ): Promise<T> {
     const { ledger, reader } = this.#components
-    requirePayer(this.#components, `${verb} peers`)
+    requirePayer(this.#components, `${verb} machines`)
     return await this.#mutex.run(async () => await decide(await reader.policy(), (await ownersOf(ledger, peer))[0]))
   }
 }

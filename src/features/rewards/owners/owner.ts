@@ -54,7 +54,7 @@ function standingText ({ state, admission, pending, rejected, removal }: Owner, 
   if (state === 'rejected') return withReason(`rejected by the payer for ${rejected?.operator}`, rejected?.reason)
   if (state === 'removed') return withReason('removed by the payer', removal?.body.reason)
   if (state === 'left') return 'has left, and can be turned off'
-  if (state === 'leaving') return 'leaving, once other peers hold its pins'
+  if (state === 'leaving') return 'leaving, once other machines hold its files'
   const { fromEpoch = 0 } = admission?.body ?? {}
   const paid = fromEpoch > epoch ? `admitted from epoch ${fromEpoch}` : 'admitted'
   if (pending !== undefined) return `${paid}; its new address waits`

@@ -37,7 +37,7 @@ export async function omissions ({ self, ledger, clock }: RewardsContext): Promi
     missing.unshift(`${new Date(beginOf(policy, epoch)).toISOString().slice(0, 10)} (epoch ${epoch})`)
   }
   return missing.length === 0 ? [] : [
-    `this peer was admitted, but is missing from the payer's result for ${
+    `this machine was admitted, but is missing from the payer's result for ${
       listText(missing.slice(0, 3), missing.length)
     }, so it earned nothing then. Contact the payer, whose ledger may be incomplete`
   ]

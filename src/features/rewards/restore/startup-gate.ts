@@ -52,7 +52,7 @@ export class StartupGate {
   get problem (): string | undefined {
     const remedy = this.#isFetching
       ? 'Wait until it has finished'
-      : 'If no peer has a newer ledger, run `pinswarm rewards resume`'
+      : 'If no machine has a newer ledger, run `pinswarm rewards resume`'
     return this.#reason
       && `the payer signs nothing until it has checked that its ledger is complete: ${this.#reason}. ${remedy}`
   }
@@ -114,11 +114,11 @@ export class StartupGate {
     if (consensus.progress().queue > 0) return { fetching: 'the pinset' }
     if (isConfirmed) {
       const isEarly = policy === undefined && timeSince(clock, this.#startedAt) < emptyLedgerWait
-      return isEarly ? 'no peer has sent a ledger so far, so it waits up to 90 s for others' : undefined
+      return isEarly ? 'no machine has sent a ledger so far, so it waits up to 90 s for others' : undefined
     }
 
     const whom = named.size === 0 ? 'any member' : 'an admitted member or an auditor'
-    if (ledgers.length > 0) return 'a member has records that this peer lacks, but no signed announcement of them'
+    if (ledgers.length > 0) return 'a member has records that this machine lacks, but no signed announcement of them'
     if (policy === undefined || !responses.includes('unsupported')) {
       return `it has not reached ${whom} that has the ledger`
     }

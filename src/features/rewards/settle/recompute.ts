@@ -15,6 +15,6 @@ export async function recomputeShown (shown: EpochJson, records: RecordsJson): P
   if (shown.state === 'agreed' && state !== 'agreed') throw new RewardsError('the epoch has too few signatures')
   const expected = [body.epoch, body.reportSha256, report.policy.unit, linesOf(report)]
   if (canonicalize([shown.epoch, shown.reportSha256, shown.unit, shown.lines]) !== canonicalize(expected)) {
-    throw new RewardsError('the values that the peer reports do not match the signed records')
+    throw new RewardsError('the values that the machine reports do not match the signed records')
   }
 }

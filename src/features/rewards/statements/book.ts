@@ -86,7 +86,7 @@ export class Book {
     throw new RewardsError(
       this.#context.ledger.policy === undefined
         ? `the policy of the payer ${this.#context.community.payer} has not been received yet`
-        : 'this community pays by daily payout files. To pay by statements from the next epoch, add "rules": 2 and "statements": {} to the payer\'s rewards.json. Peers of pinswarm 0.2.0 must be upgraded first'
+        : 'this community pays by daily payout files. To pay by statements from the next epoch, add "rules": 2 and "statements": {} to the payer\'s rewards.json. Machines with pinswarm 0.2.0 must be upgraded first'
     )
   }
 

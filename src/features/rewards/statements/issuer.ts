@@ -99,7 +99,7 @@ export class Issuer {
       const operator = known.has(address)
         ? address
         : roster.everAdmitted.get(address)?.body.operator ?? readAddress(address)
-      if (!known.has(operator)) throw new RewardsError(`${operator} is not the payout address of any admitted peer`)
+      if (!known.has(operator)) throw new RewardsError(`${operator} is not the payout address of any admitted machine`)
       const all = await this.#book.withholdings()
       if (reason === '' && (all.get(operator)?.reason ?? '') === '') {
         throw new RewardsError(`${operator} is not withheld`)

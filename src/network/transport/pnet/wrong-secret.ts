@@ -38,7 +38,7 @@ export class SecretWatch {
       '',
       remote,
       direction,
-      'refused: different cluster secret? To put both peers in one cluster, run on one of them: pinswarm join'
+      'refused: different cluster secret? To put both machines in one cluster, run on one of them: pinswarm join'
     )
   }
 
@@ -48,7 +48,7 @@ export class SecretWatch {
       'previous ',
       remote,
       direction,
-      'uses a previous cluster secret: that peer does not have the new secret yet'
+      'uses a previous cluster secret: that machine does not have the new secret yet'
     )
   }
 

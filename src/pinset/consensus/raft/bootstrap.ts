@@ -98,7 +98,7 @@ export class RaftBootstrap {
   }
 
   #otherCluster ({ peer }: PeerReport): string {
-    return `this peer and ${peer.toString()} are in different Raft clusters, and no majority of voters has confirmed that this peer was removed. If the other peer has lost its data, make it rejoin this cluster. To move this peer to the other cluster instead, discard this peer's Raft log. ${
+    return `this server and ${peer.toString()} are in different Raft clusters, and no majority of voters has confirmed that this server was removed. If the other server has lost its data, make it rejoin this cluster. To move this server to the other cluster instead, discard this server's Raft log. ${
       moveAdvice(this.#components.voter.machine.count())
     }`
   }
@@ -144,7 +144,7 @@ export class RaftBootstrap {
     if (membership === 'invited') throw new JoinFailedError('no cluster member responded')
     if (membership === 'voter') {
       throw new MembershipError(
-        `this peer was a member of a Raft cluster, but its log is missing. To rejoin, ${rejoinAdvice}. If no other member is left, see "Restore raft.old.N" in docs/raft.md. To create an empty cluster, run \`state cleanup\` first`
+        `this server was a member of a Raft cluster, but its log is missing. To rejoin, ${rejoinAdvice}. If no other member is left, see "Restore raft.old.N" in docs/raft.md. To create an empty cluster, run \`state cleanup\` first`
       )
     }
     const founders = [...new Set([...options.initPeerset.map(String), self])]
@@ -154,9 +154,9 @@ export class RaftBootstrap {
     )
     if (other !== undefined) {
       throw new MembershipError(
-        `${other.peer.toString()} has the voters ${other.voters.join(', ')}, but this peer would start with ${
+        `${other.peer.toString()} has the voters ${other.voters.join(', ')}, but this server would start with ${
           founders.join(', ')
-        }: consensus.raft.init_peerset must be the same on all peers. To join that cluster instead, ${rejoinAdvice}`
+        }: consensus.raft.init_peerset must be the same on all servers. To join that cluster instead, ${rejoinAdvice}`
       )
     }
     // Do not create the cluster until a majority of its initial voters responds. With fewer, no leader can be elected,

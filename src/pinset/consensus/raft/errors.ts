@@ -54,7 +54,9 @@ export class FoundersMissingError extends Error {
   override name = 'FoundersMissingError'
   constructor (unresponsive: readonly string[]) {
     super(
-      `waiting for a majority of the peers in consensus.raft.init_peerset. No response from: ${unresponsive.join(', ')}`
+      `waiting for a majority of the servers in consensus.raft.init_peerset. No response from: ${
+        unresponsive.join(', ')
+      }`
     )
   }
 }
@@ -63,7 +65,7 @@ export class FoundersMissingError extends Error {
 export class RemovedError extends Error {
   override name = 'RemovedError'
   constructor () {
-    super('this peer was removed from the cluster')
+    super('this server was removed from the cluster')
   }
 }
 
@@ -74,7 +76,7 @@ export class RemovedError extends Error {
 export class LostLogError extends MembershipError {
   constructor (member: string) {
     super(
-      `this peer has lost its Raft data and created an empty cluster, although it is still a voter in the cluster of ${member}. Restart this peer to rejoin its original cluster`
+      `this server has lost its Raft data and created an empty cluster, although it is still a voter in the cluster of ${member}. Restart pinswarm to rejoin its original cluster`
     )
   }
 }
@@ -86,7 +88,7 @@ export const rejoinAdvice = 'start it with `daemon --bootstrap <address of a mem
  * log.
  */
 export const exportFirst = (pinCount: number): string =>
-  `This peer has ${plural(pinCount, 'pin')}: stop it and run \`state export -f pins.json\` first`
+  `This server has ${plural(pinCount, 'file')}: stop it and run \`state export -f pins.json\` first`
 
 /** Returns instructions for moving a peer that already has a Raft log to another cluster. */
 export const moveAdvice = (pinCount: number): string =>

@@ -8,7 +8,7 @@ import type { RaftHandlers } from './wire/server.ts'
 export function raftHandlers (voter: Voter, onContact: () => void): RaftHandlers {
   const node = (): RaftNode => {
     if (voter.running !== undefined) return voter.running.node
-    throw new MembershipError(errorText(voter.failure ?? 'this peer has no Raft log, and does not vote'))
+    throw new MembershipError(errorText(voter.failure ?? 'this server has no Raft log, and does not vote'))
   }
   return {
     request: async (from, request) => {

@@ -113,7 +113,7 @@ export class RaftNode {
         moveAdvice(this.machine.count())
       }`
     )
-    throw new MembershipError('this peer belongs to another Raft cluster')
+    throw new MembershipError('this server belongs to another Raft cluster')
   }
 
   /**
@@ -167,10 +167,10 @@ export class RaftNode {
 
   #endInConflict (leader: string, index: number): void {
     const cause = isImport(this.raft.log.base)
-      ? '`state import` was run only on this peer, or with a different file than on the other voters'
-      : 'The peers were initialized with different init_peerset values, or `state import` was not run on all voters'
+      ? '`state import` was run only on this server, or with a different file than on the other voters'
+      : 'The servers were initialized with different init_peerset values, or `state import` was not run on all voters'
     this.#tasks.abort(new MembershipError(
-      `entry ${index} of the local Raft log conflicts with the log of the leader ${leader}. ${cause}. To rejoin, discard this peer's Raft log. ${
+      `entry ${index} of the local Raft log conflicts with the log of the leader ${leader}. ${cause}. To rejoin, discard this server's Raft log. ${
         moveAdvice(this.machine.count())
       }`
     ))

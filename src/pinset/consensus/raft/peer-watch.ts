@@ -57,7 +57,7 @@ export async function watchPeers (components: BootstrapComponents, abort: AbortO
     const advice = exportFirst(voter.machine.count())
     if (isRemoved) {
       return new MembershipError(
-        `this peer is not a member of the Raft cluster, according to the other voters. It was removed while offline, or was never added. ${advice}. To rejoin, ${rejoinAdvice}`
+        `this server is not a member of the Raft cluster, according to the other voters. It was removed while offline, or was never added. ${advice}. To rejoin, ${rejoinAdvice}`
       )
     }
     if (!isListed) continue

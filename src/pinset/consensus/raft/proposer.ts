@@ -64,7 +64,7 @@ export class Proposer {
       if (voters.includes(peer) === isVoter) return await this.read()
       if (!isVoter && voters.length === 1) throw new MembershipError('cannot remove ourselves from a 1-peer cluster')
       if (isVoter && voters.length >= maxVoters) {
-        throw new MembershipError(`a Raft cluster has at most ${maxVoters} peers`, { errorCode: 'conflict' })
+        throw new MembershipError(`a Raft cluster has at most ${maxVoters} servers`, { errorCode: 'conflict' })
       }
       return await this.#committed(leader, isVoter ? leader.addVoter(peer) : leader.removeVoter(peer))
     })

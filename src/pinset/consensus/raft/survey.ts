@@ -45,7 +45,7 @@ export async function queryPeer (
   } catch (cause) {
     abort.signal?.throwIfAborted()
     const reason = isUnsupported(cause)
-      ? 'does not run Raft: it is a browser tab, or a peer with CRDT consensus'
+      ? 'does not run Raft: it is a browser tab, or a server with CRDT consensus'
       : `did not respond: ${errorText(cause)}`
     throw new MembershipError(`${target.toString()} ${reason}`, { cause })
   }
@@ -101,7 +101,7 @@ export async function checkNewcomer (components: SurveyComponents, peer: PeerId,
   const { voters } = await queryPeer(components, peer, abort)
   if (voters.length === 0 || voters.includes(components.transport.peerId.toString())) return
   throw new MembershipError(
-    `${peer.toString()} belongs to another Raft cluster. Stop it, count its pins with \`state raft info\`, and save them with \`state export -f pins.json\`. Then run \`state cleanup\` there, and ${rejoinAdvice}`,
+    `${peer.toString()} belongs to another Raft cluster. Stop it, check its pinset with \`state raft info\`, and save it with \`state export -f pins.json\`. Then run \`state cleanup\` there, and ${rejoinAdvice}`,
     { errorCode: 'conflict' }
   )
 }

@@ -57,7 +57,7 @@ export class Voter {
 
   damagedLog (damage: string): MembershipError {
     return new MembershipError(
-      `the Raft log of this peer is damaged: ${damage}. This peer must not vote, because other voters may rely on the lost entries. ${
+      `the Raft log of this server is damaged: ${damage}. This server must not vote, because other voters may rely on the lost entries. ${
         exportFirst(this.machine.count())
       }. Then ${rejoinAdvice}. If the other members are not a majority, ${recoveryGuide}`
     )

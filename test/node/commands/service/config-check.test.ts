@@ -78,7 +78,7 @@ test('lists errors before warnings, shows each value and its source, and reports
     ),
     'error: cluster.pubsub.d_factor: must be greater than zero [value 0, from CLUSTER_PUBSUB_DFACTOR]',
     'error: cluster.dial_peer_timeout: "soon" is not a duration such as "1m30s" [value "soon", from service.json]',
-    'warning: consensus.crdt.trusted_peers is [], not ["*"], because the variable is set, but empty: this peer trusts only itself [from CLUSTER_CRDT_TRUSTEDPEERS]',
+    'warning: consensus.crdt.trusted_peers is [], not ["*"], because the variable is set, but empty: this machine trusts only itself [from CLUSTER_CRDT_TRUSTEDPEERS]',
     'warning: cluster.colour is not a known key: ignored, and kept in the file [from service.json]',
     'warning: cluster.leave_on_shutdown has no effect: it applies only to Raft [value true, from service.json]'
   ])
@@ -139,7 +139,7 @@ test('config export prints configuration errors and warnings to stderr, as confi
   expect(stderr.split('\n')).toEqual([
     'error: consensus.raft.max_append_entries: must be between 1 and 1024 [value 2000, from service.json]',
     'warning: shard_size is not a known section: ignored, and kept in the file [from service.json]',
-    'A pinswarm peer would not start with this configuration.',
+    'A pinswarm server would not start with this configuration.',
     ''
   ])
 })
@@ -167,7 +167,7 @@ test('reports an error if the folder contains the datastore of a Go peer, unless
   expect(await check({}, '--resync')).toMatchObject({ code: 0, stdout: '' })
 })
 
-test('reports an address in use, unless a peer is running in the folder', async () => {
+test('reports an address in use, unless a server is running in the folder', async () => {
   const taken = createServer().listen(0, '127.0.0.1')
   await once(taken, 'listening')
   onTestFinished(() => {
@@ -190,7 +190,7 @@ test('reports an address in use, unless a peer is running in the folder', async 
   expect(await check(env)).toMatchObject({
     code: 0,
     stdout: '',
-    stderr: expect.stringContaining('a peer is running in this folder') as string
+    stderr: expect.stringContaining('a server is running in this folder') as string
   })
 })
 
@@ -244,5 +244,5 @@ test('warns about the terms of a payer, and about a payout address that cannot b
     'warning: rewards.json cannot be used, so the payer signs no new terms: pool: is not a known key'
   ])
   expect(linesOf(await check({ CLUSTER_REWARDS_PAYER: '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA' })))
-    .toEqual(['warning: rewards.json has no effect, because rewards.payer is not the ID of this peer'])
+    .toEqual(['warning: rewards.json has no effect, because rewards.payer is not the ID of this server'])
 })

@@ -141,7 +141,7 @@ describe('join', () => {
     // `--drop-pins` must still find the pins of the original cluster after the peer has joined yet another cluster.
     expect((await service('b', ['join', '--yes', '--cluster-name', 'third', member], { stdin: secret })).code).toBe(0)
     expect((await service('b', ['join', '--drop-pins'])).stderr).toContain(
-      'content of the previous pins will be unpinned'
+      'content of the previous files will be unpinned'
     )
   })
 
@@ -151,14 +151,14 @@ describe('join', () => {
     expect(await service('b', ['join'], { stdin: `${member}\n${secret}\ny\n` })).toMatchObject({
       code: 1,
       stdout: '',
-      stderr: expect.stringContaining(`a peer is running in ${join(home, 'b')}. Stop it first`) as string
+      stderr: expect.stringContaining(`a server is running in ${join(home, 'b')}. Stop it first`) as string
     })
     await lock.release()
     expect(
       (await service('b', ['join', '--yes', member], { stdin: secret, env: { CLUSTER_LEVELDB_FOLDER: 'leveldb' } }))
         .stderr
     ).toContain('CLUSTER_LEVELDB_FOLDER is set')
-    expect((await service('b', ['join', '--keep-pins'])).stderr).toContain('no pins from a previous cluster')
+    expect((await service('b', ['join', '--keep-pins'])).stderr).toContain('no files from a previous cluster')
     expect((await service('b', ['join', '--keep-pins', '--drop-pins', member])).stderr).toContain(
       'cannot be used together'
     )

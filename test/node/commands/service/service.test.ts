@@ -297,7 +297,7 @@ describe('invite', () => {
       )
       const { code, stdout } = await service(['invite'])
       expect(code).toBe(0)
-      expect(stdout).toContain('No QR code: the link lists too many trusted peers.')
+      expect(stdout).toContain('No QR code: the link lists too many trusted machines.')
       expect(stdout.includes('ipfs-cluster-service join - < invitation.txt')).toBe(count === 300)
       const joined = await service(['join', '-'], {
         stdin: stdout,
@@ -322,7 +322,7 @@ describe('invite', () => {
   test('fails for a peer without a secret or a fixed address', async () => {
     await service(['init'], { env: { CLUSTER_LISTENMULTIADDRESS: '/ip4/127.0.0.1/tcp/0' } })
     expect((await service(['invite'])).stderr).toMatch(
-      /^error creating the invitation: this peer has no fixed TCP address/
+      /^error creating the invitation: this server has no fixed TCP address/
     )
     const open = await config()
     await writeFile(join(folder, 'service.json'), JSON.stringify({ ...open, cluster: { ...open.cluster, secret: '' } }))
@@ -530,7 +530,7 @@ describe('state', () => {
       code: 1,
       stdout: '',
       stderr:
-        `error opening the datastore: the data folder ${data} is damaged: the file CURRENT is missing; stop the peer and run \`pinswarm state crdt repair\`\n`
+        `error opening the datastore: the data folder ${data} is damaged: the file CURRENT is missing; stop pinswarm and run \`pinswarm state crdt repair\`\n`
     })
     const count = (await expectedPins()).length
     expect(await service(['state', 'crdt', 'repair'])).toEqual({

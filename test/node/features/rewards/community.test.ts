@@ -154,7 +154,7 @@ describe('claims', { timeout: 60_000 }, () => {
     await claim('0', 5)
     await expect(claim('0', 4)).rejects.toThrow('a newer claim')
     await expect(claim('0', 6)).rejects.toThrow('only one claim per epoch')
-    await expect(claim('1', 1, '0')).rejects.toThrow('submitted by the peer that signed it')
+    await expect(claim('1', 1, '0')).rejects.toThrow('submitted by the machine that signed it')
     for (let name = 1; name < claimsPerDay; name++) await claim(String(name), 1)
     await expect(claim('one more', 1)).rejects.toThrow('new claims per day has been reached')
   })

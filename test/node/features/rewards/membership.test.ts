@@ -125,7 +125,7 @@ it('refuses an unpayable address for a new claim or admission, and warns about a
     expect((await overviewAt(member)).problems).toEqual([expect.stringContaining('zero address')])
   }
   expect(await isPaid(0)).toBe(true)
-  await expect(membership.remove(owner.id, '', {})).rejects.toThrow('removing a peer needs version 2')
+  await expect(membership.remove(owner.id, '', {})).rejects.toThrow('removing a machine needs version 2')
   expect([...community.drains.peers]).toEqual([])
 })
 

@@ -104,7 +104,10 @@ describe('a restored payer', { timeout: 60_000 }, () => {
     await community.join('newcomer')
     await startPayer()
     await community.clock.advance(80_000)
-    expect([await problems(), await count('policy')]).toEqual([expect.stringContaining('no peer has sent a ledger'), 0])
+    expect([await problems(), await count('policy')]).toEqual([
+      expect.stringContaining('no machine has sent a ledger'),
+      0
+    ])
     await resumed()
   })
 

@@ -109,7 +109,7 @@ it(
     expect(await refusal('rewards init --rate 0,08 --pool 1 --unit EUR --only-this-peer-pins')).toContain(
       'is not a valid amount'
     )
-    expect(await refusal('daemon', { CLUSTER_REWARDS_PAYER: id })).toContain('any peer could pin its own content')
+    expect(await refusal('daemon', { CLUSTER_REWARDS_PAYER: id })).toContain('any machine could pin its own content')
     expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --pay-to a:b`)).toContain('has no payer')
     expect(await refusal(`join /ip4/127.0.0.1/tcp/1/p2p/${id} --max-storage 500`)).toContain('as 500GB')
     expect(await readFile(join(folder, 'service.json'), 'utf8')).toBe(before)

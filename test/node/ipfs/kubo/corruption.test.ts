@@ -114,7 +114,7 @@ describe.runIf(has('kubo'))(`ipfs verify --repair, with an offline kubo${needs('
     const bytes = await otherIpfs.blockGet(leaf)
     await corrupt(leaf)
     otherIpfs.loseBlock(leaf)
-    expect(await ctl(...repair)).toMatchObject(outcome(4, 'no peer supplied a copy'))
+    expect(await ctl(...repair)).toMatchObject(outcome(4, 'no machine supplied a copy'))
     await hasStatus(root, 'pin_error')
     expect(deletions(stored)).toEqual([])
     otherIpfs.addBlock({ cid: leaf, bytes })

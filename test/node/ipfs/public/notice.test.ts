@@ -12,6 +12,6 @@ const notice = (settings: Partial<HeliaConfig>): string =>
 it('says that pins are announced only if the peer joins the DHT', () => {
   const bootstrap = [multiaddr('/ip4/203.0.113.7/tcp/4001')]
   expect(notice({ bootstrap })).toContain('Nothing is announced')
-  expect(notice({ announce: true, bootstrap })).toContain('These pins are announced')
+  expect(notice({ announce: true, bootstrap })).toContain('These files are announced')
   expect(notice({ announce: true, bootstrap: [] })).toContain('bootstrap is empty')
 })

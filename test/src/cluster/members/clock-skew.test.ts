@@ -44,7 +44,7 @@ it('a peer whose clock is ahead removes no pin early and reports its own skew', 
   for (const { peer } of cluster.members) expect(peer.pinCount()).toBe(numbers.length)
   for (const member of cluster.members) {
     expect(clockAlerts(member)).toEqual([
-      `${fast.id.toString()}: its clock is 20 min ahead of the clocks of the other peers`
+      `${fast.id.toString()}: its clock is 20 min ahead of the clocks of the other machines`
     ])
   }
   await cluster.until(() => {

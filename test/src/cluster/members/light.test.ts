@@ -42,7 +42,7 @@ describe('a light peer', () => {
     }
     await expect(
       cluster.at(0).peer.pin(testCid(49), { replicationFactorMin: 1, replicationFactorMax: 2, userAllocations: [tab] })
-    ).rejects.toThrow(`${tab.toString()} is a light peer`)
+    ).rejects.toThrow(`${tab.toString()} is a browser tab`)
     await cluster.at(0).peer.pin(testCid(49), { userAllocations: [tab] })
     await expect(cluster.at(0).peer.pin(testCid(50), { replicationFactorMin: 3, replicationFactorMax: 3 })).rejects
       .toThrow(/allocat/)

@@ -145,7 +145,7 @@ describe('join links', () => {
     const trustedPeers = Array.from({ length: 12_000 }, () => testPeer(1))
     expect(decodeJoinLink(encodeJoinFragment({ ...link, trustedPeers }))?.trustedPeers).toHaveLength(12_000)
     expect(() => encodeJoinFragment({ ...link, trustedPeers: [...trustedPeers, testPeer(2)] })).toThrow(
-      'a join link is limited to 12000 trusted peers, but this cluster has 12001'
+      'a join link is limited to 12000 trusted machines, but this cluster has 12001'
     )
   })
 

@@ -73,7 +73,7 @@ A published name is removed with all of its versions, after a confirmation. NAME
 recognized, nothing is unpinned: choose the field with --field.
 
 --reappeared removes the files that \`health replication\` reports as reappeared, including shards. They were probably
-removed while a reconciler was changing their allocations. To keep one of them, add it again first.`,
+removed while a reconciler was changing their holders. To keep one of them, add it again first.`,
   examples: [
     ['pin rm photos', 'remove a file or folder'],
     ['pin rm --wait QmT78z…', 'wait until every machine has removed it'],

@@ -42,7 +42,7 @@ function editOf (flags: Values<typeof editFlags>): PinEdit {
   if (replication !== undefined && (flags.replicationMin ?? flags.replicationMax) !== undefined) {
     refuse('--replication cannot be used with --replication-min or --replication-max')
   }
-  if (Math.min(replicationMin ?? 0, replicationMax ?? 0) < -1) refuse('a replication factor must be -1 or more')
+  if (Math.min(replicationMin ?? 0, replicationMax ?? 0) < -1) refuse('a number of copies must be -1 or more')
   if (expireIn !== undefined && noExpiry) refuse('--expire-in cannot be used with --no-expiry')
   if (expireIn !== undefined && expireIn < 1000) {
     refuse('--expire-in must be at least 1s. To remove it, use --no-expiry')

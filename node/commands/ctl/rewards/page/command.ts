@@ -20,7 +20,7 @@ async function invitationIn (file: string): Promise<JoinLink> {
   }
   try {
     const link = decodeJoinLink(file === '-' ? await readAll(process.stdin) : await readFile(file, 'utf8'), true)
-    if (link === undefined || link.addresses.length === 0) throw new Error('it contains no peer address')
+    if (link === undefined || link.addresses.length === 0) throw new Error('it contains no address')
     if (link.invitation?.expiresAt !== undefined) {
       throw new Error('it expires, and has a use limit. Create one for the page with `pinswarm invite --public`')
     }

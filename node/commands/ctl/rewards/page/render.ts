@@ -82,7 +82,7 @@ function steps ({ contact, packageUrl, invitation, hasSecret }: PageOptions): re
     html`<li>Join, and keep the command running. Replace ${invitation === '' && html`<code>INVITATION</code>, `}the size
 and <code>ADDRESS</code>, which is your payout address, such as <code>iban:…</code> or <code>eth:0x…</code>.
 <pre>pinswarm join ${invitation === '' ? 'INVITATION' : invitation} --max-storage 500GB --pay-to ADDRESS</pre></li>`,
-    html`<li>Send your peer ID to ${whom}. The payer admits each peer by hand, and pay starts with the next epoch.
+    html`<li>Send your peer ID to ${whom}. The payer admits each machine by hand, and pay starts with the next epoch.
 <pre>pinswarm id</pre></li>`,
     html`<li>See your status and your earnings.
 <pre>pinswarm rewards</pre></li>`
@@ -104,12 +104,12 @@ export function renderPage (summary: SummaryJson, options: PageOptions): string 
 <body>
 <main>
 <h1>${title}</h1>
-<p>This community pays you for keeping copies of its content. You earn for what your peer stores, not for the space
+<p>This community pays you for keeping copies of its content. You earn for what your machine stores, not for the space
 that you offer.</p>
 <dl>
 ${earnedFigure(summary)}
 ${figure('Stored', humanBytes(storedBytes), 'All copies, in the last audited epoch.')}
-${figure('Offered', humanBytes(offeredBytes), `Stored and free space of ${plural(peers, 'admitted peer')}.`)}
+${figure('Offered', humanBytes(offeredBytes), `Stored and free space of ${plural(peers, 'admitted machine')}.`)}
 </dl>
 <h2>Terms</h2>
 <ul>
@@ -125,10 +125,10 @@ ${termsOf(summary).map((sentence) => html`<li>${sentence}</li>`)}
 <ol>
 ${steps(options)}
 </ol>
-<p>To leave, run <code>pinswarm rewards leave --wait</code>. It hands your copies over to other peers.</p>
+<p>To leave, run <code>pinswarm rewards leave --wait</code>. It hands your copies over to other machines.</p>
 </main>
 <footer>Figures of ${dateText(at)}. Once you have joined, <code>pinswarm rewards verify</code> recomputes the
-earnings from signed records. Free space is as the online peers report it.</footer>
+earnings from signed records. Free space is as the online machines report it.</footer>
 </body>
 </html>
 `.text

@@ -73,7 +73,7 @@ async function pathsBelow (storage: BlockStorage, root: CID, block: CID, { signa
 }
 
 export const lossRemedy = (root: CID): string =>
-  `add its content again, start a peer that has it, or give up those paths with "pinswarm pin accept-loss ${root}"`
+  `add its content again, start a machine that has it, or give up those paths with "pinswarm pin accept-loss ${root}"`
 
 /**
  * Like `visitStored`, but does not mistake damaged blocks for missing ones. Used for content that garbage collection

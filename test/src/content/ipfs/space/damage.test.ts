@@ -34,7 +34,7 @@ describe.for(['damaged', 'missing'] as const)('a %s block', (fault) => {
     const store = await TestStore.open(10 * size)
     await store.add(nested)
     await withLoss(fault, store, fileNode(b))
-    const refusal = `affects /docs/b; add its content again, start a peer that has it, or give up those paths with `
+    const refusal = `affects /docs/b; add its content again, start a machine that has it, or give up those paths with `
       + `"pinswarm pin accept-loss ${nested.pin.cid}"`
     await expect(gc(store)).rejects.toThrow(refusal)
     await expect(store.run(store.ipfs.erase([c.pin]))).rejects.toThrow(refusal)

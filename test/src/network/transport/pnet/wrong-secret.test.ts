@@ -50,7 +50,7 @@ it('logs an inbound connection with a wrong secret at most once per host in ten 
   watch.report(multiaddr('/ip4/1.2.3.5/tcp/1'), 'inbound')
   expect(lines).toEqual(
     ['1.2.3.4', '1.2.3.5'].map((host) =>
-      `connection from /ip4/${host}/tcp/1 refused: different cluster secret? To put both peers in one cluster, run on one of them: pinswarm join`
+      `connection from /ip4/${host}/tcp/1 refused: different cluster secret? To put both machines in one cluster, run on one of them: pinswarm join`
     )
   )
   expect(watch.isPaused(multiaddr('/ip4/1.2.3.4/tcp/1'))).toBe(false)

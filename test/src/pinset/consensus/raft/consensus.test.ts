@@ -242,7 +242,7 @@ describe('Raft membership', () => {
     const cluster = new MemoryCluster()
     await cluster.found(3)
     const late = await cluster.add({ initPeerset: testPeers(4) })
-    expect((await late.consensus.ended).message).toContain('init_peerset must be the same on all peers')
+    expect((await late.consensus.ended).message).toContain('init_peerset must be the same on all servers')
   })
 
   it("a member stops if its initial voter list differs from the leader's", async () => {
