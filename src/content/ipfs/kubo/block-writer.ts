@@ -9,8 +9,8 @@ import type { Block } from '../../../model/blocks/connector.ts'
 import { BlockMismatchError } from '../../../model/blocks/errors.ts'
 import { carBytes } from '../dag/car-writer.ts'
 import { blockPutPath, importPath, isSmallLeaf, multipartOf } from './blocks.ts'
+import { IpfsError, IpfsUnreachableError } from './errors.ts'
 import type { KuboCall, KuboHttp } from './http.ts'
-import { IpfsError, IpfsUnreachableError } from './http.ts'
 import { decodeBlockPut } from './responses.ts'
 
 /** Minimum number of blocks for a CAR import. With fewer, `block/put` is just as fast. */

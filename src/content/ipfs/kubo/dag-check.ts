@@ -3,8 +3,8 @@
  * than reading them one by one over HTTP.
  */
 import type { CID } from 'multiformats/cid'
+import { IpfsError } from './errors.ts'
 import type { KuboCall, KuboHttp } from './http.ts'
-import { IpfsError } from './http.ts'
 import { decodeDagStat } from './responses.ts'
 
 /**

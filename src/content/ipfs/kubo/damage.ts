@@ -14,8 +14,8 @@ import { BlockNotFoundError } from '../../../model/blocks/errors.ts'
 import { cidKey, keyToCid } from '../../../model/pin/keys.ts'
 import type { Pin } from '../../../model/pin/pin.ts'
 import { checkDag, hashingReader } from '../dag/check-dag.ts'
+import { IpfsError } from './errors.ts'
 import type { KuboCall, KuboHttp } from './http.ts'
-import { IpfsError } from './http.ts'
 import { decodeVerifyLine } from './responses.ts'
 
 /** The stored bytes of a block do not hash to its CID. */

@@ -6,7 +6,7 @@
  */
 import type { AbortOptions } from '../../../base/component.ts'
 import { kuboFolderIn } from '../../../base/foreign-errors.ts'
-import { IpfsError } from './http.ts'
+import { IpfsError } from './errors.ts'
 import { decodeBlocksFolder, decodeSystem } from './responses.ts'
 
 /** Requests one JSON value from kubo. */

@@ -7,9 +7,8 @@ import { abortWith } from '../../../base/async/signals.ts'
 import type { AbortOptions, Clock } from '../../../base/component.ts'
 import { errorText, systemClock } from '../../../base/component.ts'
 import { concat } from '../../../base/encoding/bytes.ts'
-import { CodedError, type ErrorCode } from '../../../base/error-codes.ts'
 import { DecodeError } from '../../../base/errors.ts'
-import { codeOfText } from '../../../base/foreign-errors.ts'
+import { IpfsError, IpfsTimeoutError, IpfsUnreachableError } from './errors.ts'
 
 export interface KuboRequest {
   /** The request body, in parts. */
@@ -55,35 +54,6 @@ export type KuboPostAll = (
 export type KuboResult = { readonly value: unknown, readonly refused?: undefined } | {
   readonly refused: string,
   readonly status: number
-}
-
-/** kubo responded with an error. */
-export class IpfsError extends CodedError {
-  override name = 'IpfsError'
-  /** kubo's error message. */
-  readonly reason: string
-  readonly code: number
-  constructor (path: string, code: number, reason: string) {
-    super(`IPFS error (${path}). Code: ${code}. Message: ${reason}`, { errorCode: codeOfText(reason) })
-    this.reason = reason
-    this.code = code
-  }
-}
-
-/** Kubo could not be reached, or the connection broke. */
-export class IpfsUnreachableError extends Error {
-  override name = 'IpfsUnreachableError'
-  readonly errorCode?: ErrorCode = 'ipfs_unreachable'
-}
-
-/** kubo did not respond, or its response stalled, for longer than the timeout. */
-export class IpfsTimeoutError extends Error {
-  override name = 'IpfsTimeoutError'
-  readonly errorCode?: ErrorCode = 'timeout'
-  /** @param timeout in milliseconds */
-  constructor (path: string, timeout: number) {
-    super(`IPFS request (${path}) timed out: no response within ${timeout / 1000} s`)
-  }
 }
 
 /** URL scheme for Unix sockets. The host is the percent-encoded socket path. */

@@ -3,8 +3,8 @@ import type { CID } from 'multiformats/cid'
 import { kuboSays } from '../../../base/foreign-errors.ts'
 import { inlineBlock, matchesCid, maxBlockSize } from '../../../model/blocks/block.ts'
 import { CorruptBlockError } from './damage.ts'
+import { IpfsError } from './errors.ts'
 import type { KuboCall, KuboHttp } from './http.ts'
-import { IpfsError } from './http.ts'
 
 /** Returns the block, or undefined if kubo does not find it. Throws CorruptBlockError. */
 export async function readBlock (

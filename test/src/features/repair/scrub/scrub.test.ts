@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { newMeasures } from '../../../../../src/base/observations/measures.ts'
 import { MemoryStore } from '../../../../../src/base/store/memory.ts'
-import { IpfsError, IpfsTimeoutError, IpfsUnreachableError } from '../../../../../src/content/ipfs/kubo/http.ts'
+import { IpfsError, IpfsTimeoutError, IpfsUnreachableError } from '../../../../../src/content/ipfs/kubo/errors.ts'
 import { peerConnector } from '../../../../../src/content/ipfs/peer-connector.ts'
 import type { ScrubComponents } from '../../../../../src/features/repair/scrub/scrub.ts'
 import { Scrub } from '../../../../../src/features/repair/scrub/scrub.ts'
