@@ -36,7 +36,8 @@ export interface ContentTickets {
 
 /**
  * Copies a request, replacing its `authorization` header. Also sets `sec-fetch-site` to `none`, so that the copy passes
- * the same-origin check: the request has no origin, but its ticket proves that the page may use the API.
+ * the same-origin check. This is safe although the request has no `origin` header, because its ticket proves that the
+ * page that sent it may use the API.
  */
 function withAuthorization ({ method, url, headers, signal }: ApiRequest, authorization: string | null): ApiRequest {
   const replaced = new Map([['authorization', authorization], ['sec-fetch-site', 'none']])

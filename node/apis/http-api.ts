@@ -26,8 +26,8 @@ export interface ApiHost {
   /** Returns the current credentials of an API that requires authentication. */
   readonly credentials: (section: 'restapi' | 'pinsvcapi') => Credentials
   /**
-   * Returns true if this peer's gateway is or was enabled. Pages that it served must not be able to call the APIs, so
-   * CORS then accepts only exact origins, and no wildcards.
+   * Returns true if this peer's gateway is or was enabled. CORS then accepts only exact origins, and no wildcards, so
+   * that a page served by the gateway cannot call the APIs.
    */
   readonly closedToGateway?: (() => boolean) | undefined
   /**
@@ -36,8 +36,8 @@ export interface ApiHost {
    */
   readonly allowedHosts?: readonly string[] | undefined
   /**
-   * True if the peer uses kubo. Kubo's gateway serves untrusted pages from local origins, so an API that `allowedHosts`
-   * protects then ignores wildcards in its CORS origins.
+   * True if the peer uses kubo, whose gateway serves untrusted pages from local origins. To keep those pages out, an
+   * API that is protected by `allowedHosts` then accepts only exact CORS origins, and no wildcards.
    */
   readonly usesKubo?: boolean | undefined
   /** Traces requests. Tracing is disabled if omitted. */

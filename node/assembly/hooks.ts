@@ -15,7 +15,8 @@ export interface FeatureHooks {
   /** Decides whether to admit the peers that connect with an invitation. */
   readonly issuer: Issuer
   /**
-   * Creates the service that enforces the member list. It runs as part of the peer, to cover the first connection too.
+   * Creates the service that enforces the member list. The service starts with the peer instead of being attached
+   * later, so that the list applies from the very first connection.
    */
   readonly enforceList: (context: PeerContext) => Startable
   /** The blocks that the embedded store serves on the public IPFS network. */

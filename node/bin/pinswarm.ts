@@ -11,7 +11,10 @@ import { checkNode } from './node-version.ts'
 
 checkNode()
 const [node = process.execPath, , ...args] = process.argv
-/** The index of the program or command name in `args`. Only the option `-c` (`--config`) may precede a program name. */
+/**
+ * The index in `args` of the subprogram name (such as `ctl`) or the command name. Only the option `-c` (`--config`) may
+ * precede a subprogram name.
+ */
 const nameAt = /^--?c(?:onfig)?$/.test(args[0] ?? '') ? 2 : /^--?c(?:onfig)?=/.test(args[0] ?? '') ? 1 : 0
 const [name = '', rest] = [args[nameAt], args.toSpliced(nameAt, 1)]
 if (name === 'ctl' && nameAt > 0) {

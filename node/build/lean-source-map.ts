@@ -3,8 +3,8 @@ import { decode, encode } from '@jridgewell/sourcemap-codec'
 
 /**
  * Reduces a source map to one mapping for each line of pinswarm's own sources, because Node.js keeps about 100 bytes in
- * memory for each mapping. Repeated mappings can be dropped even across lines of the bundle, because Node.js applies
- * each mapping until the next one.
+ * memory for each mapping. A mapping to the same source line as the previous one is dropped, even if it is on a new
+ * line of the bundle: Node.js applies each mapping until the next one starts.
  */
 export function leanSourceMap (text: string): string {
   const map = JSON.parse(text) as { readonly sources: readonly string[], readonly mappings: string }

@@ -1,6 +1,6 @@
 /**
- * Decides whether a build output is up to date, by a hash of the sources. File times would not show a deleted file,
- * a restored older one, or a wrong clock.
+ * Decides whether a build output is up to date, by a hash of the sources. A comparison of modification times would fail
+ * if a file is deleted, an older file is restored, or the clock is wrong.
  */
 import { createHash } from 'node:crypto'
 import { existsSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'

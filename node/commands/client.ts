@@ -11,8 +11,8 @@ import { globalFlags } from './ctl/globals.ts'
 import type { Caller, ProgramStreams } from './ctl/program.ts'
 
 /**
- * The options that all client commands share. They may also follow the command, where `-l` would be ambiguous, so
- * `--host` does not have that alias here.
+ * The options that all client commands share. They may also be given after the command name. In that position `-l`
+ * would be ambiguous, so `--host` lacks its usual alias `-l` here.
  */
 export const clientFlags = {
   host: { ...globalFlags.host, names: [], help: 'API address of another machine' },
@@ -28,7 +28,9 @@ export const clientCommands = new Map(
   Object.entries(ctlProgram.commands ?? {}).filter(([name]) => name !== 'completion')
 )
 
-/** Returns the client command, such as `add` or `status`, that the arguments of `pinswarm` name, if any. */
+/**
+ * Returns the name of the client command, such as `add` or `status`, in the arguments of `pinswarm`, if there is one.
+ */
 export function clientCommandOf (args: readonly string[]): string | undefined {
   try {
     const { args: [first = '', second = ''], values } = parse(args)

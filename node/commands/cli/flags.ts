@@ -30,8 +30,9 @@ export interface Flag<T> {
   /** Parses one occurrence of the flag. `before` is the flag's value so far. Throws UsageError if `text` is invalid. */
   read(text: string, name: string, before: T): T
   /**
-   * Returns the flags that this flag replaces, by key. The user may not combine them with this flag. The parser sets
-   * each of them to the returned number, and leaves it unchanged if the entry is undefined.
+   * Makes this flag a shorthand for other flags, as `--copies` is for `--replication-min` and `--replication-max`.
+   * Returns the value for each of those flags by its key, or undefined for a flag that keeps its value. The user may
+   * not combine any of them with this flag.
    */
   replaces?(value: T): Readonly<Record<string, number | undefined>>
 }

@@ -36,7 +36,10 @@ export type CommandContext<F extends Flags> = CtlContext & Input<F>
 export const command = <const F extends Flags>(parts: Definition<CtlContext, F>): Definition<CtlContext> =>
   parts as Definition<CtlContext>
 
-/** Returns true if `pinswarm` prints text to a terminal. Any other output must match that of `ipfs-cluster-ctl`. */
+/**
+ * Returns true if the program is `pinswarm` and prints text to a terminal. In all other cases, the output must match
+ * that of `ipfs-cluster-ctl`.
+ */
 export const isForPerson = ({ program, out }: CtlContext): boolean =>
   isPinswarm(program) && out.encoding === 'text' && process.stdout.isTTY
 

@@ -20,8 +20,8 @@ export interface OpenBackup extends ContentSource {
   /** Returns the kind and the size of some content, or nulls if its first block is lost. */
   readonly describe: (cid: string) => Promise<{ readonly kind: 'file' | 'folder' | null, readonly size: number | null }>
   /**
-   * Returns `state` extended with the versions that exist only in earlier snapshots, which requires reading all file
-   * lists. Returns `state` unchanged if the user has selected a snapshot with `--snapshot`.
+   * Adds to the state of a published name the versions that exist only in earlier snapshots. This reads all file lists
+   * of the backup. Returns `state` unchanged if the user has selected a snapshot with `--snapshot`.
    */
   readonly withEarlier: (state: NameState) => Promise<NameState>
   /** The sentences that tell the user how to read another snapshot. */

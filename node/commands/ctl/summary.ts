@@ -33,7 +33,7 @@ function formatMachines (machines: readonly Machine[], noun: Noun, limit = Infin
   return [...table(header, rows)].join('')
 }
 
-/** Returns the commands for an action. `machine` selects the affected machine. */
+/** Returns the commands to suggest for an action. `machine` is the argument that identifies the affected machine. */
 function commandsFor (action: Action, machine: string): readonly string[] {
   const invite = 'To add a machine: pinswarm invite'
   switch (action) {

@@ -48,7 +48,10 @@ async function whyIncomplete ({ client, signal, program }: Context): Promise<str
     : undefined
 }
 
-/** Warns if a full backup has less than half as many files as the previous snapshot, as on a rebuilt server. */
+/**
+ * Warns if a full backup has less than half as many files as the previous snapshot, which can happen after a server was
+ * rebuilt.
+ */
 function warnOfShrinking (context: Context, folder: string, list: FileList, lists: readonly FileList[]): void {
   const previous = snapshotAt(lists, list.number - 1)
   const [number, size] = [previous[0]?.number, sizeOf(previous)]

@@ -55,7 +55,7 @@ async function describe (archive: BlockArchive, cid: CID): ReturnType<OpenBackup
   }
 }
 
-/** Returns `state` extended with the versions of the name from all snapshots of the backup. */
+/** Adds to the state of a published name the versions that any snapshot of the backup contains. */
 async function withAllVersions (folder: string, state: NameState): Promise<NameState> {
   const pinName = stringifyGo(versionPrefix + state.name)
   const lines = new Set<string>()

@@ -29,8 +29,8 @@ const restoreFlags = {
 type Context = CommandContext<typeof restoreFlags>
 
 /**
- * Lists the arguments that select this pin by name. For a version, they include the published name, which selects all
- * of its versions.
+ * Lists the command-line arguments that would select this pin by name. If the pin is a version, the list includes its
+ * published name, which selects all versions of that name.
  */
 function argumentsOf (pin: Pin): readonly string[] {
   const [published, label] = [versionOf(pin)?.name, labelOf(pin)]

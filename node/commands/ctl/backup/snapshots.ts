@@ -8,7 +8,8 @@ import { type CtlContext, DamageError, nounOf, UsageError } from '../command.ts'
 import { withTag } from '../lookup/resolve.ts'
 
 /**
- * Returns `NAME@TAG`, which selects this file or version even if its name is not unique, or the CID if it has no name.
+ * Returns `NAME@TAG`, which selects this file or version even if its name is not unique. Returns the CID for a pin
+ * without a name.
  */
 export const labelOf = (pin: Pin): string =>
   pin.name === '' ? pin.cid.toString() : withTag(versionOf(pin) ?? { name: pin.name, cid: pin.cid.toString() })

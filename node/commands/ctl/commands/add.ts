@@ -102,8 +102,8 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
 }
 
 /**
- * Adapts the request for an older peer that would ignore some of its options. `entries` is undefined if the input can
- * be read only once.
+ * Adapts the request if the peer is an older release that would ignore some of the request's options. `entries` is an
+ * extra pass over the input, for computing its CID, and is undefined if the input can be read only once.
  */
 async function forPeer (
   context: CommandContext<typeof flags>,
@@ -207,8 +207,8 @@ them. It never shortens the file's life: without --expire-in, the file no longer
       size === undefined ? undefined : entriesOf(sources, signal, { isUpload: false })
     )
     const bar = uploadBar(size, err, given.quiet || given.quieter)
-    // Only JSON output is printed as the entries arrive. The peer reports an entry as soon as it has hashed it, but
-    // only the end of the response confirms that the entry is stored.
+    // Text output is held back until the response ends, which confirms that the entries are stored: the peer reports
+    // each entry earlier, as soon as it has hashed it. Only JSON output is printed as the entries arrive.
     const isStreamed = out.encoding === 'json' && !given.noStream
     const added: JsonObject[] = []
     const roots = new Map<string, string>()

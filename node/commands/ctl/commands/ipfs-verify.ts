@@ -41,8 +41,8 @@ const progressText = (progress: JsonObject, isPlain: boolean): string =>
   } damaged, ${count(progress, 'mended')} repaired, ${humanBytes(asBigInt(progress['bytes'], 'bytes'))} read`
 
 /**
- * Lists or drops the orphaned pins, and returns their CIDs. JSON output includes them only in the summary, because
- * scripts interpret any other JSON value as a report of damage.
+ * Lists or drops the orphaned pins (those that are not in the pinset), and returns their CIDs. With JSON output, they
+ * appear only in the final summary, because scripts treat every other printed JSON value as a report of damage.
  */
 async function orphansOf (
   { client, out, signal }: Pick<CtlContext, 'client' | 'out' | 'signal'>,

@@ -40,7 +40,7 @@ interface Item {
   readonly time: number
   /** The CID of the version, if the item is part of a published name. */
   readonly version?: string | undefined
-  /** The number of conflicts, if the item is part of a current version. */
+  /** The number of versions that conflict with the current one, if the item is part of that current version. */
   readonly conflicts?: number | undefined
 }
 
@@ -155,7 +155,7 @@ class Listing {
       }
     } catch (error) {
       if (isInside || target.pin === undefined) explainMissing(error, target, argument)
-      // The row of the pin is still printed, because it shows whether the pin has a reachable copy.
+      // Report the error, but still list the pin itself, because its row shows whether it has a reachable copy.
       this.#fail(item, error)
     }
     if (file !== undefined && this.#matches(name)) yield file

@@ -69,7 +69,7 @@ function countLines (
     `${`${label}:`.padEnd(18)}${formatCount(count)}${count > 0 && detail !== '' ? ` (${detail})` : ''}`
   const reasons = blockedReasons.filter((reason) => blocked[reason] > 0)
   return [
-    // Scripts read the counts, so piped output keeps the terms of IPFS Cluster.
+    // Piped output keeps the labels in IPFS Cluster's terms, such as "Pins", because scripts parse these lines.
     line(isPlain ? 'Files' : 'Pins', pins),
     line(
       isPlain ? 'Too few copies' : 'Under-replicated',

@@ -1,4 +1,4 @@
-/** Finds the URL of a shared name, and the reasons why it may not work. */
+/** Finds the URL of a published name that is shared publicly, and the reasons why that URL may not work. */
 import { isLoopbackUrl, linkNotes, shareLink } from '../../../../src/api/client/share-links.ts'
 import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import { isSiteHost, mayBeSite } from '../../../../src/config/sections/gateway.ts'

@@ -48,7 +48,7 @@ const goMembers = async ({ client, signal }: NameContext): Promise<readonly Memb
     state: asText(error, 'error') === '' ? 'present' : 'silent'
   }))
 
-/** Appends the peers that only the member list knows, such as closed tabs and revoked machines. */
+/** Appends the peers that appear only in the member list, such as closed browser tabs and revoked machines. */
 export function withListed (machines: readonly Machine[], { peers }: MemberListStatus): readonly Machine[] {
   const known = new Set(machines.map(({ id }) => id))
   const members = peers.filter(({ id }) => !known.has(id))
@@ -62,8 +62,8 @@ export function withListed (machines: readonly Machine[], { peers }: MemberListS
 }
 
 /**
- * Returns the peer ID for a name or a peer ID. With `list`, the names are those of the member list. Throws UsageError
- * unless exactly one machine matches.
+ * Resolves a machine name or a peer ID to a peer ID. If `list` is given, names are looked up in that member list.
+ * Throws UsageError unless exactly one machine matches.
  */
 export async function resolveMachine (context: NameContext, text = '', list?: MemberListStatus): Promise<string> {
   if (!isPinswarm(context.program) || isPeerId(text)) return parsePeer(text, 'parsing peer ID')

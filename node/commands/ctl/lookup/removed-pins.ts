@@ -42,8 +42,8 @@ async function findRemoved (context: CtlContext, args: readonly string[], since?
 }
 
 /**
- * Resolves arguments to the CIDs to restore. A published name selects the versions of its most recent removal. With
- * `since`, it selects all versions that were removed from that time on.
+ * Resolves arguments to the CIDs to restore. A published name selects those of its versions that were removed together
+ * most recently. With `since`, it selects all of its versions that were removed from that time on.
  */
 export async function cidsToRestore (
   context: CtlContext,

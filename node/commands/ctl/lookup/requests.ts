@@ -36,7 +36,7 @@ export async function findName (context: CtlContext, name: string): Promise<Name
   return undefined
 }
 
-/** Returns the state of the name in an argument, which may start with `/name/`. Throws if it does not exist. */
+/** Returns the state of a published name, given as `NAME` or `/name/NAME`. Throws if the name does not exist. */
 export async function requireName (context: CtlContext, text = ''): Promise<NameState> {
   const bare = withoutPrefix(text)
   const state = await findName(context, text) ?? (bare === text ? undefined : await findName(context, bare))

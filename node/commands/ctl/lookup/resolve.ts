@@ -86,8 +86,8 @@ export function selectorsOf (pins: readonly Named[]): (pin: Named) => string {
 }
 
 /**
- * Lists the ways to parse an argument as a name and a tag, with the names in Unicode form NFC. `a@TAG` has two, because
- * a name may itself contain an @.
+ * Lists the ways to parse an argument as a name and a tag, with the names in Unicode form NFC. A name may itself
+ * contain an @, so `a@TAG` is either the name `a` with a tag, or the name `a@TAG` without one.
  */
 export function meaningsOf (text: string): ReadonlyArray<{ readonly name: string, readonly tag: string }> {
   const [, name, tag = ''] = tagged.exec(text.normalize()) ?? []
@@ -104,7 +104,10 @@ const readingsOf = (text: string) =>
 export const withoutPrefix = (text: string): string =>
   text.startsWith(publishedPrefix) && text !== publishedPrefix ? text.slice(publishedPrefix.length) : text
 
-/** Returns the pin, or the versions of a published name, whose CID ends with `tag`. An empty tag selects `pin`. */
+/**
+ * Returns the pins whose CID ends with `tag`. The candidates are all versions if `pin` is a published name, and
+ * otherwise only `pin`. An empty tag selects `pin` itself.
+ */
 const taggedPins = (pin: NamedPin, tag: string): readonly NamedPin[] =>
   tag === '' ? [pin] : (pin.published?.versions.map(versionPin) ?? [pin]).filter(({ cid }) => cid.endsWith(tag))
 
@@ -148,8 +151,8 @@ export async function matchNames (
       segments
     }))
     const { segments = [] } = matches.find(({ pins }) => pins.length > 0) ?? {}
-    // Collect the pins of every split that leaves the same path. There are several if two names differ only in a final
-    // slash, such as `a` and `a/`.
+    // `segments` is the path after the longest name that exists. Collect the pins of all names that are followed by
+    // this path. There can be several names, because `a/b` matches both `a` and `a/`, each with the path `b`.
     return [text, {
       segments,
       pins: matches.flatMap((each) => each.segments.length === segments.length ? each.pins : [])
@@ -238,8 +241,8 @@ export const resolveReadable = async (context: NameContext, args: readonly strin
   })
 
 /**
- * Resolves arguments that must refer to whole pins, not to paths inside them. `parse` receives the CID of each name,
- * and any other argument unchanged. Throws UsageError unless every argument has exactly one meaning.
+ * Resolves arguments that must refer to whole pins, not to paths inside them. A name is replaced by its CID, and then
+ * every argument is passed through `parse`. Throws UsageError unless every argument has exactly one meaning.
  */
 export async function resolvePins (
   context: NameContext,
@@ -275,7 +278,10 @@ export const resolveCids = async (
     published === undefined ? cid : versionsOf(published).map((version) => version.cid)
   )
 
-/** Returns a note if a file that was just added has the name of other files. Scans the pinset on the peer. */
+/**
+ * Returns a note for the user if a file that was just added has the same name as another file. The lookup makes the
+ * peer scan its pinset.
+ */
 export async function sameNameNote (context: NameContext, name: string, cid: string): Promise<string> {
   const pins = name === '' ? [] : await toArray(namedPins(context, { name }))
   if (!pins.some((pin) => pin.cid !== cid) || !pins.some((pin) => pin.cid === cid)) return ''

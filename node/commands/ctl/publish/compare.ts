@@ -14,8 +14,8 @@ import type { LocalContent } from './local-content.ts'
 export interface HashedContent {
   readonly root: Linked
   /**
-   * The blocks of all folders, by CID. A large folder has thousands of blocks, most of them unchanged from its previous
-   * version, so the comparison reads them from this map instead of downloading them.
+   * The blocks that encode the local folders, by CID. A large folder has thousands of such blocks, and most of them are
+   * the same in the stored version, so the comparison reads them from this map instead of downloading them.
    */
   readonly folderBlocks: ReadonlyMap<string, Uint8Array>
 }
@@ -52,7 +52,7 @@ export async function hashContent (
   return { root: await importing.finally(bar?.clear), folderBlocks }
 }
 
-/** Yields the differences of the local content from the stored one. Only the stored folders that differ are read. */
+/** Yields the changes from the stored content to the local content. Reads only the stored folders that differ. */
 export function changesFrom (
   stored: CID | undefined,
   { root, folderBlocks }: HashedContent,
@@ -77,7 +77,7 @@ export function editOf (changes: readonly Change[]): Edit | undefined {
     if (change !== 'removed') selection.add(path)
     const isReplaced = change === 'removed' || (change === 'changed' && !isFolder)
     if (isReplaced && path === '') return undefined
-    // The entries of a removed folder follow it in the list, and need no removal of their own.
+    // In `changes`, a removed folder is followed by its entries. Skip those, because removing the folder removes them.
     if (isReplaced && (remove.length === 0 || !path.startsWith(`${remove.at(-1)}/`))) remove.push(path)
   }
   return { remove, selection }

@@ -28,7 +28,10 @@ function conclude (
   err('This was a dry run, so nothing was published.\n')
 }
 
-/** Prints how local content differs from the current version. If `isReadable` is false, lists all files as added. */
+/**
+ * Prints how local content differs from the current version. `isReadable` is false if the API token may not read the
+ * content of that version, in which case all files are listed as added.
+ */
 export async function previewLocal (
   context: PublishContext,
   { name, content, totals, options }: Upload,

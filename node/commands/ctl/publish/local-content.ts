@@ -42,7 +42,8 @@ export class LocalContent {
 
   /** Yields the file itself, or everything below the folder. */
   async *entries (options: ReadOptions = {}): AsyncGenerator<UploadEntry> {
-    // The top folder needs an entry only to set its mode and time, or to clear them in an edit.
+    // The top folder needs its own entry only to set its mode and modification time, or to clear the ones that it has
+    // in the version being edited.
     const hasRoot = this.kind === 'file' || (options.selection?.has('') ?? this.#hasAttributes)
     for await (const entry of this.#source.entries('', options)) {
       // The root has an empty name, so each path below it starts with a slash, which is removed here.

@@ -44,7 +44,7 @@ export const ls = command({
   }
 })
 
-/** Returns the state of a version. In a backup, it is `removed` if only earlier snapshots have the version. */
+/** Returns the status of a version. `removed` applies when reading a backup, if only earlier snapshots have it. */
 function roleOf ({ current, conflicts, versions }: NameState, { cid }: NameVersion): string {
   const isAmong = (some: readonly NameVersion[]): boolean => some.some((each) => each.cid === cid)
   return cid === current.cid ? 'current' : isAmong(conflicts) ? 'conflict' : isAmong(versions) ? 'replaced' : 'removed'

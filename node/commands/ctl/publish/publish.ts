@@ -52,7 +52,8 @@ function nameOf ({ flags: { name, site } }: Context): string {
 }
 
 /**
- * Returns true if the client uses an upload token, which can read its names but cannot compare or edit their content.
+ * Returns true if the client uses an upload token. Such a token can read its own published names, but cannot compare or
+ * edit their content.
  */
 const isUploadOnly = async ({ client, signal }: Context, name: string): Promise<boolean> =>
   name.startsWith('users/') && await client.version({ signal }).then(() => false, isForbidden)

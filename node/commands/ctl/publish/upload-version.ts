@@ -30,7 +30,7 @@ export interface UploadResult extends PublishResult {
   readonly changes?: ChangeCounts
 }
 
-/** The maximum number of attempts to upload only the differences, if other clients keep changing the name meanwhile. */
+/** The maximum number of attempts to upload only the differences while other clients change the published name. */
 const maxComparisons = 3
 /** The error codes with which the server reports an unreadable block. `undefined` covers errors of its block store. */
 const readFailures = new Set<ErrorCode | undefined>(['content_unavailable', 'no_provider', 'timeout', undefined])

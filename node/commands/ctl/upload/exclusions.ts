@@ -32,8 +32,8 @@ async function readIgnoreFile (path: string): Promise<IgnoreFile> {
 }
 
 /**
- * Splits an ignore file into lines. A lone carriage return ends a line only in a file without line feeds, because a
- * pattern may contain one: macOS has files named `Icon\r`.
+ * Splits an ignore file into lines. A lone `\r` counts as a line break only if the file has no `\n`. Otherwise it may
+ * be part of a pattern, because macOS has files named `Icon\r`.
  */
 const linesOf = ({ text }: IgnoreFile): readonly string[] => text.split(text.includes('\n') ? /\r?\n/ : '\r')
 
@@ -48,9 +48,9 @@ interface Option {
 
 function fileOption (file: IgnoreFile, sources: readonly string[]): Option {
   const folders = locationsOf(dirname(file.path))
-  // Lines are normally also read relative to the working folder. Skip that if the ignore file is inside a source that
-  // has an entry of its own name: the line `app/x` in `app/.gitignore` means `app/app/x`, and must not also exclude
-  // `app/x`.
+  // Each line is read relative to the ignore file's folder, and normally also relative to the working folder. The
+  // second reading is skipped if the uploaded folder contains both the ignore file and an entry named like the folder
+  // itself, such as `app/app`. There, the line `app/x` in `app/.gitignore` must exclude `app/app/x`, but not `app/x`.
   const isAmbiguous = sources.some((source) =>
     folders.some((folder) => relativeInside(source, folder) !== undefined) && existsSync(join(source, basename(source)))
   )
@@ -64,7 +64,8 @@ function argumentOption (text: string, source: string): Option {
   const literal = literalReadings(text, source)
   // A `**/` segment does not count as a wildcard, because `**/drafts` means the same as `drafts`.
   const hasWildcard = /[*?]/.test(text.replaceAll(/(?<=^|\/)\*\*\//g, ''))
-  // A wildcard pattern such as `*.log` may match nothing without a warning, unless it is probably a mistake:
+  // Warn if a pattern without wildcards matches nothing. For a wildcard pattern such as `*.log`, warn only if it is
+  // also likely to be a mistake:
   // - It contains `{a,b}`, which gitignore does not expand.
   // - It would exclude the whole source.
   // - It starts with a folder that does not exist.
@@ -83,11 +84,15 @@ export class Exclusions {
   readonly #arguments: readonly string[]
   readonly #files: readonly IgnoreFile[]
   /**
-   * The patterns exactly as the user wrote them, relative to the source. They are checked separately, so that a negated
-   * pattern that was interpreted relative to another folder cannot override them.
+   * The patterns exactly as the user wrote them, taken as relative to the source (the uploaded file or folder). A path
+   * that they exclude is always excluded. They are kept apart from the converted patterns, in which a `!` pattern that
+   * was read relative to another folder could include the path again.
    */
   readonly #plain: Ignore
-  /** Maps the label of each option to true once it has matched a path in any source, or if it need not match. */
+  /**
+   * Tracks the options by label. An option is satisfied (true) once it has matched a path in any source, or if it is
+   * not required to match.
+   */
   readonly #isSatisfied = new Map<string, boolean>()
 
   static async read ({ exclude, ignoreFile }: ExclusionFlags): Promise<Exclusions> {

@@ -1,6 +1,7 @@
 /**
- * Emulates `keep-options` in the client, so that adding content again keeps the options of its existing pin. Go peers
- * and pinswarm up to 0.3.0 ignore that parameter, and 0.4.0 always replaces the expiry.
+ * Emulates the `keep-options` parameter in the client, so that adding content again keeps the options of its existing
+ * pin. This is needed for Go peers and pinswarm up to 0.3.0, which ignore the parameter, and for pinswarm 0.4.0, which
+ * always replaces the expiry.
  */
 import type { CID } from 'multiformats/cid'
 import type { AddRequest } from '../../../../src/api/client/query.ts'

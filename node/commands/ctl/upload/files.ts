@@ -24,7 +24,7 @@ import { UsageError } from '../command.ts'
 import { type OwnFolder, ownFolderOf } from './own-folders.ts'
 
 export interface WalkOptions {
-  /** Returns true for each entry below the source to include. A directory that is left out is not read. */
+  /** Returns true if an entry inside the uploaded folder is to be included. An excluded directory is not read. */
   readonly includes: (found: Found) => boolean
   /** True to skip unreadable entries inside directories. Undefined if the command has no `--skip-unreadable` flag. */
   readonly skipUnreadable?: boolean | undefined

@@ -6,7 +6,7 @@ import { open } from 'node:fs/promises'
 import { withHandle } from '../../../system/files.ts'
 
 export interface OwnFolder {
-  /** The owner of the folder, worded to follow "the folder of" in a message. */
+  /** Names the folder's owner in messages, where it completes the phrase "the folder of ...". */
   readonly owner: string
   readonly hasKey: boolean
   /** The files that identify such a folder. The start of the content of the first file must match `pattern`. */

@@ -48,7 +48,10 @@ function remainders (pattern: readonly string[], folder: readonly string[]): Rea
   return first !== undefined && matchesName(first, name) ? remainders(rest, below) : []
 }
 
-/** Returns a pattern and its variants: with backslashes read as separators, and with raw bytes read as Windows-1252. */
+/**
+ * Returns a pattern and its alternative spellings: one that treats backslashes as path separators, and one that decodes
+ * bytes that are invalid in UTF-8 as Windows-1252.
+ */
 function spellingsOf (pattern: string): readonly string[] {
   const decoded = pattern.replaceAll(
     /[\udc80-\udcff]/gu,
@@ -106,7 +109,8 @@ export function literalReadings (text: string, source: string): readonly string[
   return ['.', source].flatMap((base) => {
     try {
       const path = pathFrom(base, text)
-      // Throw if the path does not exist. Keep a final slash, so that such a path must be a folder or a link to one.
+      // `lstatSync` throws if the path does not exist. If the text ends in a slash, restore that slash, so that it also
+      // throws unless the path is a folder or a link to one.
       lstatSync(text.endsWith('/') ? path + sep : path)
       const real = lstatSync(path).isSymbolicLink()
         ? join(realpathSync.native(dirname(path)), basename(path))

@@ -22,7 +22,10 @@ export async function releaseOf ({ client, signal }: CtlContext): Promise<Releas
   }
 }
 
-/** Throws if `release` is in `lacking`, the releases that would not store the file modes and modification times. */
+/**
+ * Checks that the contacted machine can store file modes and modification times. Throws if its `release` is in
+ * `lacking`, the list of releases that cannot.
+ */
 export function requireAttributes ({ err }: CtlContext, release: Release, lacking: readonly Release[]): void {
   if (release === 'unknown') {
     err('warning: without the scope read, it is unknown whether this machine stores modes and times\n')

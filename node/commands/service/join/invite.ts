@@ -312,8 +312,9 @@ function checkCombination (flags: InviteFlags): void {
 }
 
 /**
- * Returns true if the invitation should contain an invitation key instead of the cluster secret. A script may reuse one
- * invitation many times, so it gets a key only if it passes `--uses`, `--expires` or `--public`.
+ * Returns true if the invitation should contain an invitation key instead of the cluster secret. When a script runs
+ * `invite`, a key is used only with `--uses`, `--expires` or `--public`, because the script may reuse one invitation
+ * many times.
  */
 const wantsKey = ({ program, outIsTerminal }: ServiceContext, { cluster }: Config, flags: InviteFlags): boolean =>
   hasTerms(flags)

@@ -176,8 +176,8 @@ async function backUp (
 }
 
 /**
- * Returns the current `trusted_peers` if the member list controls that setting, as it does in every mode except open.
- * The result overrides the invitation's trusted peers, which may be outdated.
+ * Returns this peer's current `trusted_peers` if the member list controls that setting, which it does in every mode
+ * except `open`. The result overrides the invitation's trusted peers, which may be outdated.
  */
 async function listedTrust (
   folder: Folder,

@@ -51,11 +51,11 @@ async function createWhileRunning (context: ServiceContext, config: Config): Pro
   if (await localApi(context.folder, config.api) === undefined) return undefined
   const calls = clientOf(memberListApi, (await runningClient(context, config, 'admin')).json)
   const status = await calls.memberList().catch((error: unknown) => {
-    // A failed connection means that no peer is running: after a crash, the API address remains in the folder.
+    // Treat a failed connection as "no peer is running", because a crashed peer leaves its API address in the folder.
     if (!(error instanceof ApiError) || error.code !== 0) throw error
   })
   if (status === undefined) return undefined
-  // Pass `if-new`, because another `invite` may have created the list in the meantime. Its key must not be replaced.
+  // Another `invite` may have created the list in the meantime. `if-new` prevents replacing the key of that list.
   return status.isNew === true && (await calls.memberKey({ 'if-new': true })).key !== undefined
 }
 

@@ -37,15 +37,15 @@ const isOwnCluster = (config: Config, invitation: InvitationKey): boolean =>
 const isUsed = async ({ folder }: ServiceContext, invitation: InvitationKey): Promise<boolean> =>
   await readIfExists(folder.at(usedFile)) === hashOf(invitation)
 
-/** Returns true if the peer is in the invitation's cluster already, and has not joined with this invitation. */
+/** Returns true if the peer already belongs to the invitation's cluster, but did not join it with this invitation. */
 export async function isRejoining (context: ServiceContext, invitation: InvitationKey): Promise<boolean> {
   const config = await currentConfig(context)
   return config !== undefined && isOwnCluster(config, invitation) && !await isUsed(context, invitation)
 }
 
 /**
- * Returns the CRDT heads of this peer's pinset, which it brings into the cluster. Returns none if the peer comes from
- * another cluster, because that pinset is left behind.
+ * Returns the CRDT heads of the pinset that this peer keeps when it joins. Returns an empty list if the peer is
+ * switching from another cluster, because it does not keep that cluster's pinset.
  */
 async function headsFor (
   context: ServiceContext,

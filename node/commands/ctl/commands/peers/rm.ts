@@ -42,7 +42,10 @@ async function withProgress (
   }
 }
 
-/** Returns true if any online server can only report pin status, not verify blocks: a Go peer or an earlier release. */
+/**
+ * Returns true if any online server is a Go peer or an earlier release of pinswarm. Such a server can report the status
+ * of a pin, but cannot verify its blocks.
+ */
 const hasStatusOnlyServers = async ({ client, signal }: CtlContext): Promise<boolean> =>
   (await client.metrics('ping', { signal })).some((metric) => {
     const { kind, verifies } = profileOfPing(decodePingValue(asText(asObject(metric, 'metric')['value'], 'value')))
@@ -94,7 +97,8 @@ A removed machine keeps its access, unless you pass --revoke on a manager, with 
       drainJson.decode(await client.peerDrainStatus(peer, { signal: abort }), 'drain')
     await withProgress(context, status, client.peerRemove(peer, { signal, force: flags.force }))
     if (isPinswarm(context.program)) err(`Removed ${printable(args[0] ?? peer)}.\n`)
-    // The drain status costs one request for each pin, so it is fetched only if `statusOnlyNote` could return a note.
+    // Fetching the drain status costs one request for each pin. Skip it if all servers can verify blocks, because
+    // `statusOnlyNote` then has nothing to report.
     if (!flags.force && await hasStatusOnlyServers(context).catch(() => true)) {
       err(await status(signal).then(statusOnlyNote, () => ''))
     }

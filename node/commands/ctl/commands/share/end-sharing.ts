@@ -83,7 +83,7 @@ export async function endSharing (
   const links = await linksOf(context, info)
   const notes = ['Copies that were already downloaded or cached remain.']
 
-  /** Maps each target that the peer did not refuse to true if it had a public or private link. */
+  /** Records for each target whether it had a public or private link. Omits targets whose request the peer refused. */
   const results = new Map<Shareable, boolean>()
   for (const target of targets) {
     await attempt(context, titleOf(target), async () => {
@@ -107,8 +107,8 @@ export async function endSharing (
   const active = links.filter(({ id, expired }) => !revoked.has(id) && !expired)
   let [done, failed] = [0, targets.length - results.size]
   for (const [target, changed] of results) {
-    // Find a private link that still opens the target. If the target's path does not exist, only links to other
-    // versions count, because those versions may have the path.
+    // Find a private link that still gives access to the target. If the target's path does not exist in this version,
+    // count only the links to other versions, in which the path may exist.
     const link = active.find((each) =>
       (contains(each, target) || contains(target, each)) && !(missing.has(target) && each.cid === target.cid)
     )

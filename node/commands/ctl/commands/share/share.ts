@@ -73,8 +73,9 @@ async function listPublic (context: CtlContext, info: SharingInfo): Promise<void
   for await (const pin of client.allocations({ filter: 'all', signal })) {
     if (asObject(pin['metadata'] ?? {}, 'metadata')[shareKey] !== pin['cid']) continue
     const [cid, name] = [asText(pin['cid'], 'cid'), asText(pin['name'], 'name')]
-    // Skip versions here, and list their names below. A replaced version is still marked as shared in its metadata, but
-    // a peer that supports private links no longer serves it. Earlier releases do.
+    // A replaced version is still marked as shared in its metadata, but a peer that supports private links no longer
+    // serves it. For such a peer, skip all versions here: the next loop lists each published name whose current version
+    // is shared. Earlier releases do serve replaced versions, so for them every version is listed here.
     if (info.private_links === true && name.startsWith(versionPrefix)) hasNames = true
     else await print(cid, name)
   }

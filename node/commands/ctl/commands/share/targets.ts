@@ -43,7 +43,8 @@ export const linksOf = async ({ client, signal }: CtlContext, info: SharingInfo)
   info.private_links === true ? await toArray(clientOf(linksApi, client, { signal }).links()) : []
 
 /**
- * Resolves the public URL of a published name or a site to its current version. Returns undefined for other arguments.
+ * Resolves the public URL of a published name or of a site to the current version of that name or site. Returns
+ * undefined if `text` is not such a URL.
  */
 async function linkedName ({ client, signal }: CtlContext, text: string): Promise<Shareable | undefined> {
   const url = /^https?:\/\//.test(text) && isName(text) ? URL.parse(text) : null

@@ -47,7 +47,10 @@ names it, and exits with 1.`,
   }
 })
 
-/** Ends only the public link of a name, for a token that lacks the scope `read` and so cannot check for other links. */
+/**
+ * Ends the public link of a published name, without checking for other links to its content. Used if the token lacks
+ * the `read` scope, which that check requires.
+ */
 async function unshareUnchecked (context: CtlContext, name: string): Promise<void> {
   const { client, out, signal } = context
   const changed = (await nameCalls(client).unshare(name, { signal })).length > 0
