@@ -39,8 +39,8 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     // 1. The folder and the datastore.
     const storage = await openStorage(options, stack)
 
-    // 2. The network, the IPFS connector and the peer. Three features are prepared first, because these components need
-    // their hooks when they are created.
+    // 2. The network, the IPFS connector and the peer. Creating them requires hooks from three features, so those
+    // features are prepared first.
     const prepared = {
       access: await prepareAccess(options, storage.store),
       rewards: prepareRewards(),

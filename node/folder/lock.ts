@@ -131,8 +131,8 @@ const writeGracePeriod = 50
 
 /**
  * The options for creating a lock file. Without `flush`, a power loss leaves an empty file, which looks like the lock
- * file of a Go peer. Such a lock is checked by inode number, so it would count as held if any file system has a locked
- * file with the same number.
+ * file of a Go peer. `isLockedBySystem` checks such a file by its inode number alone, so a locked file with the same
+ * number on another file system would make the stale lock appear to be held.
  */
 const writeOptions = { flag: 'wx', mode: 0o600, flush: true } as const
 

@@ -59,8 +59,8 @@ export async function createManagerKey (folder: Folder): Promise<string> {
 }
 
 /**
- * Returns true if the `peerstore` file exists and is still empty, as setup wrote it. A missing file does not count,
- * because the folder may have been rebuilt from a few files of an existing peer.
+ * Returns true if the `peerstore` file exists and is still empty, as setup wrote it. Returns false if the file is
+ * missing, because the folder may then be a partial restore of a peer that did know other peers.
  */
 export const hasNoPeers = async (folder: Folder, cluster: ClusterConfig): Promise<boolean> =>
   await readIfExists(peerstorePath(folder, cluster)) === ''
@@ -74,8 +74,8 @@ export async function requireManagersList (folder: Folder, cluster: ClusterConfi
   // A server with a damaged or outdated key is not a manager, and receives the list from other servers.
   const own = await readManagerKey(folder).catch(() => undefined)
   if (own === undefined || publicKeyOf(own) !== key) return
-  // Allow a folder that has never been started, which has no peers and no `invite.token`. pinswarm 0.4.0 wrote the list
-  // only at the first start, before the tokens, so such a folder may have no list yet.
+  // A folder that has never been started (no peers and no `invite.token`) may lack the list. pinswarm 0.4.0 did not
+  // write the list during setup, but at the first start, before it wrote `invite.token`.
   if (await hasNoPeers(folder, cluster) && await readIfExists(folder.at('invite.token')) === undefined) return
   throw new InvalidConfigError(
     listPath(folder, key),

@@ -40,8 +40,8 @@ export interface SetupOptions {
    */
   readonly repair?: boolean | undefined
   /**
-   * Makes this peer the manager of a member list, unless a secret is given, which shows that the cluster already
-   * exists.
+   * Makes this peer the manager of a member list. Ignored if a secret is given, because the peer is then joining an
+   * existing cluster.
    * @default false
    */
   readonly manager?: boolean | undefined
@@ -62,7 +62,8 @@ export const exists = async (path: string): Promise<boolean> => await access(pat
 
 /**
  * Returns true if the folder has no configuration yet. Throws if the folder has a peer's data but has lost its
- * configuration, because the defaults would run that data in a new cluster, without credentials or a member list.
+ * configuration. With a default configuration, the peer would use that data in a new cluster that has no credentials
+ * and no member list.
  */
 export async function needsSetup (folder: Folder): Promise<boolean> {
   if (await exists(folder.config)) return false

@@ -52,7 +52,10 @@ async function waitForLock (path: string): Promise<FolderLock> {
   }
 }
 
-/** Queues the updates of this process, which would otherwise poll for the lock file and time out in a burst. */
+/**
+ * Queues this process's updates of the token files. Without the queue, many concurrent updates would all poll for the
+ * lock file, and time out.
+ */
 const updates = new KeyedLock()
 
 /** Updates the tokens of one file with `change`, holding a lock that blocks concurrent updates. */

@@ -12,7 +12,10 @@ import { drained } from './request.ts'
 
 const compressible = /^(?:application\/(?:json|x-ndjson)|text\/(?:html|css|javascript)|image\/svg\+xml)\b/
 const compressibleFile = /^(?:text\/|application\/(?:json|xml|wasm)$|[^;]+\+(?:json|xml)$)/
-/** The largest file that is compressed. Larger files are not, so that their downloads show progress and can resume. */
+/**
+ * The maximum size of a file to compress. Larger files are sent uncompressed, so that their downloads show progress and
+ * can resume.
+ */
 const maxFileSize = 16 * 1024 * 1024
 /** The maximum number of streams compressed at once. Each needs about 400 kB. Further streams are sent uncompressed. */
 const maxStreams = 32

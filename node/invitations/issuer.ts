@@ -20,14 +20,14 @@ export type Terms = Pick<StoredInvitation, 'role' | 'uses' | 'expiresAt'>
 
 /** The cluster that invited peers join. */
 export interface InvitingCluster {
-  /** Identifies the cluster's name and secret. */
+  /** An ID for the cluster: a hash of its name and secret. */
   readonly key: string
   /** Returns the reason why this peer cannot admit newcomers on these terms at present, if there is one. */
   readonly whyNot: (terms: Terms) => Promise<string | undefined>
   readonly isRevoked: (peer: string) => boolean
   /**
-   * Returns the peers that this peer is known to have revoked: all revoked peers if it is the only manager, and none if
-   * there are other managers.
+   * Returns the peers that were certainly revoked by this server. If it is the only manager, these are all revoked
+   * peers. If there are other managers, the result is empty.
    */
   readonly revokedHere: () => readonly string[]
   /** Durably adds a peer to the member list, if this peer is a manager. Repeating the call has no effect. */
@@ -84,9 +84,9 @@ export class Issuer implements InvitationListener, Startable {
   }
 
   /**
-   * Invalidates all non-public invitations if `invitations.json` is an outdated copy, which is the case if it lacks a
-   * revocation from the member list. Such a copy may not show that a revoked peer holds an invitation, or that an
-   * invitation was cancelled.
+   * Invalidates all non-public invitations if `invitations.json` is an outdated copy. The file is outdated if it lacks
+   * a revocation that this server made in the member list. An outdated file may not show that a revoked peer holds an
+   * invitation, or that an invitation was cancelled.
    */
   endIfOutdated (): void {
     const { path, cluster, log } = this.#components
@@ -108,7 +108,7 @@ export class Issuer implements InvitationListener, Startable {
     }).catch((error: unknown) => this.#components.log.warn('failed to save the invitations:', errorText(error)))
   }
 
-  /** Returns the unexpired invitations. Changing the secret or joining another cluster ends all earlier ones. */
+  /** Returns the unexpired invitations, except those issued before the peer changed its secret or its cluster. */
   list (): readonly StoredInvitation[] {
     const { cluster, clock } = this.#components
     return this.#stored.filter(({ clusterKey, expiresAt = Infinity }) =>
@@ -183,8 +183,8 @@ export class Issuer implements InvitationListener, Startable {
   }
 
   /**
-   * Admits or refuses a peer. The use of the invitation is saved before the peer is added to the member list or
-   * receives the secret. After a crash between these steps, only the same peer can complete them.
+   * Admits or refuses a peer. The peer's ID is saved in the invitation before the peer is added to the member list or
+   * receives the secret. After a crash in between, that peer can retry, and no other peer can take its place.
    */
   async #admit (key: string, peer: PeerId, introduction: Introduction): Promise<Welcome | Refusal> {
     const { cluster, log } = this.#components

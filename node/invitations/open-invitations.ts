@@ -22,7 +22,7 @@ export interface InvitationsOptions {
   readonly config: () => Config
 }
 
-/** Returns the cluster's settings, with the addresses that browsers can dial. */
+/** Returns the settings that a join link passes to a new peer, including the addresses that browsers can dial. */
 type ReadSettings = () => Promise<Invitation>
 
 export interface Invitations {

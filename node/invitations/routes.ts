@@ -11,7 +11,7 @@ import type { Issuer, Terms } from './issuer.ts'
 
 export interface InvitationHost {
   readonly issuer: Issuer
-  /** Returns the cluster's settings, with the addresses that browsers can dial. */
+  /** Returns the settings that a join link passes to a new peer, including the addresses that browsers can dial. */
   readonly settings: () => Promise<Invitation>
   readonly serverAddresses: () => readonly Multiaddr[]
   readonly isEnforced: () => boolean

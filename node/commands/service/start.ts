@@ -262,7 +262,7 @@ The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\
   run: async (context) => await start(context, context.flags as StartFlags)
 }
 
-/** The commands that can be suggested for an unknown command, including prefixed commands such as `service daemon`. */
+/** The commands to suggest when the user types an unknown one. They include subcommands such as `service daemon`. */
 const suggestible: Command = { ...startProgram, commands: { ...startProgram.commands, service: serviceProgram } }
 
 /** Runs the program and returns its exit code. */

@@ -1,6 +1,7 @@
 /**
- * Keeps `trusted_peers` safe for a downgrade to an earlier release, which would otherwise trust revoked peers again.
- * Unless the cluster is in open mode, it replaces `*` and any non-members in that setting with the managers.
+ * Updates `trusted_peers`, so that a downgrade to an earlier release does not make the server trust revoked peers
+ * again. If the setting contains `*` or non-members, those entries are replaced with the managers. Does nothing while
+ * the cluster is in open mode.
  */
 import { onAbort } from '../../../src/base/async/signals.ts'
 import { TaskGroup } from '../../../src/base/async/task-group.ts'

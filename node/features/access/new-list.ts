@@ -11,9 +11,9 @@ const namesOthers = ({ cluster, consensus: { crdt: { trustedPeers } } }: Config,
   cluster.peerAddresses.length > 0 || (trustedPeers !== '*' && trustedPeers.some((peer) => !peer.equals(self)))
 
 /**
- * Returns true if a server may create a member list automatically: it has none, and its folder refers to no other
- * server. The list cannot be created earlier, by `init`, because in the setup procedure of the Go implementation every
- * peer runs `init` before it gets the secret.
+ * Returns true if a server may create a member list automatically: it has none, and its configuration and peerstore
+ * name no other server. `init` cannot make this decision, because in the Go implementation's setup procedure, a peer
+ * that joins an existing cluster also runs `init`, and gets the secret only afterwards.
  */
 export async function mayCreateList ({ folder, config, file }: SignerOptions, self: PeerId): Promise<boolean> {
   const { cluster, consensus: { raft } } = config()
@@ -22,9 +22,9 @@ export async function mayCreateList ({ folder, config, file }: SignerOptions, se
 }
 
 /**
- * Writes a member list that contains only a mode and this server as its manager, and returns the list's public key. If
- * the server is already a manager, it keeps its key. The new records have the lowest sequence number, 0, so the first
- * server that rejoins then overrides them with the former roles and mode.
+ * Writes a member list with two records, the mode and this server as manager, and returns the list's public key. If the
+ * server is already a manager, it keeps its key. Both records get the lowest sequence number, 0. When another server
+ * then rejoins with the previous list, the roles and mode in that list take precedence.
  */
 export async function createList (options: SignerOptions, self: PeerId, mode: Mode): Promise<string> {
   const { folder, config } = options

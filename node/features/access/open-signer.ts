@@ -1,4 +1,4 @@
-/** Opens the member list of a server, and connects it to `manager.key` and `service.json`. */
+/** Opens the member list of a server, with a signer that keeps its key in `manager.key` and `service.json`. */
 import type { PrivateKey } from '@libp2p/interface'
 import { type Logger, systemClock } from '../../../src/base/component.ts'
 import type { Store } from '../../../src/base/store/store.ts'

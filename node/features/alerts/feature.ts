@@ -1,4 +1,4 @@
-/** Attaches the history and the alerts to a server, and sends the requests of the webhook. */
+/** Attaches the event history and the alerts to a server, and implements the HTTP requests to the alert webhook. */
 import { alertRoutes, historyRoutes } from '../../../src/api/routes/history.ts'
 import { Alerting } from '../../../src/features/alerts/alerting.ts'
 import { localSources } from '../../../src/features/alerts/local-problems.ts'

@@ -53,7 +53,7 @@ export async function withArchive<T> (
   const lock = isWritable
     ? await lockFile(join(folder, 'lock')).catch((cause: unknown) => {
       if (!(cause instanceof FolderLockedError)) throw cause
-      // A nested cause means that the lock file could not be written, for example because the disk is full.
+      // If the FolderLockedError has a cause of its own, the lock file could not be written, as on a full disk.
       if (cause.cause instanceof Error) throw cause.cause
       throw new Error(`another backup is using ${folder}. Wait for it, or remove ${cause.path} if none runs`, { cause })
     })

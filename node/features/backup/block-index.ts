@@ -14,7 +14,7 @@ export interface Place {
 
 /**
  * The sizes in bytes of a key and of a hash table slot. A slot holds the key and three 32-bit fields: the file number,
- * the offset, and the block size combined with the two flags. File number 0 marks an empty slot.
+ * the offset, and the block size combined with the flags `hasLinks` and `isDamaged`. File number 0 marks an empty slot.
  */
 const [keySize, slotSize] = [12, 24]
 

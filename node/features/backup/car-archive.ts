@@ -67,8 +67,8 @@ export class CarArchive implements BlockArchive {
     this.#folder = folder
     this.#options = options
     this.#files = [...numbers(/^(\d{6,9})\.(?:car|index|partial)$/)].toSorted((one, other) => one - other)
-    // Ignore `N.partial` if `N.car` exists. A copy of a backup can have both if it was updated without deleting old
-    // files.
+    // Ignore `N.partial` if `N.car` exists. Both can exist in a mirror of the backup folder, if the mirror was updated
+    // without deleting old files.
     const finished = numbers(/^(\d{6,9})\.car$/)
     this.#partial = new Set([...numbers(/^(\d{6,9})\.partial$/)].filter((file) => !finished.has(file)))
   }

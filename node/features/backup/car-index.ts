@@ -1,4 +1,6 @@
-/** The index of one CAR file of a backup. It is stored beside the file, and rebuilt from it if it is lost. */
+/**
+ * The index of one CAR file of a backup. The index is stored beside the CAR file, and can be rebuilt by scanning it.
+ */
 import { CID } from 'multiformats/cid'
 import { createReadStream } from 'node:fs'
 import { gunzipSync, gzipSync } from 'node:zlib'
@@ -73,7 +75,7 @@ export function decodeIndex (bytes: Uint8Array): readonly Entry[] | undefined {
   }
 }
 
-/** Rebuilds an index by hashing the file, up to the first section that cannot be parsed. */
+/** Rebuilds an index by reading the CAR file and hashing each block. Stops at the first section it cannot parse. */
 export async function scanCar (path: string): Promise<readonly Entry[]> {
   const [entries, stream] = [[] as Entry[], createReadStream(path)]
   try {

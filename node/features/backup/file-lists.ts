@@ -55,8 +55,8 @@ async function nextNumber (folder: string, last: FileList | undefined): Promise<
 }
 
 /**
- * Saves a list, or returns the latest list if it is identical. An empty list is not saved. Otherwise, a scheduled
- * backup of a cluster that has lost everything would become the default snapshot for a restore.
+ * Saves a list, or returns the latest list if it is identical. An empty list is never saved: if a cluster has lost all
+ * its files, a scheduled backup must not create an empty snapshot that a restore would use by default.
  */
 export async function saveList (
   folder: string,
@@ -90,8 +90,8 @@ export async function saveList (
 }
 
 /**
- * Returns the lists that make up a snapshot, newest first. A list with the scope `selection` extends the lists before
- * it.
+ * Returns the lists that make up the snapshot `number`, newest first: the last list with the scope `all`, and the
+ * `selection` lists after it, which add to it.
  */
 export function snapshotAt (lists: readonly FileList[], number = Infinity): readonly FileList[] {
   const earlier = lists.filter((list) => list.number <= number)

@@ -9,8 +9,9 @@ export interface PreparedSharing {
 }
 
 /**
- * Creates the sharing hooks, which the peer needs before the feature is attached. Until then, they make no block
- * public. They also keep every version until the private links are loaded, because a link may refer to it.
+ * Creates the sharing hooks, which the peer needs before the feature is attached. Until it is attached, `publicBlocks`
+ * serves no blocks. Until the private links are loaded, `keepsVersion` prevents the pruning of every version of a
+ * published name, because a link may point to any of them.
  */
 export function prepareSharing (): PreparedSharing {
   let sharing: Sharing | undefined

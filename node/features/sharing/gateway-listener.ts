@@ -20,8 +20,8 @@ export interface GatewayListenerComponents {
 
 export class GatewayListener implements Startable {
   /**
-   * Becomes true before the gateway first listens. It stays true when the gateway is turned off, because pages that it
-   * served may still be open.
+   * True if the gateway is or was enabled. It is set before the gateway first listens, and makes the APIs reject
+   * wildcard CORS origins. It is never reset, because pages that the gateway served may still be open in a browser.
    */
   wasEnabled = false
   /** The error message if the last `update` failed to start the gateway. */

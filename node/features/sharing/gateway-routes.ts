@@ -49,8 +49,8 @@ export function gatewayRoutes ({ gateway, links, exposure, file, config }: Gatew
     }),
     handle(gatewayApi.gatewayEnable, async () => {
       if (!isConfigured()) {
-        // Refuse while a change to the gateway settings awaits a restart. After that restart, the gateway could serve
-        // more content than the caller was shown.
+        // Refuse if an edit of the gateway settings takes effect only at the next restart. The gateway could then serve
+        // more content than the caller saw listed before enabling it.
         if ((await file.state()).waiting.some((key) => key === 'gateway' || key === 'gateway.serve')) {
           throw new ApiError(409, 'gateway.serve was changed in service.json. Restart pinswarm first')
         }

@@ -68,8 +68,8 @@ export async function dialNode (
 }
 
 /**
- * Limits concurrent DNS lookups. Node.js runs two at a time, and cannot cancel the ones that it has queued. A lookup
- * that waits on this semaphore instead can be cancelled when its dial ends.
+ * Limits concurrent DNS lookups to the two that Node.js runs at a time. Further lookups wait here, where they can be
+ * cancelled when their dial ends. In Node's own queue, they could not be cancelled.
  */
 const lookups = new Semaphore(2)
 

@@ -53,8 +53,8 @@ function targetOf ({ id, addresses }: EncodedPeer): PeerId | Multiaddr[] {
 
 export function regionOf ({ responding, known }: Closest): Region {
   const reached = known.filter(({ state }) => state === 'responded').length
-  // Compute the radius from `known` if failed requests have shortened `responding`. A short list would be taken to mean
-  // that the network is small and that the list covers all of it.
+  // Compute the radius from `known` if failed requests have shortened `responding`. Given a short list, `sharedRadius`
+  // would assume that the network is small and that the list contains all its servers.
   const bounds = responding.length < known.length ? known : responding
   return {
     servers: responding.map(({ id }) => peerIdFromBytes(id)),

@@ -1,10 +1,11 @@
 /**
- * Detects a disk that is newer than the pin database. Both store a counter, which advances when a pin or an upload uses
- * the disk. The database is updated first, so a crash cannot leave the disk with the higher counter.
+ * Detects a disk that is newer than the pin database, as after the database is restored from a backup. The disk and the
+ * database each store a counter, which advances when a pin or an upload uses the disk. The database is updated first,
+ * so a crash cannot leave the disk with the higher counter. The counters are stored as:
  *
- * counter-<id>-<number>   an empty file in the disk's folder. It needs no free block, and cannot be torn
- * counter/<id>            the number, in the database
- * counter/started         exists once the disks that an earlier release wrote have counters
+ * counter-<id>-<number>   an empty file in the disk's folder, which needs no data block and cannot be partly written
+ * counter/<id>            a database key that holds the number
+ * counter/started         a database key that is set once all disks from releases without counters have been given one
  */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
@@ -35,12 +36,12 @@ export function decodeCounterName (name: string): Count | undefined {
   return id === undefined ? undefined : { id, number: Number(number) }
 }
 
-/** Records that counters are in use. From then on, a disk without a counter is no longer trusted. */
+/** Records that counters are in use. From then on, a disk without a counter counts as newer than the database. */
 export async function startCounting (records: Store): Promise<void> {
   await records.batch([{ type: 'put', key: startedKey, value: new Uint8Array() }], { sync: true })
 }
 
-/** Like `startCounting`, but ignores a full disk, on which the store must still open. The next start tries again. */
+/** Like `startCounting`, but ignores a disk-full error, so that the store still opens. The next start tries again. */
 export async function endUpgrade (records: Store): Promise<void> {
   await startCounting(records).catch((error: unknown) => {
     if (!isDiskFull(error)) throw error
@@ -110,7 +111,7 @@ export class DiskCounter {
   /**
    * Compares the disk's counter with the counter in the database, and makes them equal. `names` are the file names in
    * the disk's folder. `onMismatch` must durably record any work that a mismatch requires, because the mismatch cannot
-   * be detected again.
+   * be detected again once the counters are equal.
    */
   async compare (
     names: readonly string[],
@@ -121,8 +122,8 @@ export class DiskCounter {
       const found = names.filter(isCounterName)
       const { age, count } = found.length === 0 && isUpgrade ? { age: 'current' as const } : await this.#ageOf(found)
       if (age !== 'current') await onMismatch(age)
-      // If the disk is newer, its counter gets a new ID, so that every other copy of the database also treats the disk
-      // as newer.
+      // If the disk is newer, give its counter a new ID. No other copy of the database, such as a backup, knows that
+      // ID, so each of them will also treat the disk as newer.
       this.#count = count ?? { id: (this.#components.newId ?? randomId)(), number: 0 }
       this.#names = found
       this.#isSaved = count !== undefined
@@ -154,7 +155,7 @@ export class DiskCounter {
   async advanceIfDue (): Promise<void> {
     if (!this.#isUsed || this.#components.now() < this.#nextAt) return
     this.#nextAt = Infinity
-    // Leave `#isUsed` set, so that `flush` also covers the pin records that are written afterwards.
+    // Leave `#isUsed` set, so that `flush` advances the counter again for pin records that are written after this call.
     await this.#advance()
   }
 

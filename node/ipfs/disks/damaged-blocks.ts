@@ -1,7 +1,7 @@
 /**
  * Tracks the blocks whose last read failed or returned wrong bytes. They count as missing, but their bytes are kept,
- * because the fault may be in a cable or in memory. The list is stored, so that they still count as missing after a
- * restart.
+ * because the fault may be in a cable or in RAM rather than on the disk. So that they still count as missing after a
+ * restart, the list is stored in a database as:
  *
  * damaged/<block key>   the pack or the folder that holds the block
  */

@@ -102,7 +102,10 @@ export async function readRange (file: OpenFile, position: number, length: numbe
   return bytes
 }
 
-/** Writes all parts. Continues after a short write, so that the next write reports the cause, such as a full disk. */
+/**
+ * Writes all parts. After a partial write, it writes the rest: a partial write reports no error, but the next write
+ * fails with the cause, such as a full disk.
+ */
 export async function writeAll (file: OpenFile, parts: readonly Uint8Array[], position: number): Promise<void> {
   const count = await file.write(parts, position)
   if (count === parts.reduce((sum, { length }) => sum + length, 0)) return

@@ -34,8 +34,8 @@ export class DiskLock {
   }
 
   /**
-   * Acquires or keeps the lock, and returns false if another process holds it. If the lock cannot be written, the disk
-   * is used without a lock, so that it can still be read, and compacted if it is full.
+   * Acquires or keeps the lock, and returns false if another process holds it. If the lock cannot be written, returns
+   * true without locking, so that a read-only or full disk can still be read, and a full one can be compacted.
    */
   async hold (): Promise<boolean> {
     return await this.#mutex.run(async () => {
@@ -65,7 +65,8 @@ export class DiskLock {
   }
 
   async #open (): Promise<void> {
-    // Create the lock folder without its parents. LevelDB would also create the disk's folder if it is missing.
+    // Create the lock folder here, without its parents, so that a missing disk folder causes an error. LevelDB would
+    // create the missing disk folder instead.
     await mkdir(this.#folder).catch((error: unknown) => {
       if (codeOf(error) !== 'EEXIST') throw error
     })

@@ -16,8 +16,8 @@ function withLeafPrefix (bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns true if the damaged bytes belong to a DAG-PB leaf. If the damage is in the first bytes, replacing them with
- * the prefix of a leaf makes the hash match.
+ * Returns true if the damaged bytes belong to a DAG-PB leaf. A leaf is recognized by its first bytes. In case those are
+ * the damaged ones, it also replaces them with the prefix of a leaf, and tests whether the block then matches its CID.
  */
 export const isDamagedLeaf = async (cid: CID, bytes: Uint8Array): Promise<boolean> =>
   isPbLeaf(bytes) || await matchesCid(cid, withLeafPrefix(bytes))

@@ -248,8 +248,8 @@ export class FileBlocks implements BlockStorage {
   }
 
   /**
-   * Adds an existing block file to the next sync, whatever its age. Syncing an unchanged file costs little, and
-   * timestamps cannot show which process wrote it.
+   * Adds an existing block file to the next sync, because a killed process may have written it without syncing it. Old
+   * files are added too: timestamps cannot show which process wrote a file, and syncing an unchanged file costs little.
    */
   async reuse (cid: CID): Promise<void> {
     this.#counter?.use()

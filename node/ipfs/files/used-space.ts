@@ -124,8 +124,8 @@ export class UsedSpace {
   }
 
   /**
-   * Stops the recount, and saves the size. It first awaits `pending`, which must wait for all running changes. If
-   * `pending` resolves to false, the disk is gone and nothing is saved.
+   * Stops the recount, awaits `pending`, and saves the size. `pending` must resolve once all running changes to the
+   * store have finished. It resolves to false if the disk is gone, in which case nothing is saved.
    */
   async close (pending: () => Promise<unknown>): Promise<void> {
     await this.#tasks.stop()

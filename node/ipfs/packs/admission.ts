@@ -42,8 +42,8 @@ export class Admission {
   /** Tries to free space for a block, and resolves when the caller should try `diskFor` again. */
   async waitForRoom (size: number, growth: number): Promise<void> {
     const { disks, signal } = this.#context
-    // Also stop waiting if the block now exceeds the storage limit. `diskFor` would throw in that case, and its error
-    // would fail the other writes that wait for the same compaction.
+    // `fits` also returns true if the block now exceeds the storage limit, which ends the wait. It must not call
+    // `diskFor` in that case: `diskFor` would throw, and also fail the other writes that wait for the same compaction.
     const fits = (): boolean => this.#exceedsLimit(growth) || this.diskFor(size, growth) !== undefined
     await this.#tasks.singleFlight('measure', async () => {
       await disks.probe()

@@ -18,7 +18,7 @@ interface PackFile {
 
 /** Audits the packs. The caller must run only one audit or compaction at a time. */
 export class Audit {
-  /** The paths of the ignored copies of packs that exist on several disks. Only the longest file of a pack is used. */
+  /** If a pack exists on several disks, only its longest file is used. These are the paths of the ignored files. */
   strayCopies: readonly string[] = []
   readonly #context: ScanContext
   /**
@@ -71,8 +71,8 @@ export class Audit {
         await this.#scan(pack, pack.state.indexed ?? 0)
       }
     }
-    // Report damage if a pack is unknown to the index. The index is then incomplete, so it cannot show whether other
-    // packs are missing.
+    // If the index does not know one of the packs, the index is incomplete and cannot show whether other packs are
+    // missing. In that case, scan through `onDamage`, so that the pins are checked afterwards.
     await (longer.some(({ state }) => state.indexed === undefined) ? onDamage(scanLonger) : scanLonger())
 
     // A pack that was not found counts as lost only if all disks are present. Otherwise, it may be on a missing disk,

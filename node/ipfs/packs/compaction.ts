@@ -29,8 +29,8 @@ export const toOpenPack = ({ disks, writer }: CompactionContext): Destination =>
  *
  * - `space`: the pack is kept, and the compaction succeeds unless a part of the pack is unreadable.
  * - `move`: the pack is kept, and the compaction fails.
- * - `erase`: the compaction cannot be postponed, so it copies the damaged blocks as they are. It discards damaged bytes
- *   that have no index entry once two scans have read them identically.
+ * - `erase`: the compaction cannot be postponed, so it copies the damaged blocks as they are. Damaged bytes without an
+ *   index entry are discarded, but only after two scans have returned the same bytes.
  */
 export type Purpose = 'space' | 'move' | 'erase'
 

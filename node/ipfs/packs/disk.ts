@@ -37,7 +37,10 @@ const maxReserve = 128 << 20
 /** A deleted reserve is written again only if the free space is at least this multiple of its size. */
 const restoreFactor = 1.25
 const maxPackSize = 64 << 20
-/** How long to wait, in ms, for a full disk to gain free space after a pack is deleted. Compaction then pauses. */
+/**
+ * How long to wait, in ms, for a full disk to gain free space after a pack is deleted. If it gains none in this time,
+ * compaction on the disk pauses.
+ */
 const releaseTimeout = 60_000
 /** The time in ms after which compaction is tried again on a disk where deleting a pack freed no space. */
 const pauseTime = 3_600_000
@@ -69,7 +72,8 @@ export class Disk {
   /** The number of bytes that the store has written: in total, and up to the last measurement of `#space`. */
   readonly #written = { total: 0, measured: 0 }
   /**
-   * The time and the free space at which a pack was deleted from a full disk. Cleared when the free space increases.
+   * Set when a pack is deleted from a full disk: the time of the deletion, and the free space before it. Cleared when
+   * the free space increases.
    */
   #unlinked: { readonly at: number, readonly free: number } | undefined
 
@@ -113,14 +117,14 @@ export class Disk {
   }
 
   /**
-   * The number of bytes available to new blocks now. Space is held back for compacting the dead bytes, so that
-   * compaction does not need the reserve.
+   * The number of bytes available to new blocks now. It excludes the space that compaction needs for its copies, so
+   * that compaction does not have to delete the reserve.
    */
   get room (): number {
     return this.free - (this.#lacksReserve ? this.#restoreSpace : Math.min(this.totals.dead, this.packSize))
   }
 
-  /** The bytes that new blocks may take after compaction. */
+  /** The number of bytes that would be available to new blocks once compaction has reclaimed the dead bytes. */
   get capacity (): number {
     const free = this.free + (this.isPaused ? 0 : this.totals.dead)
     if (!this.#lacksReserve) return Math.max(0, free)
@@ -136,8 +140,8 @@ export class Disk {
   }
 
   /**
-   * True while the file system has not released the space of a deleted pack, even after `releaseTimeout`. Another
-   * compaction would only use more space in the meantime.
+   * True while the file system has not released the space of a deleted pack. It stays true after `releaseTimeout` has
+   * passed. Another compaction would only use more space in the meantime.
    */
   get awaitsSpace (): boolean {
     return this.#unlinked !== undefined
@@ -204,7 +208,7 @@ export class Disk {
    */
   async unlink (path: string, size: number): Promise<void> {
     await this.measure()
-    // Check only large packs, because other writes to the disk can hide the space that a small pack frees.
+    // Track this only for large packs, because other writes to the disk can hide the space that a small pack frees.
     const before = this.room < this.packSize && size >= this.packSize / 2 ? this.#space.free : undefined
     const written = this.#written.measured
     await this.fs.unlink(path)

@@ -16,7 +16,7 @@ export interface DisksComponents extends DiskComponents {
 }
 
 export interface ReserveOptions {
-  /** Folders on the disks of the peer's databases, which also get a reserve. @default none */
+  /** The folders of the peer's databases. Their disks also get a reserve file. @default none */
   readonly databaseFolders?: readonly string[] | undefined
   /**
    * Whether to create reserve files. A format conversion turns this off, because it must also work on a nearly full
@@ -82,7 +82,9 @@ export class Disks {
     return this.all.reduce((sum, disk) => sum + (counts(disk) ? disk.totals[name] : 0), 0)
   }
 
-  /** The bytes that new blocks may take after compaction. Throws if no disk is writable. */
+  /**
+   * Returns the number of bytes that would be available to new blocks after compaction. Throws if no disk is writable.
+   */
   capacity (): number {
     this.requireAny()
     const failure = this.present.find(({ writeFailure }) => writeFailure !== undefined)?.writeFailure
@@ -101,8 +103,8 @@ export class Disks {
   }
 
   /**
-   * Applies a new list of disks, and stops using any disk that the list omits. With `isUpgrade`, disks that have no
-   * counter are trusted.
+   * Applies a new list of disks, and stops using any disk that the list omits. With `isUpgrade`, a disk that has no
+   * counter counts as in sync with the pin database.
    */
   async set (list: readonly DiskSettings[], isUpgrade = false): Promise<void> {
     const disks: Disk[] = []

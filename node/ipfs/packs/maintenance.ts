@@ -89,8 +89,8 @@ export class Maintenance {
     await this.#exclusive(async () => {
       await disks.check()
       await disks.reattach()
-      // Commit pending writes first. A scan does not see an uncommitted block, so it would count an older copy of that
-      // block in addition to the pending one.
+      // Commit pending writes first. A scan does not see uncommitted blocks, so if it found an older copy of one, that
+      // block would be counted twice.
       await writer.commit()
       await this.#audit.run()
       // The open pack cannot be scanned. Seal it if the index does not account for all its bytes, or if its file is
@@ -138,7 +138,9 @@ export class Maintenance {
     })
   }
 
-  /** Compacts all packs that are selected now. It continues after a failure, and then rejects with the first one. */
+  /**
+   * Compacts all packs that are selected now. If a pack fails, it compacts the rest, and then throws the first error.
+   */
   async compactAll (
     isSelected: Selection,
     purpose: Purpose,
@@ -172,12 +174,13 @@ export class Maintenance {
   async purge (erased?: readonly ErasedBlock[]): Promise<void> {
     const { disks } = this.#context
     await this.audit()
-    // The search result stays valid, because compaction never copies a deleted block into another pack.
+    // The set of packs stays valid while they are compacted, because compaction never copies a deleted block into
+    // another pack.
     const packs = erased && await this.#exclusive(async () => await packsWithCopies(this.#context, erased))
     await this.compactAll(packs === undefined ? deadBy(0) : (pack) => packs.has(pack), 'erase')
     disks.requireAll()
     if (this.#audit.strayCopies.length > 0) throw new Error(this.problems().join('; '))
-    // Sync the folders to make all deletions durable. A killed process may have deleted a pack without doing so.
+    // Sync the folders to make all deletions durable. A killed process may have deleted a pack without syncing.
     for (const { fs, folder, isEmpty, writeFailure } of disks.present) {
       if (!isEmpty || writeFailure === undefined) await fs.syncFolder(folder)
     }

@@ -30,8 +30,8 @@ export class Mover {
   readonly #pack: Pack
   readonly #destination: Destination
   /**
-   * Maps the ID of each other pack that holds copies of the moved blocks to the location of its last copy.
-   * `requireCopies` checks these locations before the source pack is deleted.
+   * For each other pack that holds copies of the moved blocks, the location of the copy with the highest offset, by
+   * pack ID. `requireCopies` checks these locations before the source pack is deleted.
    */
   readonly #needed = new Map<string, Location>()
   /** The records whose blocks now have a copy in another place. */
@@ -55,7 +55,7 @@ export class Mover {
     return { ...left, hasUnnamed: !covers([...named, ...await index.marks(pack)], pack.state.size), readError }
   }
 
-  /** Moves the blocks that a scan cannot find, because their record has a damaged length or CID. It uses the index. */
+  /** Uses the index to move the blocks that a scan cannot find because their record has a damaged length or CID. */
   async #moveIndexed (): Promise<Pick<Rest, 'damaged' | 'truncated'>> {
     const [{ index, damaged: known, signal, onDamage }, pack] = [this.#context, this.#pack]
     const [damaged, truncated]: [Keyed[], Keyed[]] = [[], []]

@@ -1,9 +1,9 @@
 /**
- * Tracks the packs of a disk that is newer than the pin database. The database may lack the pins of their blocks, so
- * each block must be recorded as unclaimed until a pin claims it. Finding the blocks can take hours, so the packs are
- * first flagged in the pin database, which is immediate:
+ * Tracks the packs of a disk that is newer than the pin database. The database may lack the pins for the blocks in
+ * these packs, so each block must be recorded as unclaimed, which keeps it until a pin claims it. Listing the blocks
+ * can take hours, so each pack first gets a flag in the pin database, which is quick to write:
  *
- *   newer/<pack>   the flag of one pack
+ * newer/<pack>   the flag of one pack
  */
 import { prefixRange, type Store } from '../../../src/base/store/store.ts'
 import { addUnclaimed } from '../../../src/content/ipfs/space/unclaimed-records.ts'
@@ -53,7 +53,10 @@ export class NewerPacks {
     for (const id of packs) this.#pending.delete(id)
   }
 
-  /** Removes the flag of a pack, unless it is still pending. Call it once no scan can find more blocks in the pack. */
+  /**
+   * Removes the flag of a pack, unless its indexed blocks have yet to be recorded as unclaimed. Call it once no scan
+   * can find more blocks in the pack.
+   */
   async unflag ({ id }: Pack): Promise<void> {
     if (!this.#flagged.has(id) || this.#pending.has(id)) return
     await this.#records?.batch([{ type: 'del', key: prefix + id }])

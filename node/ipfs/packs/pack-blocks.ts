@@ -41,7 +41,9 @@ export interface PackComponents {
   readonly clock?: Clock | undefined
   /** Returns 16 hexadecimal digits as the ID of a new pack or disk counter. @default random digits */
   readonly newPackId?: (() => string) | undefined
-  /** Handles the damage that `open` finds, and later damage until `onDamage` is called. */
+  /**
+   * The initial damage handler, which also receives the damage that `open` finds. `PackBlocks.onDamage` replaces it.
+   */
   readonly onDamage?: DamageHandler | undefined
 }
 
@@ -65,8 +67,8 @@ export interface DiskStatus {
 }
 
 /**
- * The fraction of a pack that must be dead (unused) bytes for it to be compacted: in the background, or on request by
- * `ipfs gc`.
+ * A pack is compacted once this fraction of its bytes is dead (unused). `background` applies to automatic compaction,
+ * and `requested` to `ipfs gc`.
  */
 const thresholds = { background: 0.5, requested: 0.05 } as const
 
@@ -100,7 +102,8 @@ export class PackBlocks implements BlockStorage {
     const onLoss = async (error: unknown, remove: () => void): Promise<void> =>
       await onDamage(async () => {
         remove()
-        // Report a loss, because a running upload may have skipped blocks that were already stored on this disk.
+        // Make the running uploads fail when they sync, because they may have skipped blocks that this disk already
+        // had.
         writer.lastLoss = { error }
       })
     const newer = new NewerPacks(records)

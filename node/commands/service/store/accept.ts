@@ -1,4 +1,4 @@
-/** `store accept`: makes the peer accept the folders that are currently at the location of its store. */
+/** `store accept`: makes the peer use the folders at its store's path as its store, as after replacing a disk. */
 import { DiskEditor } from '../../../ipfs/store/disk-editor.ts'
 import { hasAddedDisks, readDisks } from '../../../ipfs/store/disk-list.ts'
 import { acceptStore } from '../../../ipfs/store/store-id.ts'

@@ -16,7 +16,8 @@ export interface Located extends StoreFolders {
 }
 
 /**
- * Finds the folders of the store. `example` is shown in an error, to explain how to name a store on the command line.
+ * Finds the folders of the store. If the server is configured for kubo, throws an error that shows `example`: the
+ * command-line arguments with which the user can specify a store.
  */
 export async function locateStore (
   context: ServiceContext,
@@ -38,7 +39,10 @@ export async function locateStore (
   return { peer: folder.path, store: folder.at(ipfs.helia.folder), reserves, format: ipfs.helia.format }
 }
 
-/** Runs `use` while holding the lock of the peer's folder, even if its disk is full. */
+/**
+ * Runs `use` while holding the lock of the peer's folder. If the disk is too full to write the lock file, deletes the
+ * reserve files to free space.
+ */
 export async function whileStopped<T> ({ peer, reserves }: Located, use: () => Promise<T>): Promise<T> {
   const lock = await reserves.withRoom(async () => await lockFolder(peer)).catch((error: unknown) => {
     const isHeld = error instanceof FolderLockedError && error.cause === undefined
