@@ -43,8 +43,8 @@ export const errorResponse = (problem: Problem, error: unknown): ApiResponse =>
   problem(statusOf(error), errorText(error), [], candidatesIn(error), errorCodeOf(error))
 
 /**
- * Percent-decodes a path parameter. With `allowBytes`, the result need not be valid UTF-8. Only downloads allow
- * this, because the other routes pass their parameters to kubo as text.
+ * Percent-decodes a path parameter. With `allowBytes`, the result need not be valid UTF-8. Only download routes set
+ * `allowBytes`, because the other routes pass their parameters to kubo as text.
  */
 function decodeSegment (text: string, allowBytes: boolean): string {
   const decoded = percentDecode(text)

@@ -28,7 +28,7 @@ export interface ComponentLogger {
 export interface Clock {
   /** Unix time, in ms. */
   now: () => number
-  /** A time in ms that never jumps. Only differences between its values have a meaning. @default `now` */
+  /** Returns a monotonic time in ms, which never jumps. Use it only to measure durations. @default `now` */
   monotonic?: (() => number) | undefined
   /** Resolves after `ms`. Rejects with the signal's reason if it aborts first. */
   sleep: (ms: number, options?: AbortOptions) => Promise<void>
@@ -111,7 +111,10 @@ export function errorText (error: unknown): string {
   return error.name === 'Error' ? 'unknown error' : error.name
 }
 
-/** The fields that describe a thrown object. WebSocket, WebRTC and IndexedDB report failures as events. */
+/**
+ * The fields from which the error message of a thrown object is built. The object may be an event, because WebSocket,
+ * WebRTC and IndexedDB report failures as events.
+ */
 interface Thrown {
   readonly message?: unknown
   readonly error?: unknown

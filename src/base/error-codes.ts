@@ -69,8 +69,8 @@ export const errorCodeOf = (error: unknown): ErrorCode | undefined =>
   parseErrorCode((error as CodedErrorOptions | null | undefined)?.errorCode)
 
 /**
- * The HTTP status for each error code that means a request was refused. All other codes map to 500, which the Go
- * implementation also uses when it refuses a request.
+ * Maps the error codes of refused requests to HTTP statuses. All other codes map to 500. The Go implementation responds
+ * with 500 even when it refuses a request.
  */
 const statuses = new Map<ErrorCode | undefined, number>([
   ['invalid_request', 400],

@@ -63,7 +63,7 @@ export type Candidates = {
 
 export class InsufficientAllocationsError extends Error {
   override name = 'InsufficientAllocationsError'
-  /** The allocation code changes this to `out_of_space` if peers are ineligible because they are full. */
+  /** The allocation logic changes this code to `out_of_space` if peers are ineligible because they are full. */
   errorCode?: ErrorCode = 'not_enough_peers'
   readonly needed: number
   readonly wanted: number

@@ -48,7 +48,7 @@ export function peerCountsIn (text: string): { readonly needed: number, readonly
   return needed === undefined ? undefined : { needed: Number(needed), available: Number(available) }
 }
 
-/** Maps the messages with which pinswarm 0.3.0 explains a blocked drain to codes, as `[code, start of the message]`. */
+/** The reasons for a blocked drain, as `[code, start of the message]`. pinswarm 0.3.0 sends only the message. */
 const drainTexts = [
   ['no_eligible_peer', 'no eligible peer'],
   ['no_source', 'no source'],
@@ -76,8 +76,8 @@ const kuboTexts = {
 }
 
 /**
- * Returns true if a kubo error message matches the pattern for `meaning`. Each pattern is valid only for the commands
- * that can cause that error.
+ * Returns true if a kubo error message matches the pattern for `meaning`. Test for a meaning only if the kubo command
+ * that failed can cause that error, because the patterns are not valid for other commands.
  */
 export const kuboSays = (meaning: keyof typeof kuboTexts, text: string): boolean => kuboTexts[meaning].test(text)
 

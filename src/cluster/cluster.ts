@@ -85,7 +85,11 @@ export interface Cluster {
   pinErase?: PinEditing['pinErase']
   /** Lists or drops the pins of the embedded store that are not in the pinset. */
   orphanedPins?: PinEditing['orphanedPins']
-  /** Lists and releases blocks that no pin claims, and gives up the lost blocks of a pin. @internal */
+  /**
+   * Operations for recovering from data loss. They list the blocks that belong to no pin, release those blocks for
+   * garbage collection, and accept that the lost blocks of a pin are gone.
+   * @internal
+   */
   recovery?: PinEditing['recovery']
   /** Reads content for a backup, and restores it from one. */
   backup?: PinEditing['backup']

@@ -52,7 +52,7 @@ export interface PeerAdderComponents {
    */
   readonly pin: (pin: Pin, options?: AddedPinOptions) => Promise<Pin>
   readonly isPinned: (cid: CID, options?: AbortOptions) => Promise<boolean>
-  /** Tells the peers that received the blocks of these roots that no pin will follow. Never rejects. */
+  /** Notifies the peers that received the blocks of these roots that the roots will not be pinned. Never rejects. */
   readonly expectNoPin?: ((roots: readonly CID[], peers: readonly PeerId[]) => Promise<void>) | undefined
   /**
    * Unpins a shard, or the block that lists the shards of some content. If `part` is a Pin, it is unpinned only if the
@@ -71,15 +71,18 @@ export interface PinEditorComponents extends PeerContext {
   /** Lists the known peers, including those that are offline. */
   readonly members?: (() => readonly Member[]) | undefined
   /**
-   * Returns true if this peer may rely on its system time, which is the case if any of these holds:
-   * - The clock of another trusted server agrees with it.
-   * - It knows no other trusted server.
-   * - It has run for a week without them.
+   * Returns true if this peer may rely on its system time. One of these conditions must hold:
+   * - The clock of another trusted server agrees with this peer's clock.
+   * - This peer knows no other trusted server.
+   * - This peer has run for a week without seeing another trusted server.
    */
   readonly isClockReliable?: (() => boolean) | undefined
   /** Returns the number of replicas that a pin with factor -1 needs, if that is known. */
   readonly minimumOfAll?: (() => number | undefined) | undefined
-  /** Completes the `current` holders of a pin. Those in `counted` count even if they are full or offline. */
+  /**
+   * Selects the holders of a pin, starting from the `current` ones and adding peers as needed. The holders in `counted`
+   * count towards the replication factor even if they are full or offline.
+   */
   readonly place: (
     pin: Pin,
     current: readonly PeerId[],
@@ -291,7 +294,10 @@ export interface PeerContext {
   readonly identity: () => PingValue
   /** Describes the changes that another server has applied and this peer lacks. Undefined if no lag is known. */
   readonly lag?: (() => Lag | undefined) | undefined
-  /** Returns true while the pinset is known to have lost changes that no other server has supplied. */
+  /**
+   * Returns true if this peer's pinset database is known to have lost changes, and no other server has supplied them
+   * again yet.
+   */
   readonly hasLostChanges?: (() => boolean) | undefined
   readonly admission?: PeerComponents['admission']
   readonly isExternal?: PeerComponents['isExternal']

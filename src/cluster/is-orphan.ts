@@ -4,7 +4,7 @@ import { pinWith } from '../model/pin/pin.ts'
 import type { PeerContext, PinEditorComponents } from './components.ts'
 import { isFormerPin } from './former-pin-records.ts'
 
-/** Returns true if the IPFS node pins a CID that is not in the pinset, and that nothing is about to unpin. */
+/** Returns true if a CID is an orphan: the IPFS node pins it, it is not in the pinset, and no unpin is pending. */
 export async function isOrphan (
   { connector, consensus: { log: { pinset } }, store, tracker }: PeerContext & Pick<PinEditorComponents, 'store'>,
   cid: CID,

@@ -14,12 +14,14 @@ import type { Operation } from '../openapi/operation.ts'
 import { goBoolean } from '../openapi/parameters.ts'
 
 /**
- * The OpenAPI documentation of a route. Responses and parameters are generated from the route's schemas, and `answers`
- * and `parameters` add to the generated ones.
+ * The OpenAPI documentation of a route. The responses and parameters are generated from the route's schemas. Use
+ * `answers` to document further responses, and `parameters` to document further parameters.
  */
 export interface RouteDoc extends Partial<Omit<Operation, 'body' | 'scopes'>> {
   readonly summary: string
-  /** Describes the successful response. Omit it if `answers` describes that response, such as a binary one. */
+  /**
+   * The description of the successful response. Omit it if that response is listed in `answers`, as a binary one is.
+   */
   readonly returns?: string
   readonly body?: string
   /** The media type of a request body that is not JSON. The handler reads such a body itself. */

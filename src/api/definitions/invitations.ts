@@ -1,4 +1,6 @@
-/** Routes for invitations, which contain a key instead of the cluster secret. Only servers have them. */
+/**
+ * Routes for invitations. An invitation contains a key instead of the cluster secret. Only servers have these routes.
+ */
 import type { Infer } from '../../base/encoding/json-codec.ts'
 import {
   boolean,

@@ -1,4 +1,4 @@
-/** The route that describes how a server serves shared pins. */
+/** The route that reports how this server makes shared pins available. */
 import type { Infer } from '../../base/encoding/json-codec.ts'
 import { boolean, choice, integer, listOf, object, optional, text } from '../../base/encoding/json-codec.ts'
 import { define, route } from './definition.ts'

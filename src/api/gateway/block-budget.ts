@@ -15,8 +15,8 @@ const overhead = 4096
 /** Read-ahead stops when this many bytes of the budget are in use, so that new requests need not wait. */
 const readAheadLimit = blockBudget * 3 / 4
 /**
- * The interval in ms of the timer that ticks while requests wait for memory. A block may then be dropped if it has been
- * unused for `idleTicks` ticks, or in memory for `turnTicks` ticks.
+ * While requests are waiting for memory, a timer ticks every `tickInterval` ms. To free memory for them, a block may be
+ * dropped once it has been unused for `idleTicks` ticks, or has been in memory for `turnTicks` ticks.
  *
  * These limits count ticks instead of ms because ticks slow down on an overloaded machine. With limits in ms, requests
  * on such a machine would drop each other's blocks before the blocks are sent.
@@ -56,7 +56,7 @@ export class BlockBudget {
     this.#clock = clock
   }
 
-  /** Returns true if a block can be read ahead without delaying any request. May drop idle blocks for that. */
+  /** Returns true if a block can be read ahead without delaying any request. May drop idle blocks to free memory. */
   allowsReadAhead (): boolean {
     return this.#nextQueue().size === 0 && this.#free(readAheadLimit)
   }
@@ -102,7 +102,9 @@ export class BlockBudget {
 
   /**
    * Drops blocks until another reservation fits within `limit`, and returns false if that is not possible. A block may
-   * be dropped if it has been unused for `idleTime`, or has reached `idleTicks` or `turnTicks` by the given `tick`.
+   * be dropped in either of these cases:
+   * - It has been unused for `idleTime` ms.
+   * - As of `tick`, it has been unused for `idleTicks` ticks, or in memory for `turnTicks` ticks.
    */
   #free (limit: number, tick = 0): boolean {
     const fits = (): boolean => this.#used + reservation <= limit
@@ -138,8 +140,8 @@ export class BlockBudget {
   #admit (): void {
     for (;;) {
       const queue = this.#nextQueue()
-      // Serve new requests newest first, so that one request can read all blocks on its URL path before the earliest of
-      // those blocks are dropped.
+      // In the queue of new requests, serve the latest arrival first. A request can then read all the blocks along its
+      // URL path in quick succession, before the first of them is dropped again.
       const [grant] = queue === this.#waiting.new ? [...queue].slice(-1) : queue
       if (grant === undefined) return
       if (!this.#free(blockBudget, this.#tick)) return void this.#admitLater()

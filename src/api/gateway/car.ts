@@ -79,7 +79,7 @@ async function* distinct (cids: AsyncIterable<CID>): AsyncGenerator<CID> {
   }
 }
 
-/** Like `carStream`, but keeps no block in memory while the client does not read. */
+/** Like `carStream`, but holds no block in memory while it waits for the client to read. */
 async function* carChunks (
   root: CID,
   read: Read,

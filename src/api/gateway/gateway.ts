@@ -68,7 +68,7 @@ export class Gateway implements Api {
   readonly #memory: SharedMemory
   readonly #log: Logger
 
-  /** `config` returns the current settings. The request limits are read only here, so later changes do not apply. */
+  /** `config` returns the current settings. The request limits are read once, so later changes to them are ignored. */
   constructor (components: GatewayComponents, config: () => GatewayConfig) {
     this.#components = components
     this.#router = new Router(components, config)
@@ -126,8 +126,9 @@ export class Gateway implements Api {
   }
 
   /**
-   * Yields the body at the rate that the upload limit allows. Records in `running` since when a chunk has been waiting
-   * for the client. Time spent waiting for the upload limit is excluded, so that it does not count as a stalled client.
+   * Yields the body at the rate that the upload limit allows. While a chunk waits for the client,
+   * `running.waitingSince` holds the start of that wait. It is not set during a wait for the upload limit, so that a
+   * throttled client does not count as stalled.
    */
   async *#paced (body: AsyncIterable<Uint8Array>, running: RunningRequest): AsyncGenerator<Uint8Array> {
     const { upload, clock } = this.#components

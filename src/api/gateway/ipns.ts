@@ -48,7 +48,7 @@ export class IpnsNames {
   readonly #config: () => GatewayConfig
   readonly #tasks = new TaskGroup()
   readonly #outcomes = new Map<string, Outcome & { readonly at: number }>()
-  /** Caches the set of canonical names for each value that `gateway.ipns` has had. */
+  /** Maps a value of the setting `gateway.ipns` to its names in canonical form, so that they are normalized once. */
   readonly #lists = new WeakMap<readonly string[], ReadonlySet<string>>()
 
   constructor (components: IpnsComponents, config: () => GatewayConfig) {
@@ -91,7 +91,7 @@ export class IpnsNames {
     const known = this.#outcomes.get(name)
     const isFresh = known !== undefined && timeSince(clock, known.at) < cacheTime
     if (isFresh && ('failure' in known || known.expiresAt > clock.now())) return known
-    // The lookup outlives the request, so that a visitor who disconnects cannot make it start again.
+    // The lookup continues if the request is aborted. Otherwise, a visitor could force new lookups by disconnecting.
     return await this.#tasks.singleFlight(name, async () => {
       const outcome = await this.#lookUp(name)
       this.#outcomes.set(name, { ...outcome, at: clock.now() })

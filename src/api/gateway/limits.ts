@@ -17,8 +17,8 @@ const maxClients = 10_000
  */
 const stallTime = 5000
 /**
- * The stall time in ms for the per-client limits, where a request can displace only another request of the same client.
- * It is longer than `stallTime`, because the client can end one of its own requests instead.
+ * Replaces `stallTime` for the per-client limits, where a stalled request is cancelled only to admit another request of
+ * the same client. It is longer, because a client that needs a free slot can end one of its requests itself.
  */
 const ownStallTime = 120_000
 
@@ -54,8 +54,8 @@ export function clientOf ({ remoteAddress = '', headers }: ApiRequest): string {
 }
 
 /**
- * Selects the stalled request to cancel: the oldest one of the client with the most stalled requests. A client with
- * many stalled downloads thus loses them before another client loses its paused video.
+ * Selects the stalled request to cancel: finds the client with the most stalled requests, and returns the one that has
+ * been stalled longest. This way, a client's many stalled downloads are cancelled before another client's paused video.
  */
 function firstToCancel (stalled: readonly RunningRequest[]): RunningRequest | undefined {
   const oldestFirst = stalled.toSorted((one, other) => one.waitingSince - other.waitingSince)
@@ -63,7 +63,7 @@ function firstToCancel (stalled: readonly RunningRequest[]): RunningRequest | un
   return byClient.sort((one, other) => other.length - one.length)[0]?.[0]
 }
 
-/** Limits the number of concurrent requests for each name, such as a client's address. Each request takes a slot. */
+/** Limits concurrent requests. Each `name`, such as a client's address, has its own slots, and a request takes one. */
 class Slots {
   readonly #used = new Map<string, Set<RunningRequest>>()
   readonly #limit: number
@@ -112,7 +112,7 @@ export class Limits {
     this.#total = new Slots(maxRequests, busy)
   }
 
-  /** Counts a request until it ends. Throws ApiError if it exceeds a limit. */
+  /** Counts a request against the limits until it ends. Throws ApiError if it would exceed one of them. */
   admitRequest (request: RunningRequest): void {
     const { client } = request
     if (this.#rate > 0) {

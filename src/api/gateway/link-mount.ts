@@ -23,8 +23,8 @@ export async function linkMount (
     if (headers.get('accept')?.includes('text/html') === true) return invalidLinkResponse()
     throw notFound()
   }
-  // Use only the last name in the path as the title. A visitor must not learn the CID of the pin, or the names of the
-  // folders above the linked one.
+  // Use only the last segment of the path as the title. A visitor must not learn the CID of the pin, or the names of
+  // the folders above the linked one.
   const names = titleOf({ cid: '', name: opened.pin.name, path: opened.link.path }).split('/')
   return {
     root: opened.link.content,

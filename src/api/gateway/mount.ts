@@ -28,11 +28,12 @@ export interface Mount {
   readonly base?: readonly string[]
   /** If the mount is a single file, the name that determines its type. @default the last segment of `base` */
   readonly fileName?: string
-  /** The name that listings show instead of the URL segments that select the mount. */
+  /** The name that directory listings show in place of the mount's URL prefix. */
   readonly title?: string
   /**
-   * The number of leading URL path segments that select the mount, such as 2 for `/ipfs/CID`. A mount with 0 has its
-   * own host name, and is served as a website. All other mounts share a host name, so their pages are sandboxed.
+   * The number of leading URL path segments that select the mount, such as 2 for `/ipfs/CID`. If it is 0, the mount has
+   * its own host name, and is served as a website. Otherwise, the mount shares its host name with other mounts, so its
+   * pages are sandboxed.
    */
   readonly prefixLength: number
   /** Returns the permission to read the root, or undefined if access is denied. Called repeatedly during a download. */

@@ -26,8 +26,8 @@ const maxRemoteWait = 30_000
 const chunkBytes = 2 << 20
 const minChunk = 16_384
 /**
- * The number of recently read blocks that a request keeps until its response body starts. In that phase, a request
- * often reads the same block again.
+ * The number of recently read blocks that a request keeps before its response body starts. While it prepares the
+ * response, a request often reads the same block several times.
  */
 const initialRecent = 4
 
@@ -105,8 +105,8 @@ export class RequestBlocks {
   }
 
   /**
-   * Returns the next chunk to send, from the start of `bytes`. The chunk is a copy if a view would keep more memory
-   * alive than this request's share of `chunkBytes`.
+   * Returns the next chunk to send. Returns `bytes` itself if its underlying buffer fits in this request's share of
+   * `chunkBytes`. Otherwise, copies as many leading bytes as fit, because a view would keep the whole buffer in memory.
    */
   chunk (bytes: Uint8Array): Uint8Array {
     const share = this.#progress.hasStarted ? Math.max(minChunk, chunkBytes / this.#shared.requests) : minChunk

@@ -58,7 +58,7 @@ const typeOf = async (name: string, file: Seekable): Promise<string> =>
 export const nodeOf = async ({ cid }: Target, read: Read): Promise<ContentNode> =>
   await readContent(cid.toString(), read)
 
-/** Returns the bytes of a block as a body that does not keep the block in memory. */
+/** Returns a response body that streams a block without keeping the block in memory. */
 const blockBody = ({ cid, size }: Target, read: Read): Seekable => ({
   size: BigInt(size),
   content: (range) =>

@@ -31,8 +31,8 @@ export interface RouterComponents extends IpnsComponents {
 type Route = Mount | ApiResponse
 
 /**
- * The mount settings that depend on where the URL names the content: in the path, as a site, or as a subdomain. `serve`
- * selects the pins that may be served there, and defaults to `gateway.serve`.
+ * The mount settings that depend on which part of the URL identifies the content: the path, the host name of a website,
+ * or a subdomain. `serve` selects the pins that such URLs may serve, and defaults to `gateway.serve`.
  */
 type Place = Pick<Mount, 'prefixLength' | 'headers'> & { readonly serve?: Serve }
 
@@ -121,8 +121,8 @@ export class Router {
     let granted: Access | undefined
     const access: Mount['access'] = async () => {
       if (root.equals(probeCid)) return { pin: pinWith(root), followsLinks: false }
-      // Try to renew the earlier permission first, so that a running download can finish even if the content is a
-      // version of a name and a newer version has replaced it.
+      // If access was already granted, try to renew it first. A running download of a published name can then finish
+      // even if a newer version is published in the meantime.
       const renewed = granted && await content.renewed(granted, { signal })
       granted = renewed ?? await content.access(root, serve ?? this.#config().serve, { signal })
       return granted
@@ -140,7 +140,8 @@ export class Router {
     if (version === undefined) throw notFound()
     return {
       root: version.content,
-      // A site's name ends in its host name. Give it no file name, or `.com` would be taken for a file extension.
+      // A website is published under a name that ends in its host name. Do not derive a file name from that, because
+      // `.com` would be taken for a file extension.
       fileName: name.startsWith(sitePrefix) ? '' : name.slice(name.lastIndexOf('/') + 1),
       prefixLength,
       access: async () => await content.renewed(version, { signal }),

@@ -31,8 +31,8 @@ export async function serveMount (exchange: Exchange): Promise<ApiResponse> {
   if (top === undefined) throw notFound()
   const page = isSite ? await requestedPage(top, exchange) : undefined
   const found = isSite ? page?.target : await findTarget(top, segments.slice(prefixLength), read)
-  // Prepend the blocks that lead from the root to `base`. A client needs them to verify a CAR file against an IPNS
-  // record that points to a path.
+  // Prepend the blocks that lead from the root to `base`. If an IPNS record points to a path below a CID, the client
+  // needs these blocks to verify a CAR file against that record.
   const target = found && above && ipfsPath !== undefined ? joinTargets(above, found) : found
   const named = target && { ...target, name: target.name || fileName }
   const response = isSite

@@ -20,10 +20,10 @@ const maxLabelLength = 63
 
 function ipnsLabel (name: string): string {
   try {
-    // Any codec is accepted, because tools convert a key that begins with Qm to a dag-pb CID.
+    // Accept a CID with any codec as a key, because some tools convert keys that begin with `Qm` to dag-pb CIDs.
     return keyName(plainCid(name).multihash)
   } catch {
-    // A domain is packed into one label, so that a wildcard certificate covers it.
+    // The name is a domain. Encode it as a single DNS label, so that a wildcard certificate covers the subdomain.
     return canonicalName(name).replaceAll('-', '--').replaceAll('.', '-')
   }
 }

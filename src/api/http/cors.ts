@@ -5,8 +5,8 @@ export interface CorsOptions {
   /** `*` alone allows every origin; a single `*` inside an origin is a wildcard. @default ['*'] */
   readonly allowedOrigins?: readonly string[] | undefined
   /**
-   * While this returns true, allowed origins with a wildcard are ignored, and so is `null`, which is the origin of every
-   * sandboxed page.
+   * While this returns true, two kinds of entries in `allowedOrigins` are ignored: those with a wildcard, and `null`,
+   * which is the origin of every sandboxed page.
    * @default () => false
    */
   readonly exactOriginsOnly?: (() => boolean) | undefined

@@ -110,10 +110,13 @@ export const noContent = (headers: HeaderList = []): ApiResponse =>
   new ApiResponse({ status: 204, headers: [...jsonType, ...headers] })
 export const empty = (status: number): ApiResponse => new ApiResponse({ status })
 
-/** The fallback error codes by HTTP status, for errors without a code. The Go API does not use these statuses. */
+/** Maps an HTTP status to the code for errors that have none of their own. The Go API never sends these statuses. */
 const generalCodes: Readonly<Record<number, ErrorCode>> = { 403: 'forbidden', 409: 'conflict' }
 
-/** The codes of errors that the Go implementation also has. Their JSON omits the error code, to match Go's exactly. */
+/**
+ * The codes of errors that also exist in the Go implementation. These errors are sent without `error_code`, so that
+ * their JSON is identical to Go's.
+ */
 const goCodes = new Set<ErrorCode | undefined>([
   'pin_not_found',
   'invalid_pin',

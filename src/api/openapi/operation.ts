@@ -26,7 +26,7 @@ export interface Parameter {
   readonly in: 'query' | 'path' | 'header'
   readonly description: string
   readonly schema: Schema
-  /** @default true in the path, and false elsewhere */
+  /** @default true for a path parameter, and false for any other parameter */
   readonly required?: boolean | undefined
   /** How an object is serialized in the query. If omitted, the parameter is a single value. */
   readonly style?: 'form' | undefined

@@ -113,8 +113,8 @@ function remainingNotes (remaining: NonNullable<MemberListChange['remaining']>):
 }
 
 /**
- * Returns the reason why a revocation is not yet effective, if any: an online member that lacks the list would relay
- * the changes of the revoked machine.
+ * Returns the reason why a revocation is not yet effective, or undefined if it is effective. It is not effective while
+ * an online member lacks the member list, because that member would relay the changes of the revoked machine.
  */
 export function whyNotInForce ({ remaining }: MemberListChange): string | undefined {
   const relays = remaining?.peers.filter(({ online, access }) => online && access === 'write') ?? []

@@ -7,8 +7,8 @@ import { plural } from './format.ts'
 import { files, type Noun } from './phrases.ts'
 
 /**
- * Formats the time range in which a repair will start, such as `in 9 to 14 minutes`. It starts with the first scan
- * after `wait` ms, and scans run every `scan` ms.
+ * Formats the time range in which a repair will start, such as `in 9 to 14 minutes`. The repair becomes due in `wait`
+ * ms, and starts with the next scan after that. Scans run every `scan` ms.
  */
 function startText (wait: number, scan: number): string {
   const latest = Math.max(0, wait) + scan

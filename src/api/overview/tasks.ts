@@ -1,4 +1,4 @@
-/** Lists the problems that need a person, for the dashboard and for `pinswarm status`. */
+/** Lists the problems that the user must resolve, for the dashboard and for `pinswarm status`. */
 import { type ClusterFacts, problemSources } from '../../features/alerts/problem-sources.ts'
 import type { ActiveAlert } from '../../features/alerts/types.ts'
 import type { Inventory } from '../../features/repair/inventory/report.ts'
@@ -44,7 +44,10 @@ function problemOf ({ text }: ActiveAlert): Problem {
   return { title, advice }
 }
 
-/** Returns false if the overview finds the problem itself. An alert with an unknown name is always shown. */
+/**
+ * Returns true if an alert should be shown. An alert is hidden if the overview detects and reports the same problem
+ * itself. An alert with an unknown name is always shown.
+ */
 const isShown = ({ name }: ActiveAlert): boolean =>
   problemSources.every((source) => source.name !== name || source.shownAs === 'alert')
 

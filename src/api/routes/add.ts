@@ -193,8 +193,8 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
       } catch (error) {
         throw failed = error
       } finally {
-        // Report the pins that already existed even if the add fails. An add that fails for lack of copies has still
-        // replaced the existing pin.
+        // Report the pins that already existed even if the add fails. If it fails because too few copies were stored,
+        // it has already replaced the existing pin.
         for (const report of reports) yield `${encodeJson(report)}\n`
       }
     }

@@ -41,7 +41,7 @@ const typeOf = (name: string): string => contentTypeOf(name).replace('javascript
 
 const sandbox = "sandbox; default-src 'none'; img-src 'self' data:; media-src 'self'; style-src 'unsafe-inline'"
 
-/** Serves content with the headers that keep it from running as a page of this origin. */
+/** Serves content, with headers that prevent a browser from running it as a web page in the API's origin. */
 const serve = (content: Representation, { request }: RouteContext): ApiResponse =>
   respondWith(content, request.headers).with([
     ['Vary', 'Accept'],
@@ -98,7 +98,8 @@ async function unixFsResponse (path: string, context: RouteContext, options: Res
   ])
   const { status, headers, body } = response
   if (node.kind !== 'file' || !isStream(body)) return response
-  // Read the first byte before responding, so that a file is reported as missing if only its root block is available.
+  // Read the first byte before sending the headers. If only the file's root block is available, the response can then
+  // still report the file as missing.
   return new ApiResponse({ status, headers, body: await started(body, 1) })
 }
 

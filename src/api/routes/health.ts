@@ -60,7 +60,8 @@ export const healthRoutes: readonly RestRoute[] = [
     ])
     return { ...own, peers: stats && [...stats].map(([peer, stat]) => ({ peer, ...stat })) }
   }),
-  // The response is not sent until verification yields its first result or fails, which takes at most one second.
+  // The response starts only when verification yields its first item or fails. That takes at most one second, because
+  // verification reports its progress every second.
   handle(healthApi.verify, ({ cluster, request: { signal } }, options) => {
     if (cluster.verify === undefined) throw new ApiError(404, 'this machine does not support the verification of files')
     return mapped(

@@ -94,7 +94,8 @@ export function linkRoutes ({ links, exposure, log }: LinksHost): readonly RestR
       if (content === undefined) throw badRequest(missingFileText({ cid, name: pin.name, path: target.path }))
       const { pins: [parent], unchecked } = await exposure.sharedParents([content], { signal })
       if (parent !== undefined) {
-        // The shared file may belong to another user, so an upload token is not told its name.
+        // The shared pin that contains this content may belong to another user, so do not reveal its name to a caller
+        // with an upload token.
         if (isUploadToken(grant)) {
           throw new ApiError(409, 'a link would not be private, because this content is public', {
             errorCode: 'name_shared'

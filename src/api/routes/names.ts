@@ -71,8 +71,8 @@ const publishRoute = (namesOf: NamesOf): RestRoute =>
         preserveMode: input['preserve-mode'],
         preserveMtime: input['preserve-mtime'],
         maxSize: input['max-size'],
-        // For an upload token, default to Content-Length. With a known size, an upload that exceeds the quota is
-        // refused before it uses up the owner's daily limit.
+        // If a caller with an upload token gives no size, use Content-Length. An upload that exceeds the quota can then
+        // be refused up front, before it uses up the daily limit of the token's owner.
         size: input.size ?? (isUploadToken(grant) ? Number(request.headers.get('content-length')) : undefined),
         replicationFactorMin: input['replication-min'],
         replicationFactorMax: input['replication-max']
@@ -120,7 +120,8 @@ async function nameContent (
   // A version that is a single file has no file name. Use the last segment of the published name instead, so that its
   // extension determines the content type.
   if (path === '' && !query.has('filename') && !query.has('format')) query.set('filename', name.replace(/^.*\//s, ''))
-  // Start the path at the version's root CID, which is the pinned one, so that the peer can find the pin's holders.
+  // Build the path from the version's root CID, not from the CID of its content. The root is the CID that is pinned, so
+  // the peer needs it to find the holders.
   const target = ['/ipfs', found.cid, 'content', ...segmentsOf(path)].join('/')
   return (await serveContent(target, { ...context, query })).with([['Cache-Control', 'private, no-cache']])
 }

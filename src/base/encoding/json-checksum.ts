@@ -1,4 +1,6 @@
-/** A checksum for the JSON files that grant access, in which one flipped bit could lift a limit or an expiry. */
+/**
+ * A checksum for the JSON files that grant access. In such a file, one flipped bit could remove a limit or an expiry.
+ */
 import { sha256 } from '@noble/hashes/sha2.js'
 import { base32 } from 'multiformats/bases/base32'
 import { DecodeError } from '../errors.ts'

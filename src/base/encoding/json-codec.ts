@@ -1,8 +1,9 @@
 /**
- * Schemas that give a JSON value its TypeScript type, decoder, encoder and JSON Schema.
+ * Codecs for JSON values. Each codec provides a TypeScript type, a decoder, an encoder and a JSON Schema.
  *
- * By default, decoders accept the output of older and newer peers: a missing scalar, list or map gets its zero value,
- * as in Go, and unknown fields and choices are accepted. Strict decoding, which is for requests, rejects all of these.
+ * By default, decoders are lenient, so that they accept the output of older and newer peers. A missing scalar, list or
+ * map gets its zero value, as in Go. Unknown fields and unknown `choice` values are accepted. Strict decoding, which is
+ * used for requests, rejects all of these.
  */
 import { DecodeError, InvalidValueError } from '../errors.ts'
 import { formatTime, timeOf } from './go/json-time.ts'
@@ -98,7 +99,7 @@ export const listOf = <T>(item: Codec<T>): Codec<readonly T[]> =>
     (values) => values.map((each) => item.encode(each))
   ).about({ type: 'array', items: item.doc })
 
-/** Describes an object with any keys. Its values are encoded as they are. */
+/** Describes an object with any keys. `item` decodes its values. Encoding leaves them unchanged. */
 export const mapOf = <T extends Json | undefined>(item: Codec<T>): Codec<Readonly<Record<string, T>>> =>
   codec((value, at, isStrict) =>
     Object.fromEntries(
@@ -106,7 +107,7 @@ export const mapOf = <T extends Json | undefined>(item: Codec<T>): Codec<Readonl
     )
   ).about({ type: 'object', additionalProperties: item.doc })
 
-/** Returns the fields for an object schema, in which each of `names` has the codec `field`. */
+/** Returns the fields of an object schema: one field for each of `names`, all with the same codec. */
 export const fieldsOf = <const Name extends string, C>(names: readonly Name[], field: C): Record<Name, C> =>
   Object.fromEntries(names.map((name) => [name, field])) as Record<Name, C>
 

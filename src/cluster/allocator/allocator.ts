@@ -31,11 +31,14 @@ export interface AllocationRequest {
    */
   readonly fitOf?: FitOf | undefined
   /**
-   * Breaks ties between peers that are equal in failure domains and free space. The highest value wins. This keeps the
-   * versions of a name on the same peers.
+   * Scores a peer, to break ties between peers that are equally good in terms of failure domains and free space. The
+   * highest score wins. It is used to keep the versions of a published name on the same peers.
    */
   readonly affinity?: ((peer: PeerId) => number) | undefined
-  /** With rewards, returns the payout address of an admitted peer, which is its outermost failure domain. */
+  /**
+   * Returns the payout address of a peer that is admitted to the rewards program. The address serves as the peer's
+   * outermost failure domain. Only used if rewards are enabled.
+   */
   readonly operatorOf?: ((peer: PeerId) => string | undefined) | undefined
   /**
    * Returns the ID of the computer on which a peer runs, which is the peer's innermost failure domain. A peer without

@@ -50,8 +50,8 @@ function allocate (
   const hosts = new Set([...holding, ...priority, ...candidates].map(({ peer }) => hostKey(peer, request)))
   const hostsMatter = hosts.size > 1 && hosts.size < holding.length + available
   const chosen = [...holding]
-  // Choose peers from the best fit to the worst. Rank -1 stands for the peers that the user prefers, which come first
-  // regardless of their free space.
+  // Choose peers in the order of their `fitOf` rank, which rates their free space, best first. The extra rank -1 stands
+  // for the peers that the user prefers, which come first regardless of their free space.
   for (let rank = -1; rank <= fit.tooSmall; rank++) {
     const peers = rank < 0 ? priority : candidates.filter(({ peer }) => (request.fitOf?.(peer) ?? fit.free) === rank)
     const count = (rank < fit.short ? replicationFactorMax : replicationFactorMin) - chosen.length

@@ -22,7 +22,10 @@ export interface ReplicationComponents extends PeerContext {
   readonly isReady: () => boolean
   /** Sets the flag that marks this peer as a reconciler candidate in its pings, and publishes a ping. */
   readonly announce: (isCandidate: boolean, options: AbortOptions) => Promise<void>
-  /** Publishes a ping. Called when this peer's lag behind the pinset of other servers changes in state or cause. */
+  /**
+   * Publishes a ping. Called when the `state` or `cause` of this peer's lag changes. A peer lags if it lacks pinset
+   * changes that other servers have applied.
+   */
   readonly onLagChange?: ((options: AbortOptions) => Promise<void>) | undefined
 }
 
@@ -39,7 +42,10 @@ export interface ReplicationService extends Startable {
   readonly lagWatch: LagSource
   readonly space: SpaceLedger
   readonly handlers: RpcHandlers
-  /** The number of replicas that a pin with replication factor -1 (everywhere) needs. Includes offline servers. */
+  /**
+   * The minimum number of replicas for a pin with replication factor -1 (everywhere). It depends on how many servers
+   * store all such pins, including the servers that are offline.
+   */
   readonly minimumOfAll: number
 }
 

@@ -26,7 +26,7 @@ type Copy = CopyReply | { readonly unknown: string }
 export interface Confirmation {
   /** True if enough holders have confirmed their copies. */
   readonly isEnough: boolean
-  /** True if enough holders will have confirmed their copies once the running checks succeed. */
+  /** True if some holders are still checking their copies, and there will be enough confirmations if they succeed. */
   readonly isChecking: boolean
   /** The holder that has hashed all blocks. Undefined if only Go peers and earlier releases have confirmed. */
   readonly hashedBy: PeerId | undefined
@@ -39,8 +39,8 @@ export interface Confirmation {
 
 export interface ConfirmOptions extends AbortOptions {
   /**
-   * The monotonic time that limits how old a holder's check may be. A check counts if it was still valid at this time,
-   * or was made later.
+   * Limits the age of the holders' checks. A check counts only if it was made no more than `confirmationLifetime` ms
+   * before this monotonic time, or at any later time.
    * @default the time of the first in a series of consecutive `confirm` calls for this CID
    */
   readonly since?: number | undefined
@@ -57,13 +57,13 @@ const maxPeers = 4096
 /** Maximum number of servers that are asked about a pin with replication factor -1. */
 const maxServers = 16
 /**
- * The number of queried servers that stay the same between calls. The remaining servers are sampled at random, so that
- * every server is eventually queried.
+ * The number of servers that `servers` selects on every call. It fills the rest of its list with a random sample, so
+ * that every server is eventually queried.
  */
 const steadyServers = 8
 /**
- * The allowed gap in ms between consecutive `confirm` calls for a CID. A call continues a series if the gap since the
- * previous call is at most this value plus the duration of the series so far.
+ * Callers poll `confirm` while checks are running, and such calls for one CID form a series. A call belongs to the
+ * series if the time since the previous call is at most this many ms plus the duration of the series so far.
  */
 const pollSlack = 300_000
 const refuses = 'refuses status requests from this peer'
@@ -75,7 +75,10 @@ export class Holders {
   readonly #legacy = new LruMap<string, true>(maxPeers)
   /** The times of the first and the last `confirm` call for each CID whose checks are running. */
   readonly #waits = new LruMap<string, { readonly first: number, readonly last: number }>(10_000)
-  /** The order in which servers are asked. It stays the same, so that repeated calls wait for the same check. */
+  /**
+   * The order in which servers are queried. It is stable, so that repeated `confirm` calls reach the same server and
+   * wait for the check that it has already started.
+   */
   readonly #order: { ids: readonly string[] }
 
   /** With `parent`, asks servers in the same order as that instance, but does not inherit its failed requests. */
@@ -85,13 +88,17 @@ export class Holders {
   }
 
   /**
-   * Returns true if the peer checks its blocks on request, and keeps its copies until other peers have checked theirs.
+   * Returns true if the peer supports copy checks: it checks its blocks on request, and it does not delete a copy until
+   * other peers have checked their own copies.
    */
   verifies (peer: PeerId): boolean {
     return profileOf(this.#components.monitor, peer).verifies
   }
 
-  /** Returns the online servers that are asked about a pin with factor -1, those without a storage budget first. */
+  /**
+   * Selects the online servers to query about a pin with replication factor -1. Servers without a storage budget are
+   * preferred.
+   */
   servers (isWanted: (peer: PeerId) => boolean = () => true): readonly PeerId[] {
     const { monitor, random } = this.#components
     const online = new Map(onlineServers(monitor).map((peer) => [peer.toString(), peer]))
@@ -116,7 +123,8 @@ export class Holders {
    */
   async reasonToRetain (pin: Pin, options: AbortOptions, isSpare = false): Promise<string | undefined> {
     const isAll = isEverywhere(pin)
-    // Query the newest holder, which is listed last, first. Its recent download may still count as a check.
+    // Reverse the allocations, so that the newest holder is queried first. It downloaded the content recently, and that
+    // download may still count as a check of its blocks.
     const holders = isAll ? this.servers() : pin.allocations.toReversed()
     const needed = Math.max(1, pin.replicationFactorMin)
     const { isEnough, isChecking, confirmed, problems } = await this.confirm(pin.cid, holders, needed, options)

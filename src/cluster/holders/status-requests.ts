@@ -20,8 +20,9 @@ type Components = Pick<PeerContext, 'rpc' | 'monitor' | 'consensus' | 'clock' | 
 /** The maximum number of statuses that are read from one response. */
 const maxStatuses = 100_000
 /**
- * The largest pinset for which a status request makes the holder compare the pinset with the pins of its IPFS node.
- * With a larger pinset, missing pins are found by the holder's periodic recovery instead, which queues them.
+ * The maximum number of pins in the pinset for which status requests include `unexpectedly_unpinned`. To report that
+ * status, the holder must compare the whole pinset with the pins of its IPFS node. In a larger pinset, the holder's
+ * periodic recovery finds the missing pins instead, and queues them.
  */
 const maxCompared = 20_000
 
@@ -109,8 +110,9 @@ export function statusRequests ({ rpc, monitor, consensus, clock, log }: Compone
       }
     })
   /**
-   * Lists the unfinished pins of a holder that lags. The holder cannot list pins that have not reached it, so every pin
-   * that it should hold and has not listed counts as unfinished.
+   * Lists the unfinished pins of a holder whose pinset is out of date. The holder cannot report pins that it has not
+   * heard of yet. Therefore, a pin also counts as unfinished if the holder should store it but omits it from the
+   * response.
    */
   const listLagging = async (id: string, options: AbortOptions, withSkipped: boolean): Promise<StatusResponse> => {
     const isCompared = consensus.log.pinset.count() <= maxCompared

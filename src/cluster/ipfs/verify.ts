@@ -22,8 +22,8 @@ import { reportDamage } from './report-damage.ts'
 type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
 
 /**
- * Takes the place of the connector in an unattended check, and refuses to replace corrupt blocks. Replacing a block
- * makes kubo scan its whole repository, and only the operator may start such a scan.
+ * A substitute for the connector that refuses to replace corrupt blocks. The unattended check of a single pin uses it.
+ * Replacing a block makes kubo scan its whole repository, and only the operator may start such a scan.
  */
 const unattended = {
   replaceBlocks: async () => await Promise.reject(new Error('this IPFS node cannot replace corrupt blocks'))

@@ -18,12 +18,12 @@ type Components = Pick<PeerContext, 'self' | 'transport' | 'consensus' | 'monito
 /** Whether the trusted peers accept this peer's changes. `unknown` means that none of them has responded. */
 type Verdict = 'accepted' | 'refused' | 'unknown'
 
-/** A CID whose status any peer can report without work. */
+/** The CID of the empty block, used in test requests because any peer can report its status cheaply. */
 const emptyCid = CID.parse('bafkqaaa')
 const timeout = 5000
 /** How long a verdict is cached, in ms. A refusal is not cached, so that a peer can write as soon as it is trusted. */
 const lifetime = 60_000
-/** The store key that exists while this peer has made changes without knowing whether they are accepted. */
+/** A marker key in the store. It exists while this peer has made changes that are not known to be accepted. */
 const key = '/unconfirmed-changes'
 const remedy = (self: string): string => `Add ${self} to consensus.crdt.trusted_peers on the servers`
 
@@ -41,9 +41,11 @@ export class Acceptance {
   }
 
   /**
-   * Checks whether the cluster accepts this peer's changes. If this peer is missing from its own list of trusted peers,
-   * the others may still trust it, because `init --peers` and `join` list only other peers. In that case, sends a test
-   * request to the listed peers. The verdict is `refused` only if every peer that responds denies the request.
+   * Checks whether the cluster accepts this peer's changes.
+   *
+   * A peer can be missing from its own list of trusted peers and still be trusted by the others, because `init --peers`
+   * and `join` put only other peers on that list. If this peer is missing, it finds out by sending a test request to
+   * the peers on the list. The verdict is `refused` only if every peer that responds denies the request.
    */
   async check (): Promise<Verdict> {
     const { self, transport, monitor, consensus: { trust }, rpc, clock } = this.#components

@@ -1,6 +1,6 @@
 /**
- * Checks that this peer has received another peer's changes to the pinset. The check is needed before this peer decides
- * which pins depend on the other peer.
+ * Checks that this peer has received another peer's changes to the pinset. Without those changes, this peer cannot
+ * reliably determine which pins depend on the other peer.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -37,8 +37,8 @@ export async function hasChangesOf (components: PeerContext, peer: PeerId, optio
   const { consensus, monitor } = components
   const { kind, verifies } = profileOf(monitor, peer)
   if (!isCrdt(consensus) || !consensus.trust.isTrusted(peer)) return true
-  // Skip a peer that is known not to serve its heads. Do query a peer whose ping has not arrived yet, because it is the
-  // most likely to have pins that this peer lacks.
+  // Skip a peer whose ping shows that it cannot report its heads. A peer whose ping has not arrived yet is still
+  // queried, because such a peer is the most likely to have pins that this peer lacks.
   if (kind !== 'unknown' && !verifies) return true
   let heads: readonly CID[]
   try {
@@ -51,9 +51,9 @@ export async function hasChangesOf (components: PeerContext, peer: PeerId, optio
 }
 
 /**
- * Waits a few seconds until this peer has all changes up to `heads`, which come from another peer's `currentHeads`.
- * Returns false if some are still missing. Raft has no heads, so with Raft the leader confirms that this peer is up to
- * date.
+ * Waits up to a few seconds for this peer to receive all changes up to `heads`, which come from another peer's
+ * `currentHeads`. Returns false if some are still missing. With Raft, which has no heads, asks the leader to confirm
+ * that this peer is up to date instead.
  */
 export async function reachesHeads (
   { consensus, clock }: Pick<PeerContext, 'consensus' | 'clock'>,
