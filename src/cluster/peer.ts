@@ -83,7 +83,10 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
   get replication (): Replication | undefined {
     return this.#parts.replication
   }
-  /** The alert message. It is set while no trusted peer accepts the changes that this peer made while offline. */
+  /**
+   * The text of the `untrusted` alert, which is active while no trusted peer accepts the changes that this peer made
+   * while offline. Undefined at other times.
+   */
   get ignoredChanges (): string | undefined {
     return this.#parts.acceptance.problem
   }

@@ -50,7 +50,8 @@ export interface SyncState extends LogProgress {
   /** Unix time in ms at which the oldest queued pin was queued. Undefined if the queue is empty. */
   readonly oldestQueued?: number | undefined
   /**
-   * True if the pinset has lost changes that no other server has supplied. The counters do not include these changes.
+   * True if this peer has lost pinset changes and has not received them again from another server. The counters do not
+   * include these changes.
    */
   readonly lostChanges?: boolean | undefined
 }

@@ -41,9 +41,7 @@ export function warnAboutOpenApis (api: Config['api'], findings: Findings): void
   }
 }
 
-/**
- * Returns a warning if `cluster.allowed_api_hosts` is not set, and setting it would stop web pages from reading an API.
- */
+/** Returns a warning if any web page can read from an API because `cluster.allowed_api_hosts` is not set. */
 export function webPageWarning ({ cluster, api: { restapi, pinsvcapi, ipfsproxy } }: Config): string | undefined {
   if (cluster.allowedApiHosts !== undefined) return undefined
   const isOpen = [restapi, pinsvcapi].some((api) =>

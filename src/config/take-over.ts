@@ -72,8 +72,9 @@ const withStorageMax = (running: IpfsConnectorConfig, next: IpfsConnectorConfig)
  * Returns the gateway configuration to use after a reload:
  * - Changes to the addresses and sites apply immediately.
  * - Other changes apply only while the gateway is off.
- * - A change of `serve` needs a restart. Until then, the listen addresses can only be cleared, which turns the gateway
- *   off. Otherwise, a new address could serve more files than the configuration allows.
+ * - A change of `serve` needs a restart. Until then, new listen addresses are ignored, because the gateway would use
+ *   the old `serve` on them and could expose more files than the configuration allows. Clearing the addresses still
+ *   turns the gateway off.
  */
 function withGateway (running: Config['gateway'], next: Config['gateway']): Config['gateway'] {
   if (next === undefined) return undefined

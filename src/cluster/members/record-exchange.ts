@@ -1,6 +1,7 @@
 /**
- * Decides when to send other servers the records that are kept outside the pinset. A server is called only if it may
- * lack a record: after the records have changed, or after it has restarted. An idle cluster therefore sends nothing.
+ * Decides when to send records that are not part of the pinset to the other servers. A server is called only if it may
+ * lack a record: after the records have changed, or after that server has restarted. An idle cluster therefore sends
+ * nothing.
  */
 import type { PeerId } from '@libp2p/interface'
 import { backoffTime } from '../../base/async/backoff.ts'

@@ -37,7 +37,10 @@ export async function requireSynced (
   })
 }
 
-/** Waits briefly for the changes that the online servers have acknowledged. Returns false if some may be missing. */
+/**
+ * Waits briefly until this peer has received every pinset change that an online server has acknowledged. Returns false
+ * if some changes may still be missing.
+ */
 export async function hasAllChanges (components: PinEditorComponents, abort: AbortOptions): Promise<boolean> {
   const { self, consensus: { log, peerset } } = components
   let hasAll = await log.confirm?.(abort) ?? true

@@ -220,8 +220,8 @@ export class PinPipeline {
       if (options.lightPeer !== undefined) return [self]
       throw new NoDestinationsError(`${this.#nameOf(self)}: not ready, because its IPFS node has not responded`)
     }
-    // Skip peers that lack the space. They would delete the removed content in their bins for an upload that still does
-    // not fit. A skipped peer decides whether to store the content when it receives the pin.
+    // Skip peers that lack the space. Such a peer would empty its bin of removed files to make space, and the upload
+    // would still not fit. A skipped peer decides whether to store the content when it receives the pin.
     const fitting = alive.filter((peer) => (fitOf?.(peer) ?? fit.free) < fit.short)
     return fitting.length < 2 ? alive : fitting
   }

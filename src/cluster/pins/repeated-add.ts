@@ -25,8 +25,8 @@ export interface RepeatedAddComponents
 }
 
 /**
- * The maximum age in ms of the check with which a holder confirms its copy. It is short, because the user may be adding
- * the content again to fix recent damage.
+ * A holder confirms its copy by checking the blocks. This is the maximum age of that check, in ms. It is short, because
+ * the user may be adding the content again to fix recent damage.
  */
 const evidenceAge = 1000
 const concurrentParts = 16
@@ -66,7 +66,10 @@ export class RepeatedAdd {
     this.#allocation = allocation
   }
 
-  /** Waits until the pinset has the acknowledged changes to the pin, and returns the holders that have its content. */
+  /**
+   * Returns the holders that have an intact copy of the pin's content. First waits until the local pinset has all
+   * acknowledged changes to that pin.
+   */
   async intactHolders ({ cid, maxDepth }: Pin, abort: AbortOptions): Promise<readonly PeerId[]> {
     const { log } = this.#components.consensus
     await log.confirm?.(abort)
@@ -97,8 +100,10 @@ export class RepeatedAdd {
 
   /**
    * Copies the options of a root pin to its parts: the shards and the cluster DAG. Replication factors are never
-   * lowered, because a shard may also belong to other content. If the upload is not sharded (`isSharding` is false),
-   * rejects when a shard is lost, because such an upload does not contain the shard's own blocks.
+   * lowered, because a shard may also belong to other content.
+   *
+   * `isSharding` is false if sharded content was added again without sharding. Such an upload does not contain the
+   * shards' own blocks and cannot restore a lost shard, so this method then rejects if a shard is lost.
    */
   async updateParts (root: Pin, isSharding: boolean, abort: AbortOptions): Promise<void> {
     const { consensus: { log }, clock, replicas } = this.#components

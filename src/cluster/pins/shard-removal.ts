@@ -1,4 +1,7 @@
-/** Removes sharded content. Uploads with common data share shards, so a shard stays while any root lists it. */
+/**
+ * Removes sharded content. Uploads with identical data can use the same shard, so a shard stays pinned as long as any
+ * root pin lists it.
+ */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText } from '../../base/component.ts'
@@ -12,8 +15,8 @@ import { partsOf } from './shards.ts'
 type Components = Pick<PeerContext, 'connector' | 'consensus' | 'clock' | 'log'>
 
 /**
- * The time in ms for which an upload is assumed to be still running. A shard that was pinned again after its root may
- * belong to such an upload, so it is kept for this long.
+ * How long an upload is assumed to keep running, in ms. If a shard's pin is newer than the pin of the removed root, a
+ * running upload may have pinned the shard again. Such a shard is removed only if its pin is older than this.
  */
 const uploadTime = 7 * 86_400_000
 

@@ -41,7 +41,7 @@ export async function partsOf (
   }
 }
 
-/** Returns the name of a shard or cluster DAG whose content is called `name`. */
+/** Returns the pin name for a shard or cluster DAG: `name`, followed by the part's suffix, such as `-shard-3`. */
 export const partName = (name: string, part: Pin): string =>
   name + (/-(?:shard-\d+|clusterDAG)$/.exec(part.name)?.[0] ?? '')
 

@@ -102,11 +102,12 @@ export class SpaceLedger {
       const left = free.get(id) ?? Infinity
       if (left < size) return (stats.get(id)?.storageMax ?? Infinity) < size ? fit.tooSmall : fit.short
       const { bytes = 0, list = [] } = this.#reserved.get(id) ?? {}
-      // Subtract the reservations from the free space that the peer had before the transfers began. Otherwise, the
-      // bytes that have already arrived would count twice.
+      // Subtract the reservations from the free space that the peer had before the transfers began. Its current free
+      // space already excludes the bytes that have arrived, so these would be subtracted twice.
       return Math.max(left, list[0]?.free ?? 0) - bytes < size ? fit.reserved : fit.free
     })
-    // Avoid `await` for a synchronous choice, so that no concurrent upload is allocated before the reservation is made.
+    // Use `await` only if `choose` returned a promise. An `await` lets other code run, which could allocate a
+    // concurrent upload before this reservation is made.
     const chosen = choice instanceof Promise ? await choice : choice
     const transfer = {
       endsAt: upload?.aborted === false ? Infinity : now + Math.min(longestTransfer, size / assumedSpeed)

@@ -20,8 +20,9 @@ import { waitForIpfs } from './readiness.ts'
  */
 const connectPingDelay = 1_000
 /**
- * The largest cluster in which the ping after a new connection is followed by the metrics. In such a small cluster, an
- * allocation may need every peer.
+ * After a new connection, this peer publishes an extra ping. If at most this many peers are online, it also publishes
+ * its metrics, so that the newly connected peer can allocate pins to it at once. In such a small cluster, an allocation
+ * may need every peer.
  */
 const smallCluster = 10
 

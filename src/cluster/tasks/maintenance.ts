@@ -121,7 +121,8 @@ export class Maintenance {
           if (pin?.expireAt === undefined || pin.expireAt > Math.min(now, clock.now())) continue
           // Shards and cluster DAGs are removed together with the last root that lists them.
           if (pin.type === 'shard-pin' || pin.type === 'clusterdag-pin') continue
-          // An edit that lost against a reconciler's write may have extended the expiry. Wait until it is restored.
+          // Skip the pin if a concurrent write by the reconciler has overwritten an edit, because that edit may have
+          // extended the expiry. The pin is skipped until the edit has been restored.
           if (conflictOf(await reconciliation?.elements(cid.toString(), options) ?? [])?.kind === 'overwritten') {
             continue
           }

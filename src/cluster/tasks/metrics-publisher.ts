@@ -112,8 +112,8 @@ export class MetricsPublisher {
   }
 
   async publishPing (options: AbortOptions = {}): Promise<void> {
-    // Skip the storage check for the first ping, because this peer cannot receive an add until that ping is sent. The
-    // storage was already checked when the peer became ready.
+    // Skip the storage check so that it does not delay the first ping: no content can be added to this peer until that
+    // ping is sent. The storage was already checked when the peer became ready.
     const isFirst = !this.#hasPinged
     this.#hasPinged = true
     await this.refreshIdentity(options, !isFirst).catch((error: unknown) => {

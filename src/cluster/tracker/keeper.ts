@@ -37,9 +37,9 @@ export interface Keeper {
   /** Returns true for a pin that the keeper wants unpinned, although `has` is true for it. */
   declines?: (pin: Pin) => boolean
   /**
-   * Returns true if the cluster never relied on this peer's copy of a pin with replication factor -1. A copy is
-   * normally unpinned only after other peers confirm their copies. A spare copy is unpinned even if a server denies the
-   * request for that confirmation.
+   * Returns true if this peer's copy is a spare: the pin has replication factor -1, and the cluster never relied on
+   * this copy. Normally, this peer unpins a copy only after other peers have confirmed that they store the content. It
+   * also unpins a spare if a server refuses the request for that confirmation.
    */
   isSpare?: (cid: CID) => boolean
   /** Handles a new or changed pin. Returns the tracker's task, or undefined if the keeper handles the pin itself. */

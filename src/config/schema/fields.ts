@@ -17,7 +17,7 @@ export const optionalFlag = (options?: FieldOptions<boolean | undefined>): Field
     { hide: 'when zero', ...options }
   )
 
-/** Defines a list of strings that is undefined, and is not written, unless it was set. */
+/** Defines an optional list of strings. If it is not set, its value is undefined and its key is not written. */
 export const optionalList = (
   options?: FieldOptions<readonly string[] | undefined>
 ): Field<readonly string[] | undefined> =>

@@ -60,8 +60,8 @@ export const clusterSchema = schema({
   /** The name under which other peers and tools display this peer. @default the host name */
   peername: text('', { zeroIsDefault: true }),
   /**
-   * A name for the machine on which this peer runs. Replicas are placed on peers with different names where possible.
-   * Only a hash of the name is announced. If it is empty, the machine is detected.
+   * A name for the computer on which this peer runs. Where possible, the replicas of a pin are placed on different
+   * computers. Only a hash of the name is announced. If it is empty, the computer is identified automatically.
    */
   hostId: text('', { extension: true, hide: 'when zero', zeroIsDefault: true }),
   /**
@@ -117,8 +117,8 @@ export const clusterSchema = schema({
   /** Whether the peer relays connections between peers that cannot reach each other directly. */
   enableRelayHop: flag(true, { whenMissing: false }),
   /**
-   * The TCP addresses of the HTTPS [join page](../dashboard.md#invite-a-phone), such as `/ip4/0.0.0.0/tcp/9099`. Empty
-   * disables it. A running peer applies changes.
+   * The TCP addresses of the HTTPS [join page](../dashboard.md#invite-a-phone), such as `/ip4/0.0.0.0/tcp/9099`. An
+   * empty list disables the page. Changes apply without a restart.
    */
   joinPageMultiaddress: field(stringsOfMultiaddrs, [], {
     extension: true,
@@ -254,9 +254,9 @@ export const clusterSchema = schema({
     check: (value) => value === '' || isListKey(value) ? undefined : 'must be a public key, which begins with 12D3KooW'
   }),
   /**
-   * Closes the APIs that have no credentials to [the pages of other sites](../security.md#web-pages). It lists the host
-   * names that such an API accepts on loopback, besides `localhost` and IP addresses. A new configuration has an empty
-   * list. Without this key, any page that you open can read the files.
+   * The host names that an API without credentials accepts on loopback, besides `localhost` and IP addresses. Setting
+   * this key, even to an empty list, also stops [other websites](../security.md#web-pages) from using such an API.
+   * Without it, any web page that you open can read the files. A new configuration has an empty list.
    */
   allowedApiHosts: optionalList({
     extension: true,

@@ -13,7 +13,7 @@ const checkUrl = (url: string): string | undefined =>
     : 'must be an http or https address without a path, such as https://files.example.com'
 
 const isHost = (text: string): boolean => /^[a-z\d-]+(?:\.[a-z\d-]+)*$/.test(text)
-/** Excludes IP addresses, and hosts with one label such as `localhost`. */
+/** Returns true for a domain name. IP addresses and names without a dot, such as `localhost`, do not count. */
 const isDomain = (text: string): boolean => isHost(text) && /\.[a-z][^.]*$/.test(text)
 const hostForm = 'a lowercase host name without a scheme or port'
 
@@ -84,7 +84,10 @@ export const gatewaySchema = schema({
   clientRequests: amount(128, { extension }),
   /** The number of concurrent CAR files, TAR files and directory listings for one client. 0 is unlimited. */
   clientWalks: amount(4, { extension }),
-  /** The number of concurrent requests for all clients. A new request replaces a stalled one. 0 is unlimited. */
+  /**
+   * The maximum number of concurrent requests from all clients together. At the limit, a new request replaces a stalled
+   * one. 0 is unlimited.
+   */
   maxRequests: amount(512, { extension })
 })
 
@@ -92,10 +95,13 @@ export type GatewayConfig = SchemaValues<typeof gatewaySchema>
 
 type HostSettings = Pick<GatewayConfig, 'url' | 'siteHosts'> & { readonly subdomainHost?: string }
 
-/** Returns false for the hosts that share links may use. Only an entry in `sites` can put a website on such a host. */
+/**
+ * Returns true if `host` is a domain on which a website may be published. The hosts in `url` and `subdomain_host` are
+ * excluded, because share links may use them. Only an entry in `sites` can put a website on those hosts.
+ */
 export const mayBeSite = (host: string, { url, subdomainHost }: HostSettings): boolean =>
   isDomain(host) && host !== subdomainHost && host !== URL.parse(url)?.hostname.replace(/\.$/, '')
 
-/** Returns true if `site_hosts` allows the name `site:HOST` on this host. */
+/** Returns true if `site_hosts` allows a website on `host`. Such a website is published under the name `site:HOST`. */
 export const isSiteHost = (host: string, settings: HostSettings): boolean =>
   [host, host.replace(/^[^.]+/, '*')].some((entry) => settings.siteHosts.includes(entry)) && mayBeSite(host, settings)

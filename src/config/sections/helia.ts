@@ -56,8 +56,9 @@ export const heliaSchema = schema({
    */
   serve: field(oneOf('shared', 'all'), 'shared', { extension }),
   /**
-   * With `network: "public"`, the content that is [requested from outside](../sharing.md#what-is-requested) if the
-   * cluster lacks it: that of `external` pins, or `all`, which includes added content.
+   * Which content is [requested from the public IPFS network](../sharing.md#what-is-requested) if the cluster lacks it.
+   * `external` requests only the content of external pins. `all` also requests content that was added to the cluster.
+   * Applies only with `network: "public"`.
    */
   fetch: field(oneOf('external', 'all'), 'external', publicSetting),
   /**
@@ -109,8 +110,8 @@ export const heliaSchema = schema({
    */
   storageMax: field(sizeKind, 10e9, { extension, zeroIsDefault: true }),
   /**
-   * How often the store deletes garbage, including what has left [the bin](../storage.md#the-bin). With 0, it does so
-   * only when it needs space. New configurations have `24h`.
+   * How often the store deletes garbage, including removed files whose time in [the bin](../storage.md#the-bin) is
+   * over. With 0, it does so only when it needs space. New configurations have `24h`.
    */
   gcInterval: optionalDuration(0, { extension, hide: 'when zero' }),
   /** How long a pin may go without receiving a block before it fails. */

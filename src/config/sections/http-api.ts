@@ -54,8 +54,8 @@ const httpApiSchema = (port: number) =>
     /** Additional response headers, as a list of values for each header name. */
     headers: field(headersMap, {}, { secret: true, check: checkHeaderNames }),
     /**
-     * The origins of the [web pages](../security.md#web-pages) that may call the API. `*` is a wildcard, alone or once
-     * within an origin. An empty list allows no other origin.
+     * The origins of the [web pages](../security.md#web-pages) that may call the API. `*` alone matches every origin,
+     * and an entry may contain one `*` as a wildcard. An empty list allows no cross-origin requests.
      */
     corsAllowedOrigins: field(textList, ['*'], { whenMissing: [] }),
     /**

@@ -37,13 +37,13 @@ export interface ExistingPin {
 }
 
 export interface AddedPinOptions extends AbortOptions {
-  /** If set, an existing pin keeps its holders, and the options that the new pin leaves unset. */
+  /** If set, an existing pin keeps its holders. It also keeps each option that the new pin does not set. */
   readonly keep?: KeepOptions | undefined
   /** The result of sending the blocks to the allocated peers. Undefined if no blocks were sent. */
   readonly delivery?: Delivery | undefined
   /**
-   * True if the pin is a version of a name that this server has just published. Any other pin that becomes a version
-   * loses its share mark.
+   * True if this server has just created the pin by publishing a new version of a name. Without this flag, a pin that
+   * becomes a version, for example through an import, is no longer marked as shared.
    * @internal
    */
   readonly isPublished?: boolean | undefined
@@ -167,7 +167,7 @@ export interface Added {
   readonly bytes?: number | undefined
   /** Cumulative DAG size. */
   readonly size?: number | undefined
-  /** The peers that were chosen for the upload. Content that was already pinned may keep other holders. */
+  /** The peers that were chosen for the upload. If the content was already pinned, its holders may be other peers. */
   readonly allocations: readonly PeerId[]
 }
 

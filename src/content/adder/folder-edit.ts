@@ -106,7 +106,8 @@ export class FolderEdit {
     // An edited folder keeps its mode. Its modification time is dropped, because it would be wrong after the edit.
     folder.attributes = encodeAttributes({ kind: 'directory', mode: directory.metadata?.mode }, { preserveMode: true })
     for await (const { name, cid, size } of directoryLinks(directory, blockGet, { signal })) {
-      // Rejecting duplicate names also ends the walk of a sharded directory that repeats its shards.
+      // A malformed sharded directory can link to the same shard many times. This check also stops the walk of such a
+      // directory, because its names repeat.
       if (folder.has(name)) throw editRefused(`the folder has two entries named ${quoted([name])}`)
       folder.set(name, { cid, size: Number(size) })
     }

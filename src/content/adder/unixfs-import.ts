@@ -136,7 +136,10 @@ export class UnixFsImport {
     return await this.#withAttributes(entry, [])
   }
 
-  /** Returns true if the fast path applies: the file fits in one node, without progress, sharding or attributes. */
+  /**
+   * Returns true if the fast path for small files applies. The file must fit in one node, and the import must not use
+   * progress reports, sharding or attributes.
+   */
   #isSmall ({ length }: Uint8Array): boolean {
     return this.#mfs === undefined && this.#options.progress !== true && this.#smallSize !== undefined
       && length <= this.#smallSize && !storesAttributes(this.#options)

@@ -21,7 +21,7 @@ export interface ConnectorProperties extends StatedProperties {
   readonly freesSpace: boolean
   readonly hasBin: boolean
   readonly canErase: boolean
-  /** Other IPFS nodes can fetch this node's content only after they have been passed to `feed`. */
+  /** True if another IPFS node must be passed to the connector's `feed` method before it can fetch local content. */
   readonly needsFeed: boolean
   /** The method that pins several CIDs in one call. */
   readonly batchMethod: 'pinLocal' | 'pinSingleBlocks' | 'none'

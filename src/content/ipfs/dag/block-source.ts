@@ -1,18 +1,19 @@
 /**
- * Supplies blocks to the DAG readers. A reader keeps no block while it waits for its consumer, and requests the block
- * again instead. The source alone therefore decides how much memory a slow consumer occupies.
+ * Supplies blocks to the code that reads DAGs. While a reader waits for its consumer, it holds no reference to the
+ * current block; it requests the block again when it resumes. The memory that a slow consumer occupies therefore
+ * depends only on what the block source keeps.
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../../base/component.ts'
 import type { BlockGet } from './resolve.ts'
 
 export interface BlockSource {
-  /** Returns a block. Requesting the latest block again is normally free. */
+  /** Returns a block. Repeating the most recent request normally does not read the block again. */
   (cid: CID): Promise<Uint8Array>
   /**
-   * Calls `derive` with a block, and returns the result. For large blocks, prefer this method to requesting the block
-   * itself. A long-pending promise moves to V8's old generation, so a block that it resolves with stays in memory until
-   * a full garbage collection.
+   * Calls `derive` with a block, and returns the result. For large blocks, this uses less memory than awaiting the
+   * block itself: V8 moves a promise that is pending for a long time to its old generation, and the promise's value
+   * then stays in memory until a full garbage collection.
    */
   readonly map: <T>(cid: CID, derive: (block: Uint8Array) => T) => Promise<T>
   /** Announces that a block will be requested soon. */
@@ -27,8 +28,8 @@ export interface BlockSource {
  */
 export function sourceOf (blockGet: BlockGet | BlockSource, options: AbortOptions): BlockSource {
   if ('prefetch' in blockGet) return blockGet
-  // The prefetched blocks. The map is weak, because a reader never requests a prefetched block that turns out to be a
-  // duplicate.
+  // The prefetched blocks. A reader skips duplicate blocks, so some entries are never requested. The weak map lets
+  // these entries be freed.
   const ahead = new WeakMap<CID, { block: Promise<Uint8Array> | undefined }>()
   let latestCid: CID | undefined
   let latest: Promise<Uint8Array>
@@ -62,7 +63,8 @@ export async function* blockChunks (
   select = (block: Uint8Array): Uint8Array => block
 ): AsyncGenerator<Uint8Array> {
   let [at, length] = [0, Infinity]
-  // This is a separate function, because a suspended generator keeps all of its variables alive.
+  // Handle the block in a separate function. In a variable of the generator, it would stay in memory while the
+  // generator is suspended.
   const nextChunk = (block: Uint8Array): Uint8Array => {
     const bytes = select(block)
     length = bytes.length

@@ -26,8 +26,8 @@ export async function readContent (path: string, blockGet: BlockGet, options: Ab
       return { kind: 'symlink', cid, name, ...node.metadata, target: node.target }
     case 'directory':
     case 'shard':
-      // Use `bind` instead of a closure. If a closure captured `node` here, the closure that is created for a file
-      // below would also keep the file's root block alive.
+      // Use `bind`, so that no closure captures `node`. Closures of the same scope share their captured variables, so
+      // the `content` closure of a file (below) would then also keep `node`, and with it the root block, in memory.
       return {
         kind: 'directory',
         cid,

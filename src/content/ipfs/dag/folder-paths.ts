@@ -24,8 +24,9 @@ export function linkedPaths (node: UnixFsNode, folder: string): readonly StoredP
 }
 
 /**
- * Yields `root` and everything below it, level by level. The entries of a folder are yielded before any of them is
- * read, and only once, even if the folder has several paths. `enters` can exclude a path from being read.
+ * Yields `root` and everything below it, breadth first. All entries of a folder are yielded before any of their blocks
+ * is read. If the same folder appears under several paths, its entries are yielded only once. A path is not read if
+ * `enters` returns false for it.
  */
 export async function* pathsBelow (
   root: StoredPath,

@@ -14,8 +14,8 @@ function* unpack (bytes: Uint8Array): Generator<CID, undefined> {
 }
 
 /**
- * Packs CIDs into one byte array, and returns a generator that decodes them on demand. As CID objects, the links of one
- * node can fill a megabyte.
+ * Packs CIDs into one byte array, and returns a generator that decodes them on demand. This saves memory: the links of
+ * a single node can take a megabyte if they are kept as CID objects.
  */
 export const packed = (cids: readonly CID[]): Generator<CID, undefined> =>
   unpack(concat(cids.map(({ bytes }) => bytes)))

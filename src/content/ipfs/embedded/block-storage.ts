@@ -27,7 +27,10 @@ export const damageWait = 600_000
 
 export interface BlockInfo {
   readonly size: number
-  /** True only if the bytes are a DAG-PB node without links. Under another codec, they may still have links. */
+  /**
+   * True only if the bytes are a DAG-PB node without links. If the block's CID names another codec, the same bytes may
+   * still contain links.
+   */
   readonly isLeaf: boolean
 }
 

@@ -119,8 +119,8 @@ class Feeder {
    */
   async #feed (pin: Pin, progressAt: () => number, onQueued: () => void, signal: AbortSignal): Promise<void> {
     const { initialDelay = 200, retryInterval = 2000 } = this.#options
-    // The blocks that no peer had. While there are any, queued requests do not count as progress. Otherwise, the
-    // repeated requests for these blocks would keep the pin from ever timing out.
+    // The blocks that no peer could supply. While this set is not empty, a request that waits in a queue does not count
+    // as progress. Otherwise, the repeated requests for these blocks would keep the pin from ever timing out.
     const missing = new Set<string>()
     const get = async (cid: CID): Promise<Uint8Array> => {
       const onBytes = (isQueued?: boolean): void => {

@@ -4,8 +4,8 @@
  * bin/removed/<time>/<depth>/<cid>   a removed pin
  * bin/time                           the running time, and its checksum
  *
- * Times are the ms for which the store has run. They do not depend on the system clock, so a wrong clock can neither
- * empty the bin nor reorder it.
+ * All times are measured as "running time": the total number of ms for which the store has been running. This does not
+ * depend on the system clock, so a wrong clock can neither empty the bin nor reorder it.
  */
 import { CID } from 'multiformats/cid'
 import { type Clock, monotonicTime } from '../../../base/component.ts'

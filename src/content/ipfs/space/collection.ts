@@ -26,12 +26,12 @@ export interface CollectionComponents extends GcComponents {
 export interface Goal {
   readonly bytes: number
   /**
-   * Once `bytes` is reached, further removals are deleted as long as the freed bytes do not exceed this number. This
-   * makes collections less frequent.
+   * After `bytes` have been freed, the collection deletes more content from the bin, as long as the total freed does
+   * not exceed this many bytes. This makes collections less frequent.
    * @default 0
    */
   readonly upTo?: number | undefined
-  /** Removals that are younger than this, in ms, are kept. @default 0 */
+  /** Content that has been in the bin for less than this many ms is kept. @default 0 */
   readonly minAge?: number | undefined
   /** If true, nothing is deleted from the bin unless that frees enough space to reach `bytes`. @default false */
   readonly isAllOrNothing?: boolean | undefined
@@ -93,8 +93,8 @@ export async function collect (
   return await withSweep(components, options, async (sweep, keep) => {
     let failure: Error | undefined
     /**
-     * Records a failed deletion, so that the other blocks are still deleted. For example, a block in the database
-     * cannot be deleted while the disk is full.
+     * Records a failed deletion instead of throwing, so that the remaining blocks are still deleted. For example, the
+     * deletion of a block that is stored in the database fails while the disk is full.
      */
     const skip = (cause: unknown): false => {
       failure ??= new Error(`failed to delete a block: ${errorText(cause)}`, { cause })
@@ -204,7 +204,8 @@ export async function erase (
     await bin.forget(bin.now, isErased)
     const erased = dags.flatMap(({ blocks }) => blocks).filter(({ cid }) => !sweep.has(blockKey(cid)))
     const isKnown = dags.every(({ isWhole }) => isWhole)
-    // Repeat the purge if necessary, because it can find an older copy of a deleted block and store that copy again.
+    // A purge can find an older copy of a deleted block and put it back in the store. If that happens, delete the block
+    // again and repeat the purge.
     for (let isPurged = storage.purge === undefined; !isPurged;) {
       await (isKnown && storage.purgeOnly !== undefined ? storage.purgeOnly(erased) : storage.purge?.())
       isPurged = true

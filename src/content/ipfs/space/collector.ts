@@ -29,13 +29,13 @@ export interface CollectorComponents extends CollectionComponents {
 /** The fraction of the capacity above which the store collects in the background. */
 const highWaterMark = 0.9
 /**
- * The fraction of the capacity that a pass may free when a write does not fit. Freeing more than the write needs lets a
- * long upload cause few collections.
+ * The fraction of the capacity that a pass may free when a write does not fit. A pass frees more than the write needs,
+ * so that a long upload triggers only a few collections.
  */
 export const writeSlack = 0.05
 /**
- * The maximum disk space, in bytes, that is kept free by deleting reclaimable blocks in advance. The reserve is needed
- * because database writes cannot wait for a collection.
+ * The upper limit of the disk reserve, in bytes. The reserve is disk space that is kept free by deleting reclaimable
+ * blocks in advance. It is needed because database writes cannot wait for a collection.
  */
 const maxDiskReserve = 64 * 2 ** 20
 /**
@@ -44,11 +44,12 @@ const maxDiskReserve = 64 * 2 ** 20
  */
 const delays = { urgent: 1, soon: 10, later: 600, idle: 36_000 } as const
 /**
- * The minimum duration that is assumed for a pass when `delays` is applied. This constant and the next three are in ms.
+ * When `delays` is applied, a pass counts as having taken at least this long. This constant and the next three are in
+ * ms.
  */
 const minDuration = 100
 const pollInterval = 10_000
-/** How long a write to a full store waits for a pin to be removed. The removal may still be on its way to this peer. */
+/** How long a write to a full store waits in case an unpin is still on its way to this peer and will free space. */
 const removalWait = 2000
 /** The longest delay before the first scheduled collection, so that a peer that restarts daily also collects. */
 const firstCollection = 3_600_000

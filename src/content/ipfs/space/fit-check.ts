@@ -37,7 +37,7 @@ interface Refusal {
   /** `at` is the monotonic time of the refusal. `leastFree` is the lowest number of free bytes since then. */
   readonly at: number
   leastFree: number
-  /** True from when `takeFitting` offers the pin to the tracker for a retry until that retry begins. */
+  /** Set when `takeFitting` offers the pin to the tracker for a retry, and cleared when that retry begins. */
   isOffered: boolean
 }
 
@@ -116,8 +116,8 @@ export class FitCheck {
     } catch (error) {
       const overflows = refusal?.overflows ?? 0
       if (error instanceof PinTooLargeError) {
-        // Once the pin is refused, its stored blocks are reclaimable and count as free space. Add them to its missing
-        // bytes to get the free space at which a retry may succeed.
+        // Once the pin is refused, the blocks that it has already stored become reclaimable and count as free space. A
+        // retry needs these blocks too, so the free space that it requires is their size plus the missing bytes.
         this.#refuse(pin.cid, error.needed + Math.max(0, freeBefore - error.free), overflows)
         collector.measureSoon()
       } else if (isStorageFull(error)) {
@@ -151,9 +151,9 @@ export class FitCheck {
     refusal.isOffered = false
     const stat = await collector.stat()
     const free = Number(freeSpaceOf(stat))
-    // Retry a refusal that is at least a day old if any space has been freed since. The pin may now need less, because
-    // other pins may have fetched some of its blocks. Skip pins that proved larger than their links declare, because
-    // they are expensive to measure.
+    // Retry a pin that was refused at least a day ago, if any space has been freed since. It may now need less space,
+    // because other pins may have fetched some of its blocks. This does not apply to pins that turned out larger than
+    // their DAG declares, because they are expensive to measure.
     const isOutdated = free > refusal.leastFree && monotonicTime(clock) - refusal.at >= day
       && this.#undeclared.get(pin.cid) === undefined
     if (this.#mayFit(refusal, free) || isOutdated) return free
@@ -200,8 +200,8 @@ export class FitCheck {
     const missing = await missingBytes(storage, pin, {
       fetch: async (cid, abort) => await fetch(pin, cid, abort),
       trustsLinks,
-      // Count up to at least twice the free space. If the pin exceeds the limit, the free space must then double before
-      // the pin is measured again, which bounds the total cost of the measurements.
+      // Do not stop counting before the missing bytes reach twice the free space. A pin that exceeds this limit is
+      // measured again only after the free space has doubled, which bounds the total cost of the measurements.
       limit: 2 * Number(freeSpaceOf(stat)) + (trustsLinks ? 2 ** 30 : 0),
       signal,
       onVisit: (key) => {
@@ -215,8 +215,8 @@ export class FitCheck {
     const needsReclaiming = missing > stat.storageMax - stat.repoSize && missing <= freeSpaceOf(stat)
     await raceSignal(collector.measure(needsReclaiming), signal)
     stat = await collector.stat()
-    // Let a recorded pin that lacks at most one block's worth of bytes proceed even without free space. A nearly full
-    // disk is reported as full, but may still have space for the block that repairs the pin.
+    // Even without free space, allow a pin that already has a pin record and lacks at most `maxBlockSize` bytes. A
+    // nearly full disk is reported as full, but may still have space for the one block that repairs the pin.
     if (missing <= freeSpaceOf(stat) || (missing <= maxBlockSize && await isRecorded(pin.cid))) return missing
     throw new PinTooLargeError(missing, stat, storage.storageMax)
   }

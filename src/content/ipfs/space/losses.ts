@@ -48,8 +48,9 @@ export class Losses {
   }
 
   /**
-   * Accepts the loss of a pin's blocks that are damaged or that stop garbage collection, unless a peer supplies them.
-   * Returns the affected paths. `pin.maxDepth` is used only if the pin has no record in the pin database.
+   * Records the lost blocks of a pin as accepted, and returns the paths that they belong to. This covers the blocks
+   * that are damaged or that stop garbage collection, unless a peer can supply them. `pin.maxDepth` is used only if the
+   * pin has no record in the pin database.
    */
   async accept (
     { storage, records, app, fetch }: GcComponents,

@@ -30,8 +30,8 @@ export async function fetchRemote (
   signal?.throwIfAborted()
   const now = await members?.fetchNow(cid, { signal, from, onBytes })
   if (now !== undefined) return now
-  // Report the progress of retries without the `isQueued` flag, which extends the caller's timeout. Each retry is
-  // queued again behind other transfers, so with the flag, the fetch of a missing block might never time out.
+  // Drop the `isQueued` flag when reporting the progress of retries. The flag extends the caller's timeout, and each
+  // retry waits in the queue again, so the fetch of a missing block might otherwise never time out.
   const onRetryBytes = from && ((): void => onBytes?.())
   const either = new AbortController()
   const detach = abortWith(either, signal)

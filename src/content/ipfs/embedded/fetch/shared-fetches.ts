@@ -1,4 +1,7 @@
-/** Avoids duplicate downloads when several versions of a name are pinned at the same time and have blocks in common. */
+/**
+ * Avoids duplicate downloads when several versions of a published name are pinned at the same time and have blocks in
+ * common.
+ */
 import type { CID } from 'multiformats/cid'
 import { raceSignal } from '../../../../base/async/signals.ts'
 import { blockKey } from '../../../../model/blocks/block.ts'
@@ -17,8 +20,8 @@ export class SharedFetches {
    */
   run (pin: Pin, cid: CID, options: RemoteFetchOptions, fetch: Fetch): Promise<Uint8Array> {
     if (!belongsToName(pin)) return fetch(options)
-    // Include the holders in the key, so that a version waits only for versions with the same holders. Its own holders
-    // may be the only source of the block.
+    // Include the holders in the key, so that a version waits only for versions with the same holders. A fetch from
+    // different holders may not find the block, because this version's holders may be the only peers that have it.
     return this.#inTurn(`${blockKey(cid)} ${pin.allocations.map(String).sort().join()}`, options, fetch)
   }
 

@@ -12,7 +12,9 @@ export interface GcComponents {
   readonly records: PinRecords
   readonly app: AppRecords
   readonly guard: GcGuard
-  /** Returns the block keys, or the root, of each upload that may not have been pinned yet. */
+  /**
+   * Lists the uploads that may not have been pinned yet. Each is given as the set of its block keys, or as its root.
+   */
   readonly uploads: () => Iterable<FingerprintSet | CID>
   /** Returns the roots that are waiting to be pinned. */
   readonly awaited: () => Iterable<CID>

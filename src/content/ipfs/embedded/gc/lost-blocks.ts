@@ -52,7 +52,7 @@ function placesIn (cid: CID, bytes: Uint8Array, path: string): ReadonlyArray<rea
       })
     }
   } catch {
-    // The block is not a valid UnixFS node, so its links have no names. Its children get the block's own path below.
+    // The block is not a valid UnixFS node, so its links have no names. Fall through, and give its children its path.
   }
   return links.map((link) => [link, { path, isLeaf: false }])
 }

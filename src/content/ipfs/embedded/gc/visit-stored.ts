@@ -1,4 +1,4 @@
-/** Walks content that has no pin record, and of which any part may be missing. */
+/** Walks the DAG of content that has no pin record. Any of its blocks may be missing. */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { FingerprintSet } from '../../../../base/collections/fingerprint-set.ts'
@@ -56,7 +56,8 @@ function withDamaged (
       throw new UnreadablePinError(root, `block ${cid} is damaged${paths}`, lossRemedy(root))
     })
   }
-  // Call `storage.has` a second time, because another read may have found the block intact between the calls.
+  // Call `storage.has` again at the end. If a concurrent read finds a damaged block intact between the first two calls,
+  // neither of them reports the block.
   const has = async (cid: CID): Promise<boolean> =>
     await storage.has(cid) || await storage.peekDamaged?.(cid) !== undefined || await storage.has(cid)
   return replacing(storage, { get, has })
@@ -89,9 +90,10 @@ export async function visitKept (
 }
 
 /**
- * Marks the blocks of a finished upload to be kept, because they may be the only copy of the content. Rejects if a
- * block that may have links appears missing while the storage `isInDoubt`. The upload stored all of its blocks, so that
- * block may be in a part of the storage that was read incorrectly.
+ * Marks the blocks of a finished upload to be kept, because they may be the only copy of the content.
+ *
+ * Rejects if a block that may have links is not found while part of the storage is unreliable (`isInDoubt`). The upload
+ * stored all of its blocks, so that block may still exist in the unreliable part.
  */
 export async function markUpload (
   components: GcComponents,

@@ -144,8 +144,8 @@ export class PinRecords {
     const { maxDepth, fault } = await this.get(cid)
     if (maxDepth === undefined) return false
     const keys = fault === undefined ? [keyOf(cid)] : [keyOf(cid), incompleteKeyOf(cid)]
-    // Increment the count before and after the write, so that a sync during the write does not mark this deletion as
-    // synced.
+    // Increment the count both before and after the write. If `syncDeletions` runs during the write, the second
+    // increment makes this deletion still count as not synced.
     this.#deletions.count++
     await this.#store.batch(keys.map((key) => ({ type: 'del', key }))).finally(() => this.#deletions.count++)
     return true

@@ -23,8 +23,8 @@ const prefix = 'upload/'
 const hour = 3_600_000
 const lifetime = 24 * hour
 /**
- * If the root of an upload is unpinned, the upload stays protected until this many ms after it ended. The protection
- * does not end at once, because the unpin may have been requested before the upload.
+ * If the root of an upload is unpinned, the upload stays protected until this many ms after the upload ended. The
+ * protection does not end at once, because the unpin may be an older request that was made before the upload.
  */
 const removalGrace = 60_000
 

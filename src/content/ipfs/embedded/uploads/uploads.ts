@@ -74,7 +74,7 @@ export class Uploads {
     })
   }
 
-  /** Stops counting the finished uploads of `root` as recent, before their grace period is over. */
+  /** Ends the grace period (`putGrace`) of the finished uploads of `root` early. */
   forget (root: CID): void {
     for (const keys of this.#byRoot.get(root.toString()) ?? []) this.#recent.delete(keys)
   }
