@@ -12,8 +12,8 @@ const maxSyncReads = 64
 /** Threshold in ms above which a synchronous read may have waited for the disk. */
 const slowReadTime = 1
 /**
- * Once slow reads have taken this many ms within `asyncPeriod`, all reads go to worker threads for that period. A
- * single slow read is not enough, because a busy machine also interrupts reads of cached data.
+ * If slow synchronous reads add up to this many ms within `asyncPeriod`, all reads go to worker threads for that
+ * period. A single slow read does not trigger this, because on a busy machine even a read of cached data can be slow.
  */
 const slowReadBudget = 20
 const asyncPeriod = 1000

@@ -188,9 +188,9 @@ class LevelStore implements Store {
         await Promise.all(this.#openIterators)
         await this.#database.compactRange(gte, end)
       }
-      // Compacting can turn LevelDB's log into a table of the deepest level, which is rewritten only when a later table
-      // overlaps it. So flush the log first, and then create such an overlap by deleting a key at each end of the
-      // range.
+      // A compaction can write LevelDB's log straight to a table in the deepest level. LevelDB rewrites such a table
+      // only when the keys of a newer table overlap it. So flush the log first, and then force an overlap by deleting a
+      // key at each end of the range.
       await compactTo(gte)
       await this.#database.batch([gte, `${gte}\x7f`].map((key) => ({ type: 'del', key })))
       await compactTo(lt)
@@ -201,8 +201,8 @@ class LevelStore implements Store {
   async #reopen (): Promise<void> {
     try {
       await checkFreeSpace(this.#folder)
-      // Write before closing the database. On a read-only disk, this write fails and the database stays open. Once
-      // closed, it could not be opened again, even for reading.
+      // Write a file before closing the database, so that a read-only disk fails here and the database stays open. On
+      // such a disk, a closed database could not be opened again, even for reading.
       await markOpen(this.#folder, this.mayHaveGaps)
       await yieldToEventLoop() // Let reads that are already queued run before the database closes.
       await this.#database.close()

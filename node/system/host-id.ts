@@ -5,7 +5,7 @@ import { hostname } from 'node:os'
 
 /**
  * Returns the kernel's boot ID, or else the host name. Containers on one machine share the boot ID, and cloned virtual
- * machines do not. `/etc/machine-id` is not used, because for it the opposite is often true.
+ * machines do not. `/etc/machine-id` is not used, because it often differs between containers and is shared by clones.
  */
 function machineName (): string {
   try {

@@ -1,6 +1,6 @@
 /**
- * The index, which locates blocks in packs. It is rarely synced and can be wrong, so a missing entry never
- * justifies removing bytes. All changes pass through one queue.
+ * The index, which locates blocks in packs. It is rarely synced to disk and can be wrong, so bytes must never be
+ * removed from a pack just because they have no index entry. All changes to the index pass through one queue.
  */
 import { randomBytes } from 'node:crypto'
 import { Mutex } from '../../../src/base/async/mutex.ts'
@@ -103,9 +103,11 @@ export class PackIndex {
   }
 
   /**
-   * Removes all deletion marks unless this index was used at the last start. Each start writes the same random token to
-   * the index and to `records`. If the tokens differ, another index may have restored a marked record in the meantime,
-   * and a pin may rely on that record.
+   * Removes all deletion marks if the store's last start used a different index. That index may have restored a record
+   * that is marked as deleted here, and a pin may now rely on the record.
+   *
+   * To detect a different index, each start writes one random token to both the index and the pin database (`records`),
+   * and the next start compares the two.
    */
   async dropOutdatedMarks (records: Store): Promise<void> {
     const [own, last] = [await this.#store.get(tokenKey).catch(this.#rethrow), await records.get(tokenKey)]
@@ -151,8 +153,8 @@ export class PackIndex {
   }
 
   /**
-   * Adds a new pack to the index. The write is synced only to limit the scan after a power loss to one pack; the sync
-   * is not needed for safety.
+   * Adds a new pack to the index. The write is synced so that at most one pack has to be scanned after a power loss.
+   * The data would be safe without the sync.
    */
   async add (pack: Pack): Promise<void> {
     await this.#change([], (batch) => {
@@ -198,8 +200,8 @@ export class PackIndex {
   }
 
   /**
-   * Marks superseded records as deleted: those whose block has another copy, and that no index entry points to any
-   * longer.
+   * Marks duplicate records as deleted. The caller passes records whose blocks have another copy. A record is skipped
+   * if the index entry of its block still points to it.
    */
   async retire (records: readonly Keyed[]): Promise<void> {
     await this.#change(records, async (batch) => {

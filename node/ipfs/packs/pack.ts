@@ -15,7 +15,10 @@ export interface Usage {
 
 export const noUsage: Usage = { live: 0, used: 0, marked: 0 }
 
-/** Describes bytes that a scan could not read as an intact record. They may be a torn write, or a misread block. */
+/**
+ * Describes bytes that a scan could not read as an intact record. Either their write was interrupted, or they are an
+ * intact block that was read incorrectly.
+ */
 export interface Doubt {
   /** The checksum of the damaged bytes. `since` is the time of the first scan that found this checksum. */
   readonly checksum: number
@@ -26,7 +29,7 @@ export interface Doubt {
   readonly scanAt: number
 }
 
-/** The period in ms over which scans must read identical damaged bytes before they are discarded automatically. */
+/** Damaged bytes are discarded automatically only after scans have read them unchanged for this many ms. */
 const doubtTime = 86_400_000
 
 export interface PackState extends Usage {

@@ -23,7 +23,7 @@ export class PackReader {
   #closed = Promise.resolve()
   /** The last time that a pack with live blocks was found missing or too short. A failed `stat` counts as missing. */
   shortAt = -Infinity
-  /** The cached file length of each pack, or Infinity if the file has all the bytes that were written to it. */
+  /** The cached length of each pack's file. Infinity means that the file is not truncated. */
   readonly #lengths = new WeakMap<Pack, { readonly at: number, readonly length: Promise<number> }>()
 
   constructor (context: PackContext) {
@@ -73,7 +73,8 @@ export class PackReader {
         })
     } finally {
       this.#reads.release()
-      // Close the files here if the store has closed, because the store does not wait for reads.
+      // If the store was closed during this read, close the files now. The store does not wait for reads when it
+      // closes.
       if (this.#context.signal.aborted) await this.close()
     }
   }

@@ -128,9 +128,9 @@ export class RecordScanner {
   /** Yields the records whose blocks match their CIDs. Their bytes are views into buffers of several megabytes. */
   async *records ({ from = 0, marks, signal }: ScanOptions = {}): AsyncGenerator<PackRecord> {
     /**
-     * The offset of the last record that was found after damage. It may be a false match: a block can itself contain a
-     * pack, and a record in that inner pack may overlap the next real record. If no valid record follows the match, the
-     * search therefore resumes one byte after this offset.
+     * The offset of the latest record, if the scan has already passed damaged bytes. Such a record may be a false
+     * match: a block can itself contain a pack, and a record of that inner pack may overlap the next real record. So if
+     * no valid record follows, the scan goes back and resumes one byte after this offset.
      */
     let doubtful: number | undefined
     for (let offset = Math.max(from, packHeader.length); offset < this.#size;) {

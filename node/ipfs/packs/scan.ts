@@ -39,14 +39,14 @@ export async function scan (context: ScanContext, pack: Pack, from = 0, hooks: S
   const { indexed, doubt } = pack.state
   const isTruncated = size < (indexed ?? 0)
   const isLonger = size > (indexed ?? 0)
-  // Drop the deletion marks of a pack that has shrunk. Its records may have moved, as in a salvaged copy, so a mark
-  // could hide a live block.
+  // Drop the deletion marks of a pack that has shrunk. Its records may now have different offsets, as they do in a copy
+  // made by `salvagePack`, so an old mark could hide a block that was never deleted.
   if (isTruncated) await index.dropMarks(pack.id)
   if (size > pack.state.size) pack.update({ size })
   return await withFile(fs.open(pack.path, isLonger ? 'update' : 'read'), async (file) => {
-    // Records beyond the indexed length are normally rewritten (see `rewrite`). A pack that the index does not know is
-    // only synced, because rebuilding the index would otherwise rewrite the whole store. Add the pack to the index now,
-    // so that the next scan does rewrite it if this one fails.
+    // A scan normally rewrites the records beyond the indexed length (see `rewrite`). If the pack is not in the index,
+    // the scan only syncs it, because rebuilding the index would otherwise rewrite the whole store. Add such a pack to
+    // the index now, so that if this scan fails, the next one does rewrite the records.
     if (isLonger && indexed === undefined) await index.commit(pack, 0)
     const scanner = new RecordScanner(file, size)
     const batch: Found[] = []

@@ -17,7 +17,7 @@ export class StoredBlocks {
   readonly #context: CompactionContext
   readonly #admission: Admission
   readonly #locks = new KeyedLock()
-  /** Blocks whose deletion failed. They count as missing, because LevelDB may still apply a failed batch. */
+  /** The keys of blocks whose deletion failed. They count as missing, because LevelDB may still apply the deletion. */
   readonly #halfDeleted = new Set<string>()
 
   constructor (context: CompactionContext, admission: Admission) {
@@ -26,8 +26,8 @@ export class StoredBlocks {
   }
 
   /**
-   * Looks up a block without reading it. Finds only damaged blocks if `isDamaged` is true, and only undamaged blocks
-   * otherwise.
+   * Looks up a block without reading it. `isDamaged` selects which blocks are found: only damaged ones if it is true,
+   * and only undamaged ones if it is false.
    */
   async peek (cid: CID, isDamaged: boolean): Promise<BlockInfo | undefined> {
     const key = blockKey(cid)
@@ -45,8 +45,8 @@ export class StoredBlocks {
   }
 
   /**
-   * Returns the entry of a block, or undefined if it has none or its pack is missing or too short. `invalid` is an
-   * entry that has already failed this check.
+   * Returns the index entry of a block. Returns undefined if there is no entry, or if the pack is missing or too short
+   * to contain the block. On a retry, `invalid` is the entry whose pack was missing or too short.
    */
   async #locate (key: string, invalid?: Entry): Promise<Entry | undefined> {
     const { index, reader, writer } = this.#context
@@ -133,8 +133,8 @@ export class StoredBlocks {
   }
 
   /**
-   * Stores a block, and returns undefined. If the block has to wait for space, returns the number of bytes by which it
-   * would grow the store instead.
+   * Tries to store a block, and returns undefined on success. If the caller must wait for space and try again, returns
+   * the number of bytes that the block would add to the store.
    */
   async #store (key: string, { cid, bytes }: Block, failures: { count: number }): Promise<number | undefined> {
     const { damaged, disks, reader, writer } = this.#context

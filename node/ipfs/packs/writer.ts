@@ -28,7 +28,10 @@ export interface Append extends Block {
   readonly source?: Location | undefined
   /** The damaged record that this one replaces. */
   readonly replaces?: Location | undefined
-  /** Whether the block is a DAG-PB leaf. Set for a damaged block, because this cannot be derived from its bytes. */
+  /**
+   * Whether the block is a DAG-PB leaf. This is normally derived from the block's bytes, so it must be given if the
+   * bytes are damaged.
+   */
   readonly isLeaf?: boolean | undefined
 }
 
@@ -43,8 +46,8 @@ interface Uncommitted extends Appended {
 }
 
 /**
- * A failure that lost blocks. Each failure is a new object, so that writers can detect a new loss by comparing
- * identities.
+ * A failure in which written blocks were lost. Each failure is a new object, so a caller can detect a new loss by
+ * comparing `lastLoss` with its earlier value.
  */
 interface Loss {
   readonly error: unknown
@@ -55,7 +58,10 @@ interface OpenPack {
   readonly disk: Disk
   readonly file: OpenFile
   readonly records: Uncommitted[]
-  /** Set after a failed write or sync. The file is then never synced again, because Linux would report success. */
+  /**
+   * Set after a failed write or sync. The file is then never synced again, because Linux would report success for the
+   * next sync even if data was lost.
+   */
   failure?: Loss
 }
 
@@ -244,8 +250,8 @@ export class PackWriter {
 }
 
 /**
- * Takes the records for one write from the front of the queue. It takes at least one, and continues while they go to
- * the same disk, until they fill `room` bytes.
+ * Removes and returns the records for one write from the front of the queue. It takes at least one record, and stops
+ * when the next one goes to another disk, or when the records have reached `room` bytes.
  */
 function takeGroup (queue: Queued[], room: number): readonly Queued[] {
   let [count, bytes] = [0, 0]

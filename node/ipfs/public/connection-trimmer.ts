@@ -12,8 +12,8 @@ export const maxConnections = 300
 export const providerTag = 'provider'
 
 /**
- * The limits for outbound connections and for all connections. When a limit is exceeded, the excess connections and
- * another `batch` connections are closed.
+ * The limits for outbound connections and for all connections. When a limit is exceeded, connections are closed until
+ * their number is `batch` below that limit.
  */
 const maxOutbound = 120
 const maxTotal = 270
@@ -28,12 +28,13 @@ function valueOf ({ streams, direction }: Connection, tags: readonly string[]): 
   // ends the reservation there.
   if (tags.some((tag) => /keep-alive|relay/.test(tag))) return Infinity
   if (streams.some(({ protocol }) => protocol.includes('/relay/'))) return Infinity
-  // Count only outbound streams as activity, because kubo leaves the streams that it opens open.
+  // Count only outbound streams as activity. Inbound streams prove nothing, because kubo leaves its streams open.
   const own = streams.filter((stream) => stream.direction === 'outbound' && stream.writeStatus === 'writable')
   if (own.length === 0) return 0
   if (own.some(({ protocol }) => !protocol.includes('/bitswap'))) return Infinity
-  // Only Bitswap streams are left. They do not show that the connection is useful, because a fetch may send wants to
-  // all peers. Prefer the connections that mostly carry blocks: inbound ones for sending, and providers for receiving.
+  // Only Bitswap streams remain. They do not prove that the connection is useful, because a fetch may ask all peers for
+  // a block. So prefer the connections that usually carry blocks: inbound connections, over which this node sends
+  // blocks, and connections to providers, from which it receives them.
   if (direction === 'inbound') return Infinity
   return tags.includes(providerTag) ? 2 : 1
 }

@@ -42,8 +42,8 @@ async function isIncomplete (
 ): Promise<boolean> {
   let bytes = 0
   let hasRoot = false
-  // Any received bytes count as finding the root, because a member with an upload limit may need longer than
-  // `searchTimeout` to send one block.
+  // Treat the root block as found as soon as a member sends any bytes. A member with an upload limit may need longer
+  // than `searchTimeout` to send the whole block.
   const onBytes = (): void => void (hasRoot = true)
   try {
     return await within(clock, searchTimeout, abort, async ({ signal }) => {

@@ -41,7 +41,10 @@ const maxRedirects = 3
 const redirects = new Set([301, 302, 303, 307, 308])
 /** Time in ms without any received byte after which a request fails, or an unused connection closes. */
 const idleTimeout = 20_000
-/** Backoff times in ms: the default after status 429 without `Retry-After`, and the most that a server can request. */
+/**
+ * The time in ms for which a server gets no requests after it responds with status 429 but no `Retry-After` header, and
+ * the longest time that a server can request with that header.
+ */
 const defaultPause = 5_000
 const maxPause = 3_600_000
 const maxPausedServers = 1000

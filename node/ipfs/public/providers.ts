@@ -66,8 +66,8 @@ const member = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
 
 /**
- * Returns true if a record has a usable protocol. This repeats the filter of the request, which older routers ignore.
- * Older routers may also send a single `Protocol` instead of `Protocols`.
+ * Returns true if a provider record has a usable protocol. The request already asks the router to filter by protocol,
+ * but older routers ignore that. They may also send a single `Protocol` instead of `Protocols`.
  */
 function isUsable (record: unknown): boolean {
   const protocols = listOf(member(record, 'Protocols') ?? [member(record, 'Protocol') ?? 'unknown'], Infinity)

@@ -127,7 +127,8 @@ export class DiskEditor {
 
   /** Returns true if the folder was a disk of this store, and has been emptied or given up. */
   async isFormerDisk (path: string): Promise<boolean> {
-    // Check the file names too, because the configuration folder and the pin database have the same store ID.
+    // The store ID alone does not identify a disk, because the configuration folder and the pin database have the same
+    // ID. So check the names of the files too.
     return await this.#find(await readDisks(this.#store), path) === undefined
       && await readId(path).catch(() => undefined) === this.#id && (await namesIn(path)).every(belongsOnDisk)
   }
@@ -145,8 +146,8 @@ export class DiskEditor {
         return [...disks, await this.#claim(resolve(path), force)]
       }
       const folder = pathOfDisk(this.#store, listed)
-      // Overwrite the store ID only if the folder has packs. The mount point of an unmounted disk has none, so it is
-      // never turned into a store.
+      // Overwrite the store ID only if the folder has packs. This keeps the empty mount point of an unmounted disk from
+      // being mistaken for the disk and given the ID.
       const hasWrongId = force && await readId(folder) !== this.#id && (await namesIn(folder)).some(packIdOf)
       await (hasWrongId ? this.#claim(folder, force) : this.#packsOf(listed))
       isChanged = hasWrongId || listed.emptying === true
@@ -195,8 +196,8 @@ export class DiskEditor {
   }
 
   /**
-   * Removes a disk from the list, and leaves its files alone. A disk that is present needs `force`. Returns false if it
-   * was already removed.
+   * Removes a disk from the list, without touching its files. Throws if the disk is not missing, unless `force` is set.
+   * Returns false if the disk was already removed.
    */
   async forget (path: string, force: boolean): Promise<boolean> {
     if (await this.isFormerDisk(path)) return false

@@ -1,6 +1,6 @@
 /**
- * The disks of a pack store. The `store disk` commands edit the list. The process that has the store open applies it
- * within seconds, and responds with a report.
+ * The list of a pack store's disks. The `store disk` commands edit the list. The process that has the store open
+ * applies the changes within seconds, and then writes a report for the commands to read.
  */
 import { join, resolve } from 'node:path'
 import { errorText } from '../../../src/base/component.ts'

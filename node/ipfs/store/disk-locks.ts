@@ -24,8 +24,8 @@ export class DiskLocks {
   }
 
   /**
-   * Runs `check`, and holds the disk's lock for as long as the checks pass. Throws WrongDiskError if another process
-   * holds the lock.
+   * Runs `check` on a disk. If it passes, takes the disk's lock, and holds it until a later check throws
+   * WrongDiskError. Throws WrongDiskError if another process holds the lock.
    */
   async check (folder: string, check: () => Promise<void>): Promise<void> {
     const lock = this.#locks.get(folder) ?? new DiskLock(folder)

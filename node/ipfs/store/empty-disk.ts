@@ -18,7 +18,7 @@ const pollsWithProblem = 30
 /** The number of polls without progress after which the wait ends in any case. */
 const maxIdlePolls = 1800
 
-/** Receives the number of packs that are left, or undefined until the store has seen the request. */
+/** Receives the number of packs left on the disk, or undefined until the store has seen the request to empty it. */
 type EmptyingProgress = (left: number | undefined) => void
 
 /** Moves all packs off the disk at `path`, and then removes the disk from the store's list. */
@@ -42,7 +42,8 @@ export async function moveAllPacks (
       const isSeen = report?.version === await fileVersion(diskListFile(store))
       const packs = await editor.packsToMove(path)
       const left = isSeen ? packs : undefined
-      // Require two empty polls in a row. The store may have been about to create a pack when it saw the request.
+      // Finish only after two polls in a row find no packs. The store may have been about to create a pack on this disk
+      // when it saw the request to empty it.
       if (left === 0 && before === 0) return
       onProgress(left)
       idle = left === before ? idle + 1 : 0
@@ -73,7 +74,8 @@ export async function moveAllPacks (
     }
   }
   await editor.forget(path, true)
-  // Wait for a running peer to reread the disk list and release its lock, which prevents unmounting the disk.
+  // Wait for a running peer to reread the disk list and release the disk's lock. The disk cannot be unmounted while the
+  // lock is held.
   for (let polls = 0; await isDiskLocked(path); polls++) {
     if (polls >= pollsWithProblem) {
       throw new Error(`${path} has no packs, but the server still has it open. Restart pinswarm`)

@@ -37,8 +37,8 @@ export const statIfExists = async (path: string): Promise<Stats | undefined> =>
   })
 
 /**
- * Returns the format of a store, or undefined for a new store. The format is detected from any one file or folder,
- * because the rest of the store may have been lost.
+ * Returns the format of a store, or undefined for a new store. A single file or folder that is specific to a format is
+ * enough to detect it, because the rest of the store may have been lost.
  */
 export async function formatOf (store: string): Promise<StoreFormat | undefined> {
   if (await statIfExists(recordsFolder(store, 'packs')) !== undefined) return 'packs'
@@ -65,7 +65,10 @@ export async function writeStoreFile (path: string, text: string): Promise<void>
 
 export const pinsFileText = 'This store uses packs. Keep this file: it stops pinswarm 0.3.0 and earlier.'
 
-/** Creates the plain file `pins`, which prevents releases up to 0.3.0 from starting, because they cannot read packs. */
+/**
+ * Creates the plain file `pins`, which makes releases up to 0.3.0 fail to start. They cannot read packs, so they must
+ * not open this store.
+ */
 export async function stopEarlierReleases (store: string): Promise<void> {
   const path = pinsFolder(store)
   const found = await statIfExists(path)

@@ -24,7 +24,7 @@ export interface OpenPacks {
   readonly close: () => Promise<void>
 }
 
-/** The cache is small because the keys are hashes, so a larger cache would rarely contain the next key. */
+/** The cache is small. The keys are hashes, so lookups are scattered, and even a larger cache would rarely hit. */
 const indexOptions = { cacheSize: 2 << 20, writeBufferSize: 4 << 20 } as const
 
 /**

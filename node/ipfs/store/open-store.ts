@@ -39,7 +39,7 @@ export interface OpenStoreComponents {
   readonly log: Logger
   /** Called when the store can no longer be used. Returns the error with which the store's operations then reject. */
   readonly lose: (cause: unknown) => Error
-  /** Called when blocks that counted as missing may be available, or when a disk with packs was added. */
+  /** Called when blocks that were missing may be available again, or when a disk with packs was added. */
   readonly onMoreBlocks?: (() => void) | undefined
 }
 
@@ -97,8 +97,8 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
   }
   try {
     const blocks = blocksFolder(store)
-    // After `store accept`, stop trusting disks that have no write counter. The accepted folders may have been written
-    // without this database, even by a release that had no counters.
+    // After `store accept`, no longer assume that a disk without a write counter matches the pin database. The accepted
+    // folders may have been written with another database, possibly by a release that had no counters.
     if (state === 'accepted') await startCounting(records)
     if (
       state === 'accepted' || (state === 'unknown' && format === 'files' && !await passesSpotCheck(records, blocks))
@@ -158,8 +158,9 @@ async function saveId (
 }
 
 /**
- * Returns a function that checks the store IDs of an open store. Concurrent calls share one read. A failure is
- * permanent, so that a write that began before the disk was lost is never acknowledged.
+ * Returns a function that checks that the folders of an open store still have its ID. Concurrent calls share one check.
+ * Once a check has found the disk lost, all later calls fail too, so that a write that began before the loss is never
+ * acknowledged.
  */
 function checker ({ folders, id, lose }: Context, parts: () => readonly string[]): () => Promise<void> {
   let checking: Promise<void> | undefined

@@ -18,8 +18,8 @@ import { WrongDiskError } from './store-id.ts'
 /** Interval in ms at which the disk is checked. */
 const pollInterval = 2000
 /**
- * The maximum number of pack bytes that are scanned during startup. A longer scan runs in the background. The scan
- * after a crash stays below this limit.
+ * The maximum number of pack bytes that are scanned during startup. A longer scan runs in the background. Recovering
+ * from a crash needs less than this.
  */
 const maxScanAtStart = 64 << 20
 
@@ -44,7 +44,7 @@ class RebuildingError extends Error {
 type Load = (options?: AbortOptions) => Promise<void>
 
 export class StoreDisk {
-  /** Called when blocks that counted as missing may be available, or when a disk with packs was added. */
+  /** Called when blocks that were missing may be available again, or when a disk with packs was added. */
   onMoreBlocks: (() => void) | undefined
   readonly #folders: StoreFolders
   readonly #log: Logger
@@ -53,7 +53,10 @@ export class StoreDisk {
   readonly #tasks: TaskGroup
   #storageMax: bigint
   #opened: OpenStore | undefined
-  /** The reason why the store cannot be used. While it is reopened, it can already be read, but not yet written. */
+  /**
+   * The reason why the store cannot be used. It stays set while the store is being reopened, when reads already work
+   * but writes do not.
+   */
   #failure: Error | undefined
   #onDamage: DamageHandler = (remove) => remove()
 
@@ -111,7 +114,7 @@ export class StoreDisk {
     }
   )
 
-  /** The store whose disk was lost, until it is closed. */
+  /** Holds the open store after its disk was lost, until that store has been closed. */
   #lost: OpenStore | undefined
 
   constructor (folders: StoreFolders, log: Logger, options: StoreDiskOptions) {
@@ -214,7 +217,7 @@ export class StoreDisk {
       },
       { ...this.#options, storageMax: this.#storageMax, signal: this.#tasks.signal, onProgress }
     )
-    // The limit may have changed during a long scan.
+    // Set the storage limit again, because it may have changed during a long scan.
     opened.blocks.storageMax = this.#storageMax
     opened.blocks.onDamage(async (remove) => await this.#onDamage(remove))
     this.#opened = opened

@@ -35,7 +35,7 @@ const pending = 'pending'
  * scheduled a check of its pins.
  */
 const accepted = 'accepted'
-/** Number of bytes that are decoded from a file. */
+/** The maximum number of bytes that are decoded from a `store-id` file. */
 const maxLength = 100
 
 export class WrongDiskError extends Error {
@@ -144,7 +144,10 @@ export async function assignId (peer: string, parts: readonly string[]): Promise
   return await writeIds(parts)
 }
 
-/** Returns the store ID from the pin database, or else from the peer's folder. Prefers an ID that a disk also has. */
+/**
+ * Returns the store ID of the pin database or of the peer's folder. It selects the first of the two that one of the
+ * disks also has, or else the first that exists.
+ */
 async function idOfDisks (
   { peer, store }: StoreFolders,
   format: StoreFormat,
@@ -175,10 +178,10 @@ export async function acceptStore (
     if (!(error instanceof WrongDiskError)) throw error
   }
   if (format === 'packs' && !isConverting) await stopEarlierReleases(store)
-  // Use a new ID, so that a former disk is detected if it returns. A store with added disks keeps its ID, because those
-  // disks carry it too.
+  // Assign a new ID, so that the replaced disk is refused if it is mounted again. A store with added disks keeps its ID
+  // instead, because those disks have the ID too.
   const kept = hasAddedDisks(disks) ? await idOfDisks(folders, format, disks) : undefined
-  // The peer's file changes last, so that the former disk stays valid if the new folders cannot be written.
+  // Write the peer's `store-id` file last, so that the replaced disk stays valid if writing to the new folders fails.
   await writeId(peer, `${await writeIds(parts, kept)} ${accepted}`)
   return true
 }

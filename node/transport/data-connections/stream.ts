@@ -54,8 +54,8 @@ const markers = { stay: 0, leave: 1 } as const
  */
 const resetDelay = 500
 /**
- * A data connection counts as broken if no data arrives for this many times `Rates.return.time`. A working writer ends
- * an idle data connection within two such periods.
+ * A data connection counts as broken if no data arrives for this many periods of `Rates.return.time`. If the connection
+ * were merely idle, the sending peer would end it within two periods.
  */
 const silentPeriods = 4
 
@@ -125,8 +125,8 @@ export class DivertibleStream implements ByteStream {
   }
 
   /**
-   * Resets the stream. A remote peer that cancels a transfer closes the socket too, so the data connection counts as
-   * broken only if no reset arrives from that peer.
+   * Resets the stream after a failure, and reports the data connection as broken unless the remote peer resets the
+   * stream first. Such a reset means that the peer has canceled the transfer, which also closes the socket.
    */
   async #fail (cause: unknown): Promise<never> {
     await systemClock.sleep(resetDelay, { signal: this.closed }).catch(() => {})

@@ -12,8 +12,8 @@ import type { Grant } from './tokens.ts'
 export type Credentials = Readonly<Record<string, string>>
 
 /**
- * The `aud` claim of the Pinning Service API's JWTs. The other APIs refuse these tokens. The tokens cannot expire,
- * because kubo stores them.
+ * The `aud` claim of the Pinning Service API's JWTs. These tokens must not expire, because kubo stores them for later
+ * use. The other APIs refuse them.
  */
 export const pinsvcAudience = 'pinsvcapi'
 

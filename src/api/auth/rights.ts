@@ -48,8 +48,8 @@ function whyNotAdmin (isUser: boolean, token: Token | undefined): string | undef
 }
 
 /**
- * Returns the rights that the credentials of a request give. Coming from a loopback address gives no rights, because
- * external requests that pass through a reverse proxy on this machine come from there too.
+ * Returns the rights that a request has through its credentials. A loopback source address grants no rights, because
+ * external requests also have such an address if they pass through a reverse proxy on this machine.
  */
 export async function rightsOf (
   request: ApiRequest,

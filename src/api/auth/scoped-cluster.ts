@@ -74,8 +74,8 @@ type Rules = { readonly [Name in Exclude<keyof Cluster, Reads | Administration>]
 type Described = Pick<PinSummary, 'name' | 'metadata' | 'origins'>
 
 /**
- * Throws a 403 error if the token has a name prefix, and the pin's name does not start with it. For a version, the name
- * after `versionPrefix` is checked.
+ * Throws a 403 error if the token has a name prefix, and the pin's name does not start with it. If the pin is a version
+ * of a published name, the check applies to that name, which follows `versionPrefix`.
  */
 export function checkNamePrefix (grant: Grant | undefined, pinName: string): void {
   const name = pinName.startsWith(versionPrefix) ? pinName.slice(versionPrefix.length) : pinName
@@ -90,8 +90,9 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
 
   const checkName = (pinName: string): void => checkNamePrefix(grant, pinName)
   /**
-   * Checks the name that a request gives to a pin. A name with `versionPrefix` marks the pin as a version, and needs
-   * the scope `admin`, because a forged version could replace or displace the real versions.
+   * Checks the name that a request gives to a pin. A pin name that starts with `versionPrefix` marks the pin as a
+   * version of a published name. That needs the scope `admin`, because a forged version could replace or displace the
+   * real ones.
    */
   const checkNewName = (name = ''): void => {
     if (name.startsWith(versionPrefix)) requireAdminForVersions()
@@ -147,7 +148,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
   }
   const owned = <T extends Partial<PinOptions>>(options: T): T => ({
     ...options,
-    // Do not add the owner to the metadata of an imported version, so that its import can be repeated.
+    // Record the owner, unless the pin is an imported version of a name. The metadata of a version cannot change, so
+    // adding an owner could make a repeated import fail.
     metadata: { ...options.metadata, ...options.name?.startsWith(versionPrefix) !== true && { [ownerKey]: owner } }
   })
   /**
@@ -186,8 +188,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     }
   }
   /**
-   * Applies the token's limits when uploaded content is already pinned and keeps the options of that pin (`before`).
-   * The pin's name must be allowed, and the upload cannot set or change its owner.
+   * Applies the token's limits to an upload whose content already has a pin (`before`), whose options are kept. The
+   * token must allow that pin's name, and the upload cannot set or change the pin's owner.
    */
   const restrict = (merged: Pin, before: Pin): Pin => {
     checkName(before.name)
@@ -254,8 +256,8 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       // copies.
       if (!isUpdate || name !== '') checkNewName(name)
       await checkExisting(cid, abort.signal)
-      // Re-pinning a shared pin as shared needs no scope `share`, unless a direct pin becomes recursive, which would
-      // make more blocks public.
+      // A request that keeps an already shared pin shared does not need the scope `share`. The exception is changing a
+      // direct pin to a recursive one, which makes more blocks public.
       const before = isShared({ cid, metadata: options.metadata ?? null }) && await existing(cid, abort.signal)
       const keepsMark = before && isShared(before) && (before.mode === 'recursive' || options.mode === 'direct')
       checkMetadata(keepsMark ? { metadata: unshared(options.metadata ?? {}) } : options)

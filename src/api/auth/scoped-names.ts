@@ -18,7 +18,8 @@ export function scopedNames (cluster: Cluster, names: Names, grant: Grant): Name
     if (!name.startsWith(namePrefix.normalize())) {
       throw forbidden(`this token only allows names that begin with ${JSON.stringify(namePrefix)}`)
     }
-    // A prefix match is not enough for a site, because one host can be a prefix of another (example.co, example.com).
+    // The name of a website must equal the token's prefix, and not just start with it. Otherwise a token for example.co
+    // could change example.com.
     if (name.startsWith(sitePrefix) && name !== namePrefix && !hasScope(grant, 'admin')) {
       throw forbidden(
         `changing this site needs a token with the name prefix ${JSON.stringify(name)}, or the scope admin`
@@ -48,7 +49,8 @@ export function scopedNames (cluster: Cluster, names: Names, grant: Grant): Name
           ? new ApiError(409, error.message, { cause: error })
           : error
       } finally {
-        // Release the reserved quota. If a version was published, it is in the pinset by now and counts from there.
+        // Release the reserved quota. A published version is in the pinset by now, so it already counts against the
+        // quota.
         reservation?.release()
       }
     }

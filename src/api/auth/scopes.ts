@@ -11,8 +11,8 @@ export type Scope = typeof scopes[number]
 export const isScope = (text: unknown): text is Scope => scopes.some((scope) => scope === text)
 
 /**
- * A permission that is checked even if the API has no credentials configured. `invite` gives access to the cluster
- * secret.
+ * A permission that is checked even if the API has no credentials configured. `invite` is one because it gives access
+ * to the cluster secret.
  */
 export type Right = 'admin' | 'invite'
 

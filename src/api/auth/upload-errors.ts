@@ -4,7 +4,10 @@ import { asObject, parseJson } from '../../base/encoding/go/json.ts'
 import { type ErrorCode, parseErrorCode } from '../../base/error-codes.ts'
 import { ApiResponse, failureWith } from '../http/response.ts'
 
-/** The error codes of 409 responses that keep their message, because they concern only a name that the caller owns. */
+/**
+ * The error codes of the 409 responses whose message is not hidden. These errors concern only a published name that the
+ * caller owns.
+ */
 const ownConflicts = new Set<ErrorCode | undefined>([
   'content_shrunk',
   'edit_refused',

@@ -1,4 +1,7 @@
-/** Wraps `Names` for an upload token, which may use only its owner's names, uploaded content and default settings. */
+/**
+ * Wraps `Names` for an upload token. Such a token can use only its owner's names, and can publish only content that it
+ * uploads, with the default settings.
+ */
 import { CodedError } from '../../base/error-codes.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
 import type { Names, PublishOptions } from '../../content/versions/names.ts'
@@ -10,8 +13,8 @@ import { type Grant, ownerKey, uploadPrefix } from './tokens.ts'
 const [maxEntries, maxDepth, maxPathLength] = [1000, 16, 1024]
 
 /**
- * Limits the number of entries in an upload, and the length and depth of their paths. The folder structure stays in
- * memory, and does not count against the quota until the upload ends.
+ * Limits the number of entries in an upload, and the length and depth of their paths. The quota does not bound these,
+ * because the folder structure stays in memory and counts against the quota only when the upload ends.
  */
 async function* bounded (entries: AsyncIterable<AddEntry> | Iterable<AddEntry>): AsyncGenerator<AddEntry> {
   let count = 0
@@ -78,8 +81,8 @@ export function uploadNames (names: Names, grant: Grant): Names {
           preserveMode,
           preserveMtime,
           keep: 1,
-          // Record `users/<owner>` as the owner. No token's owner can contain a slash, so the pin never counts against
-          // the pin limit of an ordinary token that has the same owner name.
+          // Record `users/<owner>` as the pin's owner, so that the pin does not count against the pin limit of an
+          // ordinary token with the same owner. The two cannot collide, because a token's owner never contains a slash.
           metadata: { [ownerKey]: prefix.slice(0, -1) },
           quota: { prefix, maxBytes: grant.maxBytes ?? 0 }
         }

@@ -30,7 +30,7 @@ function contentOf (content: FileContent | Content, path: string): Content {
 
 function entryOf (item: AddItem): UploadEntry {
   if (item instanceof File) return { kind: 'file', path: item.name, content: item }
-  // Content without a name is refused in a list, because it may be the chunks of one file, or a list of paths.
+  // Refuse list items that have no name. Such a list is ambiguous: it could be the chunks of one file, or file paths.
   if (typeof item?.path !== 'string' || !['file', 'directory', 'symlink'].includes(item.kind)) {
     throw new TypeError(
       "add() takes a File, a Blob, a string, bytes, or a list of Files and entries like { kind: 'file', path, content }"
@@ -56,8 +56,9 @@ export function entriesOf (input: AddInput): readonly UploadEntry[] | AsyncItera
 }
 
 /**
- * Wraps the results of an add. Calls `warn` if they are awaited but never iterated, in which case nothing is added. It
- * does not throw, because correct code can also await them, for example by returning them from an async function.
+ * Wraps the results of `add`, and calls `warn` if the caller awaits them but never iterates over them, because nothing
+ * is added in that case. This is a warning and not an error, because correct code can also await the results, for
+ * example by returning them from an async function.
  */
 export function warnIfOnlyAwaited<T> (results: AsyncIterable<T>, warn: (message: string) => void): AsyncIterable<T> {
   let needsWarning = true

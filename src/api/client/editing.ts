@@ -39,8 +39,8 @@ export function* editingCalls (
   const selection = Symbol.iterator in pins ? {} : pins
   const [query, since] = [selectionQuery(selection), sinceOf(selection)]
   const all = selection === pins && query.size === 0 && since === undefined
-  // Send every option, even one that the route does not support. The peer then refuses a dry run of `pinErase`, instead
-  // of really erasing the content.
+  // Send every option, even one that the route does not support, so that the peer refuses the request. If `dry-run`
+  // were dropped from a `pinErase` request, the peer would really erase the content.
   const withOptions = { ...route, query: editingApi.pinRestore.query }
   const request = requestOf(withOptions, { since, all, 'dry-run': dryRun, 'include-expired': includeExpired }, query)
   const call = (cids?: readonly Identifier[]) =>

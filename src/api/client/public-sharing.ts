@@ -52,8 +52,8 @@ export async function makePrivate (client: JsonClient, pin: Shareable, options: 
   const name = publishedName(pin)
   if (name === undefined) return await mark(client, pin.cid, null, options)
   const versions = await nameCalls(client).unshare(name, options).catch(absent) ?? []
-  // Remove the share mark directly if it is still there. `unshare` leaves it if the pin has no valid version record, or
-  // if the peer's release does not support names.
+  // If the pin is still marked as shared, remove the mark directly. `unshare` does not remove it if the pin has no
+  // valid version record, or if the peer runs a release that does not support names.
   const { metadata } = await client.allocation(pin.cid, options)
   const isMarked = shareKey in asObject(metadata ?? {}, 'metadata')
   return (isMarked && await mark(client, pin.cid, null, options)) || versions.length > 0

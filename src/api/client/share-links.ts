@@ -12,7 +12,10 @@ export const canShare = ({ url, public_network }: SharingInfo): boolean => url !
 export const isLoopbackUrl = (url: string): boolean =>
   /^http:\/\/(?:localhost|127(?:\.\d+){3}|0\.0\.0\.0|\[::1?\]):/.test(url)
 
-/** Returns the public link to a pin, or to a file in it. For a name, `cid` must be the CID of its content. */
+/**
+ * Returns the public link to a pin, or to a file in it. If the pin is a version of a name, `item.cid` must be the CID
+ * of the version's content.
+ */
 export function shareLink ({ url }: SharingInfo, item: Shareable): string {
   const name = publishedName(item)
   const path = innerPath(item).split('/').map((segment) => segment && `/${percentEncode(segment)}`).join('')

@@ -22,8 +22,8 @@ export interface WaitOptions extends AbortOptions {
 }
 
 /**
- * Returns true if an entry reported by an add operation is pinned itself, and not only as part of a folder. The last
- * entry is always pinned itself, even if this function returns false for it.
+ * Returns true if an entry reported by an add operation has its own pin, instead of only being part of a pinned folder.
+ * The last entry always has its own pin, but this function may return false for it.
  */
 export function hasOwnPin (
   name: string,

@@ -120,12 +120,15 @@ async function requireMovable (store: string, database: string): Promise<void> {
   await (await openLevelStore(database)).close()
 }
 
-/** Removes the folders of the pack format. A store with block files ignores any leftovers, such as a mount point. */
+/**
+ * Removes the folders of the pack format. A folder that cannot be removed, such as a mount point, is left in place.
+ * That is harmless, because the store now uses block files and ignores these folders.
+ */
 async function removePackFolders (store: string): Promise<void> {
   await deleteIndex(store)
   await removeLock(packsFolder(store))
   const names = await namesIn(packsFolder(store))
-  // Keep the disk's counter files if a damaged pack remains, because converting the store back needs them.
+  // Keep the disk's counter files if a damaged pack remains, because a later conversion back to packs needs them.
   const counters = names.some(packIdOf) ? [] : names.filter(isCounterName).map((name) => join(packsFolder(store), name))
   for (const file of [...counters, join(packsFolder(store), idFileName), diskListFile(store), diskReportFile(store)]) {
     await rm(file, { force: true })

@@ -21,8 +21,8 @@ export async function runConversion (context: ConversionContext, target: StoreFo
   await keepPeersOut(context)
   if (target === 'packs' && await fs.kindOf(records) === undefined) await fs.rename(pins, records)
   if (await fs.kindOf(records) !== undefined) {
-    // If `pins` is a folder again, move it aside. It is an empty database, which an earlier release creates before it
-    // fails if it is started right after the rename above.
+    // An earlier release that is started right after the rename above creates an empty database in `pins`, and then
+    // fails. If that has happened, move the folder aside.
     if (await fs.kindOf(pins) === 'folder') await fs.rename(pins, `${pins}-unused-${randomBytes(4).toString('hex')}`)
     await createFile(context, pins, pinsFileText)
     await moveBlocks(context, target)
@@ -46,10 +46,10 @@ async function createFile ({ fs, store }: ConversionContext, path: string, text:
 /**
  * Prevents peers from starting during the conversion.
  *
- * - The conversion marker stops this release, but releases up to 0.3.0 ignore it.
- * - A plain file named `pins` stops those releases, but it cannot replace the folder of that name atomically.
- * - They also fail to start if they cannot delete the file with the store's saved size, so that file is replaced with a
- *   folder.
+ * This release refuses to start while the conversion marker exists, but releases up to 0.3.0 ignore the marker. A plain
+ * file named `pins` stops them, but the `pins` folder cannot be replaced with that file atomically. To cover the gap,
+ * the file with the store's saved size is replaced with a folder. Those releases fail to start when they cannot delete
+ * that file.
  */
 async function keepPeersOut (context: ConversionContext): Promise<void> {
   const { fs, store } = context
@@ -71,8 +71,9 @@ async function letPeersIn ({ fs, store }: ConversionContext): Promise<void> {
 async function moveBlocks (context: ConversionContext, target: StoreFormat): Promise<void> {
   const records = await context.openRecords(recordsFolder(context.store, 'packs'))
   try {
-    // If the block folder is newer than the database, its blocks must be recorded as unclaimed before they move. The
-    // pack store makes this comparison for its own disks.
+    // If the block folder is newer than the pin database, the database may lack the pins of its blocks. They must then
+    // be recorded as unclaimed before they move. Only the block folder is compared here, because the pack store
+    // compares its own disks with the database.
     const folder = { folder: blocksFolder(context.store), fs: context.fs, records, now: () => performance.now() }
     await compareFolder(folder, await predatesCounters(records))
     // Schedule a check of all pins for the next start. No peer runs until the conversion ends, so the check also covers

@@ -13,8 +13,8 @@ import { blocksFolder, packsFolder } from '../layout.ts'
 import { fileConcurrency, type MoveContext } from './context.ts'
 
 /**
- * The conversion leaves a margin of free space, so that the databases can still open for a conversion back to packs.
- * The margin is at most this many bytes.
+ * The upper limit, in bytes, of the free space that the conversion leaves unused. The databases need this space to open
+ * for a conversion back to packs.
  */
 const maxMargin = 32 << 20
 

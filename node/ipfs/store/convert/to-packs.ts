@@ -99,8 +99,8 @@ async function verified (
 }
 
 /**
- * Moves the block files of each pin in reading order, so that they stay together in the packs. `moveOtherFiles` moves
- * any files that this walk misses.
+ * Walks the DAG of each pin and moves its block files in the order in which they are read, so that they end up next to
+ * each other in the packs. `moveOtherFiles` moves any files that this walk misses.
  */
 async function movePinnedFiles (context: MoveContext, batch: Batch): Promise<void> {
   const { store, records } = context
@@ -154,7 +154,8 @@ async function moveOtherFiles (context: MoveContext, folders: readonly string[],
     }
   }
   await batch.finish()
-  // Make the deletions durable. An original that reappeared after a power loss would survive the erasure of its pin.
+  // Make the deletions durable. Otherwise a block file could reappear after a power loss, and erasing its pin later
+  // would not delete that file.
   for (const folder of folders) {
     await ((await fs.list(folder)).length === 0 ? fs.removeFolder(folder) : fs.syncFolder(folder))
   }

@@ -58,7 +58,8 @@ export function nameClient (
       if (typeof cid !== 'string') throw new TypeError('pass a version, such as `current` from the result of `get`')
       const inner = ['content', ...path.split('/').filter((segment) => segment !== '')]
       if (inner.includes('..')) throw new TypeError('the path must not contain ".."')
-      // Address the file through the version instead of its own CID, so that the peer can find the pin and its holders.
+      // Request the file by its path within the version, and not by the file's own CID, so that the peer can find the
+      // version's pin and its holders.
       const root = readsByName ? `/names/${encodeURIComponent(name)}` : `/ipfs/${encodeURIComponent(cid)}`
       const query = new URLSearchParams({
         ...readsByName && { version: cid },

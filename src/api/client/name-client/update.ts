@@ -18,7 +18,7 @@ export type NameUpdater = (heads: readonly NameVersion[]) => NameContent | Promi
 export type NameUpdateOptions = Omit<PublishCallOptions, 'replaces' | 'request' | 'attempt'>
 
 const maxAttempts = 10
-/** If the response to a publish request is lost, the number of polls for its version, and their interval in ms. */
+/** How many times `findResult` polls for the published version after a lost response, and the interval in ms. */
 const [lookups, lookupInterval] = [20, 500]
 
 /**
@@ -39,8 +39,8 @@ export async function updateName (
   const request = newRequestId()
 
   /**
-   * Polls for the version that the request may have published, after its response was lost. The request is not sent
-   * again, because the retry could reach a server that has not received that version yet.
+   * Polls for the version that the request may have published, after its response was lost. Sending the request again
+   * would be unsafe, because it could reach a server that has not received that version yet.
    */
   async function findResult (cause: unknown): Promise<PublishResult> {
     for (let lookup = 0; lookup < lookups; lookup++) {
@@ -64,7 +64,7 @@ export async function updateName (
     } catch (error) {
       if (isOutcomeUnknown(error)) return await findResult(error)
       if (!(error instanceof HeadsChangedError) || attempt === maxAttempts) throw error
-      // Retry without a backoff, because the server holds back other updates until this request's next attempt.
+      // Retry without a backoff, because the server makes other updates of this name wait for the next attempt.
       heads = error.heads
     }
   }

@@ -24,8 +24,8 @@ export interface WatchComponents {
 const idleTimeout = 50_000
 
 /**
- * Yields the bytes of the event stream. As soon as the subscription is active, it first yields a synthetic event, which
- * makes the caller read the state. No change can then fall between reading the state and subscribing.
+ * Yields the bytes of the event stream. Once the subscription is active, a synthetic event is yielded first, which
+ * makes the caller read the name's state. The state is thus read only after subscribing, so no change is missed.
  */
 async function* subscribe ({ client, clock }: WatchComponents, options: AbortOptions): AsyncGenerator<Uint8Array> {
   const connection = new AbortController()
@@ -50,8 +50,8 @@ async function* subscribe ({ client, clock }: WatchComponents, options: AbortOpt
 }
 
 /**
- * Returns true if an event may change the state of the name. An event cannot if it concerns an unrelated pin, or if
- * `state` already reflects it.
+ * Returns true if an event may change the state of the name. Returns false if the event concerns an unrelated pin, or
+ * if `state` already reflects it.
  */
 function mayChange (name: string, state: NameState | undefined, { type, data }: SentEvent): boolean {
   const event = eventFromJson(type, parseJson(data))
@@ -84,8 +84,8 @@ export async function* watchName (
         yielded = text
       }
     } catch (error) {
-      // Only temporary errors after a successful connection are retried. A wrong address or a revoked token would
-      // otherwise look like a name that never changes.
+      // Retry only temporary errors, and only if an earlier connection succeeded. Otherwise a wrong address or a
+      // revoked token would be retried forever, and the caller would just see a name that never changes.
       const isTemporary = error instanceof ApiError && (error.code === 0 || error.code >= 500)
       if (!hasConnected || !isTemporary) throw error
     }
