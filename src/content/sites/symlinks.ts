@@ -6,7 +6,7 @@ export interface SiteEntry<T> {
   readonly link?: string | undefined
 }
 
-/** The maximum total number of link target segments to follow for one path. The limit also ends link loops. */
+/** The maximum number of path segments in all symbolic links followed for one path. This also ends link loops. */
 const maxSteps = 128
 
 /**

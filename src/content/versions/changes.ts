@@ -14,7 +14,7 @@ export interface Change {
   /** The path of the changed entry. It is empty for the root of the content. */
   readonly path: string
   readonly isFolder: boolean
-  /** False for a folder whose entries follow as changes of their own. Only leaves are shown and counted. */
+  /** False for a folder whose changed entries are reported separately. Only leaf changes are shown and counted. */
   readonly isLeaf: boolean
 }
 
@@ -23,7 +23,7 @@ type Entries = ReadonlyMap<string, CID>
 
 export interface Tree {
   readonly root: CID
-  /** Returns the entries of a folder. Returns undefined for a file, or if names are invalid or repeated. */
+  /** Returns the entries of a folder. Returns undefined for a file, or if an entry's name is invalid or repeated. */
   readonly entriesOf: (cid: CID) => Promise<Entries | undefined>
 }
 

@@ -10,7 +10,7 @@ export const newestFirst = (one: NameVersion, other: NameVersion): number =>
 export const replaces = ({ seen }: Pick<VersionRecord, 'seen'>, { author, number }: VersionRecord): boolean =>
   Object.hasOwn(seen, author) && (seen[author] ?? -1) >= number
 
-/** Returns the highest number of each author. */
+/** Returns the highest version number of each author. */
 function highest (entries: ReadonlyArray<readonly [author: string, number: number]>): VersionRecord['seen'] {
   const numbers = new Map<string, number>()
   for (const [author, number] of entries) numbers.set(author, Math.max(number, numbers.get(author) ?? 0))
@@ -38,8 +38,9 @@ export function settingsOf (state: NameHeads | undefined): NameSettings {
 /**
  * Returns the fields that make a new version replace all versions in `state`.
  *
- * `lastNumber` is the last version number that the author used for this name. An author's numbers must grow even if
- * that version was removed and the clock was set back. Otherwise, an older version could appear to replace the new one.
+ * `lastNumber` is the last version number that the author used for this name. The new number always exceeds it, even if
+ * that version has been removed and the clock was set back. With a lower number, an older version could appear to
+ * replace the new one.
  */
 export function successorOf (
   state: NameState | undefined,

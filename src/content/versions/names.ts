@@ -26,7 +26,10 @@ export interface VersionRecord extends NameSettings {
   readonly number: number
   /** The Unix time in ms according to the author. It is omitted if it equals `number`. */
   readonly time?: number | undefined
-  /** For each author, the highest number among the versions that this one replaces, directly or indirectly. */
+  /**
+   * Identifies the versions that this one replaces, directly or indirectly. Maps the ID of each author to the highest
+   * `number` among that author's replaced versions.
+   */
   readonly seen: Readonly<Record<string, number>>
   /** The ID of the request that created the version. */
   readonly request: string
@@ -61,7 +64,8 @@ export interface NameSummary extends NameHeads {
  *
  * - `folder`: the entries of a folder, with paths that are relative to it.
  * - `file`: exactly one entry, whose path is ignored.
- * - `edit`: the current folder without the paths in `remove`, and then with the entries added. A file replaces a file.
+ * - `edit`: changes to the folder of the current version. The paths in `remove` are deleted first, and then the entries
+ *   are added. An added file overwrites an existing file at the same path.
  * - `path`: a CID or an `/ipfs/` path in the cluster, or an `/ipns/` path, which requires `maxSize`.
  */
 export type NameSource<Entries = AsyncIterable<AddEntry> | Iterable<AddEntry>> =
@@ -74,9 +78,16 @@ export interface PublishOptions extends AbortOptions {
   readonly keep?: number | undefined
   /** In ms. @default inherited */
   readonly keepFor?: number | undefined
-  /** Replaces the inherited list. `.well-known` is always included. @default inherited */
+  /**
+   * The dotfiles and dot folders that a shared version may contain. Replaces the list of the previous version.
+   * `.well-known` is always included.
+   * @default inherited
+   */
   readonly hidden?: readonly string[] | undefined
-  /** Makes the version public. Sharing is never inherited, so this is required if the name is shared. @default false */
+  /**
+   * Makes the version public. A new version does not inherit sharing, so every publish to a shared name must set this.
+   * @default false
+   */
   readonly share?: boolean | undefined
   /**
    * The CIDs of the expected heads, or an empty list for a new name. If the actual heads differ, the publish fails with
@@ -90,8 +101,8 @@ export interface PublishOptions extends AbortOptions {
    */
   readonly request?: string | undefined
   /**
-   * The number of this attempt at `request`, starting at 1. Requests that set this option run one at a time for each
-   * name. If one fails with `HeadsChangedError`, the other requests wait a few seconds for its next attempt.
+   * The attempt number of this request, starting at 1. Requests that set this option take turns on each name. A request
+   * that fails with `HeadsChangedError` keeps its turn for a few seconds, so that it can retry before the others run.
    * @default the request does not wait for others
    */
   readonly attempt?: number | undefined
@@ -120,7 +131,7 @@ export interface PublishRestrictions {
   readonly metadata?: Readonly<Record<string, string>> | undefined
   /** Called if the request lowers `keep` or `keepFor`. Throw from this callback to refuse the request. */
   readonly onLowerRetention?: (() => void) | undefined
-  /** Limits the total size of the versions of all names with this prefix, and the uploads per day. */
+  /** A quota for all names that start with `prefix`. It limits their versions' total size and their daily uploads. */
   readonly quota?: { readonly prefix: string, readonly maxBytes: number } | undefined
 }
 

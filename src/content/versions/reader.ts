@@ -11,7 +11,7 @@ type Pinset = Pick<PinsetReader, 'listed'>
 
 export type ListedPin = VersionPin & { readonly max_depth: number }
 
-/** Returns the state of a name, given all pins whose pin name refers to it. The result is as in `readName`. */
+/** Builds the state of a name from the pins of its versions. Returns `unknown` or undefined as `readName` does. */
 export function stateOfPins (pins: Iterable<ListedPin>): NameState | 'unknown' | undefined {
   const versions: NameVersion[] = []
   for (const pin of pins) {

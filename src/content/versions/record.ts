@@ -37,7 +37,10 @@ const blockOf = (codec: number, bytes: Uint8Array): Block => ({
   bytes
 })
 
-/** Returns the blocks that a version adds to its content. `text` is the encoded record. */
+/**
+ * Returns the two blocks that turn content into a version: the record, and a root that links to the record and the
+ * content. `text` is the encoded record.
+ */
 export function versionBlocks (
   text: string,
   { content, size }: VersionRecord
@@ -74,8 +77,10 @@ export function hasUnknownFormat (pin: VersionPin): boolean {
 }
 
 /**
- * Returns the version that a pin stores, or undefined for any other pin. The CID and the pin name are recomputed from
- * the record and must match the pin, because `pin update` on a Go peer copies the metadata to another CID.
+ * Returns the version that a pin stores, or undefined for any other pin.
+ *
+ * A record in the metadata does not prove that the pin is a version, because `pin update` on a Go peer copies the
+ * metadata to another CID. The pin's CID and name must therefore match the values computed from the record.
  */
 export function versionOf (pin: VersionPin): NameVersion | undefined {
   const fields = fieldsOf(pin)
@@ -86,7 +91,7 @@ export function versionOf (pin: VersionPin): NameVersion | undefined {
     && isCount(size) && isCount(number) && (time === undefined || isCount(time)) && isCount(keep) && keep > 0
     && isCount(keepFor)
     && Array.isArray(hidden) && hidden.every(isText)
-    // Require `seen` to hold only lower numbers, so that the version with the highest number is always a head.
+    // A version may replace only versions with lower numbers. The one with the highest number is then always a head.
     && typeof seen === 'object' && seen !== null && Object.values(seen).every((each) => isCount(each, number))
   if (!isValid) return undefined
   const record = { name, content, size, author, number, time, seen: { ...seen }, request, keep, keepFor, hidden }

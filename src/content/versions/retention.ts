@@ -27,17 +27,17 @@ export function expendableVersions (
 ): readonly Expendable[] {
   const { keep, keepFor } = settingsOf(state)
   const heads = new Set(headsOf(state))
-  // Find the versions that are at least `keepFor` old. Skip a version whose time differs from its number: some clock
-  // was wrong, so neither value gives its age.
+  // Find the versions that are at least `keepFor` old. Skip those that have a `time`: it is set only if it differs from
+  // `number`, which means that some clock was wrong and the version's age is unknown.
   const oldEnough = state.versions.filter(({ number, time }) => time === undefined && number + keepFor <= now)
-  // `keepFor` has passed if one of these old versions replaces the version, or if this server has seen it as replaced
-  // for that long. Without the second condition, a version number in the future would keep old versions from ever being
-  // removed.
+  // A version has been replaced for at least `keepFor` if a version in `oldEnough` replaces it, or if this server saw
+  // the replacement that long ago. The second test is needed because a replacement whose timestamp (`number`) is far in
+  // the future does not become old enough.
   const isDue = (version: NameVersion): boolean =>
     replacedFor(version) >= delay
     && (replacedFor(version) >= keepFor || oldEnough.some((newer) => replaces(newer, version)))
 
-  /** Maps each of the `keep` newest content CIDs to the newest version with that content. */
+  /** The versions that the `keep` setting protects, by content CID. For each content, it holds the newest version. */
   const kept = new Map<string, NameVersion>()
   const expendable: Expendable[] = []
   for (const version of state.versions) {

@@ -47,7 +47,7 @@ export class VersionHolders {
     this.#names.set(pin.name, holders)
   }
 
-  /** Returns the peers that are allocated any version with this pin name. */
+  /** Returns the peers to which at least one version with this pin name is allocated. */
   of (pinName: string): readonly string[] {
     return [...this.#names.get(pinName)?.keys() ?? []]
   }

@@ -16,8 +16,8 @@ import type { MemberList } from './member-list.ts'
 const step = 5000
 const maxSteps = 6
 /**
- * The gap between two timer runs, in ms, from which the process is assumed to have slept. It exceeds a minute, because
- * a hidden browser tab still runs a timer once a minute.
+ * If at least this many ms pass between two runs of a timer, the process is assumed to have been suspended. The value
+ * exceeds a minute, because browsers slow the timers of a hidden tab down to one run per minute.
  */
 const sleepTime = 90_000
 
@@ -30,7 +30,7 @@ export interface HoldComponents {
 }
 
 interface Hold {
-  /** The IDs of the tabs that were accepted before the hold began. Their changes are not delayed. */
+  /** The IDs of the tabs that were already connected when the hold began. Their changes are not delayed. */
   readonly exempt: ReadonlySet<string>
   /** The IDs of the listed peers that have sent their copy of the member list during this hold. */
   readonly heard: Set<string>
@@ -75,8 +75,8 @@ export class ChangeHold implements Startable {
   }
 
   /**
-   * Notes that the local member list includes all records that `peer` has, which may end the hold. `peer` may be this
-   * peer itself.
+   * Called once the local member list has all the records of `peer`'s list. This may end the hold. `peer` may also be
+   * the local peer, to check the hold again after the local list has changed.
    */
   exchanged (peer: PeerId): void {
     const role = this.#list.roleOf(peer.toString())
@@ -87,9 +87,9 @@ export class ChangeHold implements Startable {
   }
 
   /**
-   * Ends the hold when enough peers have sent their member lists, or after `maxSteps` intervals. Lists from two listed
-   * peers suffice only after the first interval, so that two outdated peers cannot end the hold before an up-to-date
-   * peer responds.
+   * Ends the hold when enough peers have sent their member lists, or after `maxSteps` intervals. Two listed peers are
+   * normally enough, but both could have an outdated list. The first check therefore waits for one interval, which
+   * gives an up-to-date peer time to respond.
    */
   async #limit (hold: Hold): Promise<void> {
     hold.isTimed = true
@@ -119,9 +119,11 @@ export class ChangeHold implements Startable {
   }
 
   /**
-   * Returns true if this peer is the only manager. A sole manager has signed every record itself, and can lack a record
-   * only if its folder was restored, so it begins a hold only at startup. That hold waits for all servers, because the
-   * first server to respond may be the revoked one.
+   * Returns true if this peer is the only manager, for which holds work differently:
+   *
+   * - A hold begins only at startup. A sole manager has signed every record itself, so it can lack one only if its
+   *   folder was restored from a backup.
+   * - The hold waits for the lists of all servers, because the first server to respond may be the revoked one.
    */
   #isOnlyManager (): boolean {
     const managers = this.#list.managers()

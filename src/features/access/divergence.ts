@@ -1,6 +1,6 @@
 /**
- * Detects that this peer is a reader with pinset changes that no member has, for example changes that it made before it
- * lost write access.
+ * Detects divergence: this peer has the role `reader`, but its pinset has changes that no member has. For example, it
+ * may have made them before it lost write access.
  */
 import { onAbort } from '../../base/async/signals.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'

@@ -113,8 +113,8 @@ export class ListEnforcer implements Startable, TrustPolicy {
   }
 
   /**
-   * Closes the connections to refused peers. A manager first sends them the list, so that they stop accepting changes
-   * that would be lost.
+   * Closes the connections to refused peers. A manager first sends them the member list. They then know that they are
+   * refused, and stop accepting pinset changes that would never reach the cluster.
    */
   async #close (): Promise<void> {
     const { self, transport, clock } = this.#context

@@ -27,7 +27,10 @@ export interface ListManagerComponents {
   /** Requests the CRDT heads of a peer that is not trusted. */
   readonly headsOf: (peer: PeerId) => Promise<readonly CID[] | undefined>
   readonly hasPublicInvitation: () => boolean
-  /** Returns true if this peer has no list, may save one, and has no address of another server. */
+  /**
+   * Returns true if this peer may create a member list: it has none yet, its configuration can be changed, and it has
+   * no address of another server.
+   */
   readonly mayCreateList?: () => Promise<boolean>
   /** Returns the creator's peer ID for each working private link. An entry is undefined if the creator is unknown. */
   readonly linkCreators?: () => ReadonlyArray<string | undefined>
@@ -156,7 +159,7 @@ export class ListManager implements Startable {
       const before = this.#standings()
       const result = await this.#commit(plan, decisions)
       if (decisions.dryRun === true) return result
-      // Stop the rewards before recording the removal, because stopping them starts a drain of the peer.
+      // Stop the rewards first. That marks the peer as draining, which would overwrite the record of its removal.
       const warnings = [
         ...await failureOf('rewards', rewards?.remove(id, this.#tasks)),
         ...await failureOf('repair waits for the grace period', replication?.drains.recordRemoval(peer))
@@ -279,8 +282,8 @@ export class ListManager implements Startable {
   }
 
   /**
-   * Returns the reason why a peer with these heads must not become a member, if there is one. Members pass on all
-   * changes that they have, including changes that the cluster has ignored so far.
+   * Returns the reason why a peer with these CRDT heads must not become a member, if there is one. The risk is that the
+   * cluster accepts all changes that a member has, including those that it ignored before the peer became a member.
    */
   async #whyNotMember (heads: readonly CID[] | undefined): Promise<string | undefined> {
     if (heads === undefined) return 'cannot be checked for changes that would take effect, including removals'

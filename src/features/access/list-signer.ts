@@ -8,7 +8,7 @@ import { CodedError } from '../../base/error-codes.ts'
 import type { ListStorage, MemberList } from './member-list.ts'
 import { maxRecords, modeId, signRecord, type UnsignedRecord } from './records.ts'
 
-/** Once the list has this many peers, a new peer can be added only as revoked. */
+/** The maximum number of peers on the list. Only revocations can add peers beyond it. */
 export const maxListed = 4096
 
 export type ListChange = Omit<UnsignedRecord, 'number'>
@@ -25,7 +25,7 @@ export interface ListSignerComponents {
 
 export const publicKeyOf = (key: PrivateKey): string => peerIdFromPrivateKey(key).toString()
 
-/** Signs each change with `key`, and stores the records as that key's entire list. Every record gets `number`. */
+/** Replaces the stored list of `key` with one signed record per change. All records get the sequence `number`. */
 export async function writeList (
   storage: ListStorage,
   key: PrivateKey,
@@ -66,8 +66,8 @@ export class ListSigner {
 
   /**
    * Adds a peer to the list after it has used an invitation, and resolves once the record is stored. The record gets
-   * the lowest number, 0, so it never overrides a role that was set by a command. In open mode, any server can invite,
-   * but only a manager adds the peer to the list.
+   * the lowest sequence number, 0, so it never overrides a role that was set by a command. In open mode, any server can
+   * invite, but only a manager adds the peer to the list.
    */
   async listInvited (id: string, name: string, role: 'member' | 'reader'): Promise<void> {
     if (this.list.mode === 'open' && !await this.isManager()) return
@@ -107,8 +107,8 @@ export class ListSigner {
   async #sign (changes: readonly ListChange[], numberOf: (id: string) => number): Promise<void> {
     await this.#lock.run(async () => {
       const key = await this.requireKey()
-      // Limit the size of the list here, and not when merging. With a limit on merging, the order of delivery would
-      // decide which records a peer keeps.
+      // Limit the size of the list when signing records, and not when merging received ones. Otherwise the order in
+      // which records arrive would decide which of them a peer keeps.
       const added = changes.filter(({ id }) => id !== modeId && this.list.get(id) === undefined)
       const limit = added.every(({ value }) => value === 'revoked') ? maxRecords / 2 : maxListed
       if (added.length > 0 && this.list.peers().length + added.length > limit) {

@@ -13,7 +13,7 @@ import { exchangeLists, membersProtocol } from './protocol.ts'
 
 /** The time limit for one exchange, in ms. */
 const timeout = 60_000
-/** The maximum number of peers with a different list version that this peer calls in one ping interval. */
+/** The maximum number of exchanges to start per ping interval with peers whose ping shows another list version. */
 const callsPerInterval = 4
 
 export class ListSync implements Startable {
@@ -63,8 +63,8 @@ export class ListSync implements Startable {
   }
 
   /**
-   * Looks for a newer list by exchanging lists with the connected peers. Also dials the managers and a few members,
-   * because `ChangeHold` may stop waiting for the list before the next periodic dial.
+   * Looks for a newer list by exchanging lists with the connected peers. Also dials the managers and a few members
+   * right away, because the hold (see `ChangeHold`) could time out before the next periodic dial reaches them.
    */
   search (): void {
     const { self, random } = this.#context

@@ -34,7 +34,7 @@ export class MemberList {
   readonly #lock = new Mutex()
   readonly #listeners = new Set<() => void>()
   #records = new Map<string, MemberRecord>()
-  /** The records grouped by the last character of their ID, with the digest of each group as its key. */
+  /** Maps the digest of each group of records to its records. Records are grouped by the last character of their ID. */
   #groups = new Map<string, readonly MemberRecord[]>()
   #key: string | undefined
   #hash = ''

@@ -7,7 +7,9 @@ import type { MemberList } from './member-list.ts'
 
 export const membersProtocol = '/pinswarm/members/1.0.0'
 const maxFrame = 8 * 1024 * 1024
-/** The maximum number of digests to read. It exceeds the number of groups into which a list divides its records. */
+/**
+ * The maximum number of digests to read from a peer. There is one per group of records, and a list has fewer groups.
+ */
 const maxDigests = 64
 
 /**

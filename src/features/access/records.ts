@@ -1,4 +1,4 @@
-/** The signed records of the member list, and the rule that decides between two records about the same subject. */
+/** The signed records of the member list, and the rule that decides which of two records with the same ID wins. */
 import type { PrivateKey } from '@libp2p/interface'
 import { base64 } from 'multiformats/bases/base64'
 import { peerIdFromText } from '../../base/encoding/peer-ids.ts'

@@ -40,8 +40,11 @@ export function standingsOf (
 }
 
 /**
- * Returns the access that a revoked peer still has. `before` holds the standings from before the revocation, which are
- * needed because the pings of refused peers are hidden.
+ * Returns the access that a revoked peer still has.
+ *
+ * `before` holds the standings from before the revocation. A revocation can also switch the list to closed mode, which
+ * refuses all unlisted servers. This peer's monitor then filters out their pings (see `withoutRefused`), so the current
+ * `standings` may no longer describe them.
  */
 export function remainingAccess (
   { monitor, connector }: PeerContext,
@@ -51,14 +54,15 @@ export function remainingAccess (
 ): Omit<RemainingAccess, 'links' | 'linksWithoutCreator'> {
   const admitted = standings.filter(({ access }) => access !== 'none')
   const inside = admitted.filter((peer) => peer.list === 'none')
-  // Find the servers that are refused but lack the member list. They still store files and accept the revoked peer.
+  // Find the unlisted servers that this peer now refuses, and that do not have the member list. They do not know of the
+  // revocation, so they still accept the revoked peer, and they still store files.
   const outside = before.filter(({ id, kind, list: state }) =>
     list.refuses(id) && list.roleOf(id) === undefined
     && (state === 'none' || (state === 'unknown' && kind === 'server'))
   )
   const peers = [...inside, ...outside.map((peer) => ({ ...peer, access: 'none' as const }))]
-  // Check whether any peer has an IPFS node that is not private. Only a private embedded store omits the IPFS addresses
-  // from its pings.
+  // Check whether any peer's IPFS node is public, as kubo is. A ping with IPFS addresses indicates such a node, because
+  // only a private embedded store omits them.
   const kubo = !connector.properties.restrictsReaders || admitted.some(({ id }) => {
     const ping = monitor.latestPing(peerIdFromText(id))
     return ping !== undefined && (profileOfPing(ping).kind === 'go' || ping.ipfsAddresses.length > 0)

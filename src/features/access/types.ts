@@ -15,8 +15,8 @@ export interface PeerStanding {
 }
 
 /**
- * The options of a command that changes the member list. `members`, `readers` and `unlisted` are peer IDs. They decide
- * which role each peer gets, or that it stays unlisted, and apply only if the mode changes.
+ * The options of a command that changes the member list. `members`, `readers` and `unlisted` apply only if the command
+ * changes the mode. They hold the IDs of the peers that become members, become readers, or stay off the list.
  */
 export interface Decisions {
   readonly members?: readonly string[] | undefined

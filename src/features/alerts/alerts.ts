@@ -6,7 +6,7 @@ import { hasShape } from './records.ts'
 import type { ActiveAlert } from './types.ts'
 import { alertNames } from './types.ts'
 
-/** A problem in the form of the alert that it raises if it lasts. */
+/** A problem that a check has found. It becomes an alert if it persists. */
 export type Finding = Omit<ActiveAlert, 'since'>
 
 export interface Survey {

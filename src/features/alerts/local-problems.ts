@@ -1,4 +1,4 @@
-/** The sources of the problems that only the affected server can detect. A feature can add its own. */
+/** Checks for the problems that a server can detect only in itself. A feature can add its own checks. */
 import type { AbortOptions } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
@@ -14,7 +14,7 @@ export interface LocalSource {
   readonly find: (options: AbortOptions) => Promise<string | undefined> | string | undefined
 }
 
-/** Returns the sources that every server has. `diskProblems` describes the faults of a store that still works. */
+/** Returns the checks that every server runs. `diskProblems` lists the disk faults of a store that still works. */
 export function localSources (
   peer: Pick<ClusterPeer, 'context' | 'ignoredChanges'>,
   diskProblems: () => readonly string[] = () => []

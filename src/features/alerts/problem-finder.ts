@@ -1,4 +1,4 @@
-/** Gathers the facts that this server can see, and runs the sources of problems on them. */
+/** Gathers this server's view of the cluster, and runs the checks in `problemSources` on it. */
 import type { PeerId } from '@libp2p/interface'
 import { raceSignal } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
@@ -54,7 +54,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   pinset_lost: (peer) => `The lost changes of ${peer} were received again, or given up`
 }
 
-/** The problems of a server that can cost files their copies. */
+/** The server problems that can leave files with too few copies. */
 const failureNames: readonly AlertName[] = ['offline', 'storage_failed', 'storage_full', 'behind']
 
 /** What a server's storage has reported. */
@@ -72,7 +72,7 @@ const withSpace = (stat: RepoStat): StorageState => ({
   }
 })
 
-/** Runs the sources that raise alerts. */
+/** Runs the checks in `problemSources` that can raise an alert, and returns the problems that they find. */
 const findingsOf = (facts: ClusterFacts): readonly Finding[] =>
   problemSources.flatMap((source) => {
     const name = alertNames.find((each) => each === source.name)
@@ -132,7 +132,7 @@ export class ProblemFinder {
     }
   }
 
-  /** Returns a function that gives the facts about a server that the monitor knows without a request. */
+  /** Returns a function that describes a server from the monitor's data alone, without contacting that server. */
   #monitorFacts (): (member: Member) => Omit<ServerFacts, 'state'> {
     const { monitor } = this.#components
     const [skewed, doubled] = [wrongClocks(this.#components), monitor.doubled()]

@@ -1,10 +1,10 @@
-/** The list of the problems that a cluster can have. A server raises alerts for them, and the overview lists them. */
+/** The checks for the problems of a cluster. Their results feed a server's alerts and the cluster overview. */
 import type { ProblemSource } from '../../model/problem.ts'
 import { type RepairFacts, repairSources } from '../repair/problems.ts'
 import { type ServersFacts, serverSources } from './server-problems.ts'
 
 export interface ClusterFacts extends ServersFacts, RepairFacts {
-  /** Set if a Raft cluster has no leader, to the explanation. */
+  /** The explanation to show while a Raft cluster has no leader. Undefined otherwise. */
   readonly withoutLeader?: string | undefined
 }
 

@@ -1,4 +1,4 @@
-/** The sources of the problems of single servers. */
+/** The checks for problems that affect an individual server. */
 import { formatBytes } from '../../base/encoding/format-number.ts'
 import type { LagCause } from '../../model/log-progress.ts'
 import { type Problem, type ProblemSource, sentences } from '../../model/problem.ts'
@@ -9,13 +9,13 @@ import { isFull, isLow, type MachineState, offlineText } from './machines.ts'
 /** What is known about a server. The overview and `ProblemFinder` each know only some of the optional facts. */
 export interface ServerFacts extends MachineState {
   readonly id: string
-  /** True for the machine whose settings the reader of the overview can change. */
+  /** True for the server that provides the overview. The user can change that server's settings from there. */
   readonly isSelf?: boolean
   readonly isMember: boolean
   readonly holdings?: InventoryPeer | undefined
-  /** The error of a request to its storage. */
+  /** The error message, if a request to the server's storage has failed. */
   readonly storageError?: string
-  /** Set if it does not apply the changes of other servers. */
+  /** Set if the server is failing to apply the pinset changes of other servers. */
   readonly behind?: { readonly cause?: LagCause | undefined } | undefined
   readonly hasWrongClock?: boolean
   readonly sharesIdentity?: boolean
@@ -27,7 +27,7 @@ export interface ServersFacts {
   readonly files: (count: number) => string
 }
 
-/** Creates a source that checks each server. */
+/** Creates a `ProblemSource` that runs `check` on each server. */
 const eachServer = <const Name extends string>(
   name: Name,
   shownAs: 'task' | 'alert',
@@ -107,7 +107,7 @@ const storageLow = eachServer('storage_low', 'task', (server) => {
 })
 
 const failedFiles = eachServer('failed_files', 'task', (server, files) => {
-  // A retry does not help a server that lacks space or is behind. Other problems give the remedies for those.
+  // Skip a server that lacks space or is behind: a retry would not help, and other checks report those problems.
   const count = (server.holdings?.failed ?? 0) - tooLarge(server)
   if (count <= 0 || !responds(server) || isFull(server) || server.behind !== undefined) return undefined
   const title = `${server.name} failed to store ${files(count)}`

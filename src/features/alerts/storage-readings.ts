@@ -66,8 +66,8 @@ export class StorageReadings {
   #isOutdated ({ result, free, at }: Reading, announced: number): boolean {
     const age = timeSince(this.#clock, at)
     if (typeof result === 'string') return age >= maxAge[result]
-    // Always renew a reading that shows a full server. The server may have filled up just before the request, and then
-    // freed too little space for its metric to change by more than `tolerance`.
+    // Always renew a reading that shows a full server, because the `tolerance` test can miss its recovery. If the
+    // server filled up just before the request and then freed a little space, its metric has hardly changed.
     if (lacksSpace(Number(freeSpaceOf(result)), Number(result.storageMax))) return true
     return age >= maxAge.stat || Math.abs(announced - free) > Number(result.storageMax) * tolerance
   }

@@ -13,7 +13,7 @@ import type { Pin } from '../../model/pin/pin.ts'
 
 export interface BackupFile {
   readonly pin: Pin
-  /** The shards and the cluster DAG of sharded content. Empty for other pins, and if they could not be listed. */
+  /** The shards and the cluster DAG of sharded content. Empty if the pin is not sharded, or if listing them failed. */
   readonly parts: readonly Pin[]
 }
 

@@ -41,8 +41,8 @@ export async function backupFileOf (pin: Pin, source: BackupSource): Promise<Bac
 }
 
 /**
- * Copies the blocks of a file that the archive lacks. If fewer than `maxMissing` blocks are unavailable, it copies all
- * remaining blocks before it rejects.
+ * Copies those blocks of a file that are not in the archive yet. Rejects if the cluster cannot supply a block, but
+ * copies the other blocks first, unless `maxMissing` blocks are unavailable.
  */
 export async function backUpFile (
   file: BackupFile,

@@ -48,8 +48,8 @@ const removedSoon = (state: NameState, now: number): ReadonlySet<NameVersion> =>
   expendableAt(state, { now, replacedFor: () => 0 })
 
 /**
- * Returns true if an added version replaces the current version or a conflict, or lets retention remove a version that
- * it would otherwise keep.
+ * Compares the state of a name before and after a version is added. Returns true if the addition replaces the current
+ * version or a conflict, or causes retention to remove a version that it would otherwise keep.
  */
 function displaces (before: NameState, after: NameState): boolean {
   const [heads, doomed] = [headsOf(after), removedEventually(before)]
@@ -79,7 +79,7 @@ export interface RestoredName {
   readonly conflicts: readonly NameVersion[]
   /** The restored versions that the name's retention settings will soon remove again. */
   readonly expiring: readonly NameVersion[]
-  /** True if the name is new, and was shared in the snapshot. */
+  /** True if the name did not exist in the cluster before the restore, and was shared when the backup was made. */
   readonly wasShared: boolean
 }
 
@@ -163,8 +163,8 @@ export class NameRestore {
     const [before, after] = [this.#state(), this.#state(version)]
     if (before === undefined || after === undefined) return true
     if (displaces(before, after)) return false
-    // A version that was removed on purpose could come back as a conflict. Therefore, restore a conflict only if the
-    // user requested it, or if the snapshot has it as a conflict of the same current version.
+    // A version that was removed on purpose could come back as a conflict. So restore a version as a conflict only if
+    // the user requested it, or if it already conflicted with the same current version when the backup was made.
     const isSavedConflict = this.#saved?.current.cid === before.current.cid
       && this.#saved.conflicts.some(({ cid }) => cid === version.cid)
     return !after.conflicts.includes(version) || isRequested || isSavedConflict

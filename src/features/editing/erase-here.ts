@@ -19,8 +19,8 @@ export type Target = readonly DagRoot[]
 type State = 'erased' | 'absent' | 'pinned' | 'shared' | 'kubo'
 
 /**
- * The polling interval in ms. With `maxPolls`, a request waits up to 10 s for the removals to arrive and for the
- * tracker to apply them.
+ * The interval in ms at which an erase request checks whether this peer has unpinned the content. After `maxPolls`
+ * checks (10 s), it stops waiting for the removals to arrive and for the tracker to apply them.
  */
 const pollInterval = 100
 const maxPolls = 100
@@ -98,8 +98,8 @@ export async function eraseHere (
 ): Promise<readonly State[]> {
   const { self, connector, consensus: { log }, removals } = components
   const abort = { signal }
-  // Catch up with the pinset first. This peer may have the blocks although it has received neither the pin nor its
-  // removal yet.
+  // Bring the pinset up to date first. This peer may store the blocks even if neither the pin nor its removal has
+  // reached it yet.
   await log.confirm?.(abort)
   if (!caller.equals(self)) await hasChangesOf(components, caller, abort)
   await untilUnpinned(components, given.flat(), abort)

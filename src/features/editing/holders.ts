@@ -74,9 +74,11 @@ export class HolderChoice {
   }
 
   /**
-   * Waits until one of the remaining holders has verified its blocks, and rejects if none has all blocks. This applies
-   * only if the edit removes a copy from a Go peer or a peer of an earlier release, because such a peer does not
-   * request the verification itself before it unpins.
+   * Keeps an edit from removing the last complete copy of a pin. Waits until one of the remaining holders has verified
+   * its blocks, and rejects if none of them has all blocks.
+   *
+   * The check runs only if the edit removes a copy from a Go peer or a peer of an earlier release. Other peers request
+   * the same verification themselves before they unpin.
    */
   async protect (
     { before, after }: { readonly before: Pin, readonly after: Pin },

@@ -1,6 +1,6 @@
 /**
- * Unpins content on this peer directly, instead of in response to a pinset change. These functions allow for the CID
- * being pinned again at any moment.
+ * Unpins content on this peer directly, instead of in response to a pinset change. These functions are safe even if the
+ * CID is pinned again while they run.
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
@@ -8,7 +8,7 @@ import type { PeerContext } from '../../cluster/components.ts'
 
 type Components = Pick<PeerContext, 'connector' | 'consensus' | 'tracker'>
 
-/** Gives the tracker the current pin of a CID, if it has one. This undoes an unpin that raced with a new pin. */
+/** If a CID is in the pinset, passes its pin to the tracker again. This undoes an unpin that raced with a new pin. */
 export async function trackAgain ({ consensus, tracker }: Components, cid: CID): Promise<void> {
   const pin = await consensus.log.pinset.get(cid)
   if (pin !== undefined) tracker.track(pin)

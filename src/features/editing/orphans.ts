@@ -1,6 +1,6 @@
 /**
- * Finds orphans: pins of the embedded store that are not in the pinset. They are dropped only on request, because all
- * pins are orphans after the loss of the pinset.
+ * Finds orphans: pins of the embedded store that are not in the pinset. They are never dropped automatically, because a
+ * peer that has lost its pinset would see all of its pins as orphans.
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'

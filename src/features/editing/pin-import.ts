@@ -32,7 +32,7 @@ export async function importPin (
   await requireSynced(components, abort)
   const given = withoutExternalEntry(request.pin)
   const wanted: Pin = { ...given, external: false, metadata: unshared(given.metadata), allocations: [] }
-  // Pass the pin as the existing pin too, so that `preparePin` also validates the fields specific to its type.
+  // `preparePin` validates the type-specific fields only if there is an existing pin, so pass `wanted` as that too.
   const pin = preparePin(wanted, wanted, options, clock.now())
   const existing = await consensus.log.pinset.get(pin.cid, abort)
   if (pin.type === 'meta-pin') {
@@ -98,8 +98,9 @@ async function deliver (
         if (count++ === 0) root = block
         await streamer.put({ ...block, uploadSize: size || undefined })
       }
-      // Until the pin arrives, a holder must infer the root of an upload. It takes the first block if that is a DAG-PB
-      // node with links, and otherwise the last block. So send any other kind of root again as the last block.
+      // A holder must guess the root of an upload until the pin arrives. It picks the first block if that is a DAG-PB
+      // node with links, and otherwise the last block. The root was sent first, so if it is not such a node, send it
+      // again at the end.
       if (root !== undefined && count > 1 && !hasPbLinks(root)) await streamer.put(root)
       await streamer.finish()
       return streamer.delivery.delivered

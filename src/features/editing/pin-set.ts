@@ -53,8 +53,9 @@ class EditRequest {
   readonly #options: EditOptions
   readonly #holders: HolderChoice
   /**
-   * Keeps an edit from lowering the replication factors of a shard that another file needs. Maps each shard's CID to
-   * the root pin with the highest factor among the roots that list the shard and are not being edited.
+   * For each shard's CID, the root pin that sets the lower limit for the shard's replication factors. Files can share a
+   * shard, and an edit of one file must not remove copies that another needs. The limit comes from the file with the
+   * highest factor among those that use the shard and are not being edited.
    */
   readonly #floors = new Map<string, Pin>()
 

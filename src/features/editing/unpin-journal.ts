@@ -1,9 +1,11 @@
 /**
- * Keeps pending unpins across restarts. The journal differs from the removal log in two ways:
+ * A journal that keeps pending unpins across restarts. It differs from `RemovalLog` in two ways:
  *
  * - An entry is written in the same batch as the pinset change, so a crash cannot separate the two.
  * - An entry is deleted as soon as the unpin is done, or when the pinset is reset or rebuilt, so it never applies to a
  *   later pin of the CID.
+ *
+ * The entries are stored as:
  *
  * <ns>/x/u/<sequence number><key>  the record for the removal log; empty if the pin moved to other peers
  * <ns>/x/u<key>                    empty; a removal recorded by a tab of release 0.4.0
@@ -30,7 +32,7 @@ import { trackAgain } from './local-unpin.ts'
 import { decodeRemoval, encodeRemoval, type RemovalLog } from './removal-log.ts'
 
 export interface UnpinJournalComponents extends PeerContext {
-  /** The log of removed pins. After a crash, the journal adds the removals that it lacks. Undefined in a tab. */
+  /** The log of removed pins. Removals that it missed in a crash are added from the journal. Undefined in a tab. */
   readonly removals?: RemovalLog | undefined
   /** Recognizes the old removals that a new peer replays, which must not be logged. */
   readonly initialSync?: InitialSync | undefined
@@ -115,7 +117,8 @@ class UnpinJournal {
     const { self, clock, connector, initialSync, removals } = this.#components
     const before = removed ?? replaced
     if (before === undefined || initialSync?.isReplayed(before) === true) return
-    // Without a removal log to complete, an entry is needed only if this peer may store the content.
+    // Entries also serve to repair the removal log after a crash. A peer without that log needs an entry only if it may
+    // store the content.
     if (removals === undefined && !connector.mayHold(before.cid)) return
     if (item !== undefined && (!isAllocatedTo(before, self) || isAllocatedTo(item, self))) return
     const removedAt = Math.floor(clock.now())
@@ -196,8 +199,8 @@ class UnpinJournal {
       if (status === 'unpin_error') return 'failed'
       if (status === 'unpin_queued' || status === 'unpinning') return 'queued'
     }
-    // The pin moved to other peers or was pinned again. If it has been removed since, that removal has its own entry,
-    // so this one is done.
+    // Either the pin moved to other peers, or the CID was pinned again. If the CID has left the pinset since then, that
+    // removal has its own entry, so this entry is done.
     const pin = await consensus.log.pinset.get(cid, abort)
     if (pin === undefined || pin.type === 'meta-pin' || isAllocatedTo(pin, self)) return 'done'
     // The pin moved to other peers. The tracker retries the unpin until the new holders have the content.

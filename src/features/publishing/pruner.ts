@@ -66,7 +66,9 @@ export class VersionPruner {
     }).filter(({ version }) => !this.#keeps(version.cid))
   }
 
-  /** Returns the versions to remove. `needs` lists the versions whose copies must be confirmed before each removal. */
+  /**
+   * Returns the versions to remove. For each one, `needs` lists the versions that must first be confirmed as stored.
+   */
   async #plan (name: string, abort: AbortOptions): Promise<ReadonlyArray<{ cid: string, needs: readonly string[] }>> {
     await catchUp(this.#components, abort)
     await requireSynced(this.#components, abort)

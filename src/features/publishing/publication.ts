@@ -127,8 +127,8 @@ export class Publication {
     const [base, request] = [this.#base, this.#request]
     const { signal } = request
     const { cid, blockGet } = await openPath(this.#components, path, request)
-    // Skip the transfer only if the content is that of the current version. Retention may remove any other version, so
-    // its blocks are sent again.
+    // Skip the transfer only if the current version has the same content. An older version with that content is not
+    // enough, because retention may remove it and its blocks.
     this.#reliesOnBase = base?.state.current.content === cid.toString()
       && await isHeld(this.#components, base.pin, { signal })
     const content = base !== undefined && this.#reliesOnBase
@@ -141,8 +141,8 @@ export class Publication {
   /** Writes a version that replaces the heads of `state`, unless nothing has changed. The name must be locked. */
   async commit (stored: Linked, state: NameState | undefined): Promise<PublishResult> {
     const request = this.#request
-    // If the content reuses the version that was current when the request began, it may replace only the versions that
-    // were the latest then. Otherwise it would silently undo a version that was published during the upload.
+    // If the content reuses blocks of the base version, require that the name's heads have not changed since the
+    // request began. Otherwise the new version would silently undo one that was published during the upload.
     const replaces = this.#reliesOnBase ? headsOf(this.#base?.state).map(({ cid }) => cid) : request.replaces
     const settings = settingsFor(state, { ...request, replaces, hidden: this.#check?.allowed ?? request.hidden })
     if (this.#base?.state.current.shared === true && state?.current.shared !== true) {
@@ -164,8 +164,8 @@ export class Publication {
   }
 
   /**
-   * Returns true if the existing version satisfies the request. That requires a holder with a complete copy, which this
-   * request may have supplied.
+   * Returns true if the existing version satisfies the request, so that no new version is needed. One of its holders
+   * must have a complete copy, either from before or from this request's upload.
    */
   async #reuse (version: NameVersion): Promise<boolean> {
     const { signal, replicationFactorMin: min, replicationFactorMax: max } = this.#request

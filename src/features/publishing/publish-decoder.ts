@@ -75,8 +75,8 @@ export async function readPublish (
     if (part.done === true) throw new DecodeError('the upload was interrupted, so nothing was published')
     return part.value
   }
-  // Refuse unknown options. One may be a precondition from a later release, and ignoring it could replace the wrong
-  // version.
+  // Refuse unknown options. A newer client may send a precondition that this release does not know, and ignoring it
+  // could replace the wrong version.
   const { source: { kind, path = '', remove }, ...request } = requestJson
     .decode(parseJson((await next()).json), 'request', true)
   const entries = entriesOf(next)

@@ -26,14 +26,14 @@ interface Declared {
 }
 
 /**
- * The minimum encoded size of a link, in bytes. If the DAG size of a file part exceeds its content size by less than
- * this, the part cannot have links.
+ * The minimum encoded size of a link, in bytes. It identifies the leaves of a file without fetching them: a part whose
+ * DAG is larger than its file data by less than this has no space for a link.
  */
 const minLinkSize = 38
 /**
- * Limits the bytes of leaf blocks that a measurement fetches. Leaves are fetched because a folder does not declare
- * which of its entries are single blocks. Beyond the limit, a missing entry of up to `smallEntry` bytes is not fetched,
- * and its whole declared size counts as missing.
+ * The number of bytes of leaf blocks that a measurement may fetch. A folder's links do not show which entries are
+ * leaves, so the walk must fetch an entry to find out. Once this budget is spent, a missing entry of up to `smallEntry`
+ * bytes is no longer fetched, and the size that its link declares counts as missing.
  */
 const maxFetchedLeaves = 4 * 2 ** 20
 const smallEntry = 2 ** 20 + minLinkSize

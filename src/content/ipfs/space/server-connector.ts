@@ -43,8 +43,8 @@ export interface ServerStoreOptions extends HeliaOptions {
 }
 
 /**
- * How long removed content is protected from garbage collection after a restore has found it, in ms. The restored pin
- * is expected to arrive within that time.
+ * How long a restore protects the blocks of removed content from garbage collection, in ms. The restored pin is
+ * expected to reach this peer within that time.
  */
 const restoreHold = 120_000
 /** How long a pass of the collector waits for other peers to confirm pending uploads, in ms. */
@@ -66,7 +66,7 @@ export class ServerConnector extends HeliaConnector {
   readonly #unclaimed: UnclaimedBlocks
   readonly #losses: Losses
   readonly #spaceListeners: Array<(cids: readonly CID[]) => void> = []
-  /** The blocks of uploads that are larger than the whole store, identified by their byte arrays. */
+  /** The blocks that belong to an upload that exceeds the store's capacity. Each block is identified by its `bytes`. */
   readonly #oversized = new WeakSet<Uint8Array>()
   #lastFree = Infinity
   /** True if the collector's last pass kept a pin that has no record in the pin database. */
@@ -145,7 +145,7 @@ export class ServerConnector extends HeliaConnector {
    * @internal
    */
   async findBlocks (options: AbortOptions): Promise<void> {
-    // Ignore a rejected audit, because it has still searched the disks that are present.
+    // Ignore a failed audit. Even if a disk is missing, the audit has searched the other disks.
     await this.#collection.storage.audit?.(options).catch(() => options.signal?.throwIfAborted())
     await this.fetcher.recheckStore()
   }
@@ -177,8 +177,8 @@ export class ServerConnector extends HeliaConnector {
   }
 
   /**
-   * Accepts the loss of a pin's blocks that are damaged or that stop garbage collection, if no peer has them. Returns
-   * the affected paths.
+   * Gives up the blocks of a pin that no peer can supply, and returns the paths of the affected files. This applies to
+   * damaged blocks, and to missing blocks that prevent garbage collection.
    * @internal
    */
   async acceptLoss (cid: CID, options: AbortOptions): Promise<readonly string[]> {
@@ -218,7 +218,7 @@ export class ServerConnector extends HeliaConnector {
   override async unpin (cid: CID, { isRemoved = false }: UnpinOptions = {}): Promise<void> {
     const { records, storage } = this.#collection
     const recorded = records.mayHave(cid) ? (await records.get(cid)).maxDepth : undefined
-    // Also look for the root block, because a pin removed before this peer has finished it may have no record.
+    // A pin that is removed while this peer is still fetching it may have no record, so check for its root block too.
     const isStored = recorded !== undefined || await storage.has(cid)
     if (isRemoved && isStored) await this.#bin.add({ cid, maxDepth: recorded ?? -1 })
     // Unclaimed blocks are protected from garbage collection until a pin uses them. Claim this pin's blocks before
@@ -279,8 +279,8 @@ export class ServerConnector extends HeliaConnector {
     const { storage, ...components } = super.gcComponents(keepRecent, force)
     return {
       ...components,
-      // Check each block before deleting it, so that an unclaimed block is never deleted. A disk that is added during a
-      // collection brings unclaimed blocks that the collection has not marked.
+      // Check again just before each deletion that the block is not unclaimed. If a disk is added during a collection,
+      // its unclaimed blocks were not there when the collection marked the blocks to keep.
       storage: replacing(storage, {
         delete: async (cid) => !await this.#unclaimed.has(cid) && await storage.delete(cid)
       }),
@@ -304,7 +304,7 @@ export class ServerConnector extends HeliaConnector {
     })
   }
 
-  /** Does nothing. In this class, `put` has already waited for garbage collection before a write fails. */
+  /** Does nothing. A write fails for lack of space only after `put` has already waited for garbage collection. */
   protected override async freeSpace (): Promise<void> {}
 
   override async *blockPutStream (blocks: AsyncIterable<Block>, options?: BlockPutOptions): AsyncGenerator<CID> {
@@ -317,8 +317,9 @@ export class ServerConnector extends HeliaConnector {
   }
 
   /**
-   * Adds the blocks of an upload to `#oversized` if the upload is larger than the whole store. Such an upload fits only
-   * if it has duplicate blocks, so it may use the unused space, but must not cause the bin to be emptied.
+   * Adds the blocks of an upload to `#oversized` if the upload exceeds the store's capacity. Such an upload can still
+   * fit if many of its blocks are duplicates. It may therefore use the free space, but the bin is not emptied to make
+   * space for it.
    */
   async *#markOversized (blocks: AsyncIterable<Block>): AsyncGenerator<Block> {
     let isOversized = false

@@ -1,6 +1,6 @@
 /**
- * Records the unclaimed blocks. If a disk is newer than the pin database, each of its blocks is unclaimed until a pin
- * uses it. The records are stored as:
+ * Records the unclaimed blocks. A disk can be newer than the pin database, for example after the database was restored
+ * from a backup. Each block on such a disk is unclaimed until a pin uses it. The records are stored as:
  *
  * unclaimed/<block key>   empty, or the block's codec once it has been read
  */

@@ -1,6 +1,7 @@
 /**
- * Protects unclaimed blocks from garbage collection, and lists their roots. A block is unclaimed if it comes from a
- * disk that was newer than the pin database, and no pin uses it. See docs/storage.md.
+ * Protects unclaimed blocks from garbage collection, and lists their roots. A disk can be newer than the pin database,
+ * for example after the database was restored from a backup. The blocks on such a disk that no pin uses are unclaimed:
+ * they may be the only copy of a newer file. See docs/storage.md.
  */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagPb from '@ipld/dag-pb'
@@ -21,7 +22,7 @@ import { unclaimedPrefix } from './unclaimed-records.ts'
 
 interface Unclaimed {
   readonly key: string
-  /** The codec with which the block decodes to links, or `raw` if it has no links. Undefined until it has been read. */
+  /** The detected codec of a block with links, or `raw` for one without links. Undefined until the block is read. */
   readonly codec: number | undefined
 }
 
@@ -42,7 +43,7 @@ export class UnclaimedBlocks {
   bytes = 0
   /** False if the last call of `exist` found no unclaimed blocks. */
   mayExist = true
-  /** The number of collector passes that have called `keep` to remove the pinned blocks from the unclaimed set. */
+  /** The number of garbage collection passes that have updated the unclaimed set by calling `keep`. */
   passes = 0
   readonly #store: Store
   readonly #storage: BlockStorage
@@ -77,8 +78,8 @@ export class UnclaimedBlocks {
     }
     this.bytes = bytes
     this.passes++
-    // Also keep the blocks to which unclaimed blocks link. A pin may have claimed a block that it shares with an
-    // unclaimed file, and that block must survive the removal of the pin.
+    // Also keep the blocks to which unclaimed blocks link. A block that an unclaimed file shares with a pin leaves the
+    // unclaimed set, but the file still needs it after that pin is removed.
     for await (const chunk of this.#all(options)) {
       for (const block of chunk.filter(({ key }) => !claimed.has(key))) {
         sweep.keep(block.key)
@@ -125,8 +126,8 @@ export class UnclaimedBlocks {
   }
 
   /**
-   * Infers the CID of a block, because the store knows only multihashes. Prefers CIDv0 for a DAG-PB block whose links
-   * are all CIDv0, because CIDv0 is the default of `add` and always links to CIDv0.
+   * Infers the CID of a block, because the store knows only multihashes. A DAG-PB block gets a CIDv0 if all of its
+   * links are CIDv0, because `add` creates such blocks by default.
    */
   async #cidOf ({ key, codec = raw.code }: Unclaimed): Promise<CID | undefined> {
     const [cid, asPb] = [withCodec(key, codec), withCodec(key, dagPb.code)]
@@ -157,7 +158,8 @@ export class UnclaimedBlocks {
     let found = { codec: raw.code as number, links: [] as readonly CID[] }
     for (const candidate of codec === undefined ? codecsWithLinks : [codec]) {
       const links = orElse(() => linksOf(withCodec(key, candidate), bytes), [])
-      // Accept CBOR or JSON links only if one of them is stored, because a plain file can also mention a CID.
+      // Treat the block as DAG-CBOR or DAG-JSON only if a block that it links to is stored. Otherwise it may be a plain
+      // file that mentions a CID.
       if (links.length === 0 || (candidate !== dagPb.code && !await this.#hasAny(links))) continue
       found = { codec: candidate, links }
       break
