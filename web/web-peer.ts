@@ -121,9 +121,9 @@ export interface WebPeer extends Startable {
   /**
    * Adds and pins files while the caller iterates over the result.
    *
-   * When iteration ends, the files are stored in this browser. The last entry's `durable` field
-   * reports whether a server in the cluster also has all of them. With the `durable` option, iteration ends only once a server
-   * has the files. To wait for a server's copy later instead, call `client.waitFor(cid, 'pinned', { durable: true })`.
+   * When iteration ends, the files are stored in this browser. The last entry's `durable` field reports whether a
+   * server in the cluster also has all of them. With the `durable` option, iteration ends only once a server has the
+   * files. To wait for a server's copy later instead, call `client.waitFor(cid, 'pinned', { durable: true })`.
    */
   readonly add: (
     entries: AddInput,

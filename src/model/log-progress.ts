@@ -19,9 +19,10 @@ export interface LogProgress {
 }
 
 /**
- * The states of a peer that lacks changes which an online, trusted server has applied:
- * - `catching_up`: the changes have been missing for a minute, or the peer has just started, or a write has failed.
- * - `behind`: the peer has applied none of the missing changes for a minute.
+ * How a peer lags. A peer lags if it lacks changes that an online, trusted server has already applied.
+ * - `catching_up`: the changes have been missing for a minute. The state applies sooner if the peer has just started,
+ *   or if it has failed to write its pinset.
+ * - `behind`: the changes have been missing for a minute, and the peer has made no progress in the last minute.
  */
 export const lagStates = ['catching_up', 'behind'] as const
 export type LagState = typeof lagStates[number]

@@ -1,6 +1,6 @@
-/** A problem that needs a person. Alerts, the overview and the log all present the same problems. */
+/** Describes problems that a user must act on. Alerts, the overview and the log all present the same problems. */
 
-/** A remedy that the dashboard offers as a button, and a terminal as a command. */
+/** A remedy for a problem. The dashboard offers it as a button, and the terminal output as a command. */
 export type Action = 'replace' | 'show-files' | 'enable-repair' | 'raise-limit' | 'retry' | 'add-machine'
 
 export interface Problem {
@@ -21,14 +21,16 @@ export interface Problem {
 export interface ProblemSource<Facts, Name extends string = string> {
   readonly name: Name
   /**
-   * How the overview shows the problem. With `task`, it calls `find` itself, so that the problem appears at once, and
-   * also in a tab. With `alert`, it shows the alert of the server. With `headline`, its headline covers the problem.
+   * How the overview shows the problem:
+   * - `task`: the overview calls `find` itself, so the problem appears at once, even if the peer is a browser tab.
+   * - `alert`: the overview shows the alert that the server has raised for the problem.
+   * - `headline`: the problem is not listed, because the overview's headline already reports it.
    */
   readonly shownAs: 'task' | 'alert' | 'headline'
   readonly find: (facts: Facts) => readonly Problem[]
 }
 
-/** Joins the sentences that apply. */
+/** Joins sentences with spaces, skipping the parts that are empty, false or undefined. */
 export const sentences = (...parts: ReadonlyArray<string | false | undefined>): string =>
   parts.filter((part) => typeof part === 'string' && part !== '').join(' ')
 

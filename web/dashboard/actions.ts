@@ -51,7 +51,8 @@ function reportFailures (prefix: string, { failures }: Outcome<unknown>): void {
 }
 
 /**
- * Returns the name for each of the CIDs that is a version of a name. An action on such a pin applies to the whole name.
+ * Finds the CIDs that are versions of published names, and maps each of them to the state of its name. An action on
+ * such a CID applies to the whole name.
  */
 export function namesAmong (session: Session, cids: readonly string[]): NamesByCid {
   const { table } = pinListOf(session)
@@ -174,7 +175,7 @@ export async function setCopies (
     const pins = cids.filter((cid) => !names.has(cid))
     const failures = pins.length === 0 ? [] : [...await editPins(session.client, pins, factors)]
     for (const { name } of names.values()) {
-      // A name counts as one file, however many of its versions fail.
+      // Record at most one failure for a published name, because all of its versions count as one file.
       failures.push(...(await editPins(session.client, await versionsOf(session, name), factors)).slice(0, 1))
     }
     const changed = cids.length - failures.length

@@ -38,7 +38,7 @@ export function copiesOf (pin: Pin, statuses: Statuses, members: Members, report
   }
 }
 
-/** Returns the groups of servers that have the pin and run on the same computer. */
+/** Finds the servers whose copies of the pin are on the same computer. Returns one group per such computer. */
 export function sharingHosts (
   statuses: Iterable<readonly [peer: string, info: Pick<PinInfoShort, 'status'>]>,
   members: Pick<Members, 'get'>

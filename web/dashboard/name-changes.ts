@@ -1,4 +1,4 @@
-/** Publishes changes to a name. The user must agree before a change resolves a conflict or becomes public. */
+/** Publishes changes to a name. Asks the user first if a change would resolve a conflict or become public. */
 import type { UploadEntry } from '../../src/api/client.ts'
 import type { PublishCallOptions } from '../../src/api/client/names.ts'
 import { newRequestId } from '../../src/api/client/request-id.ts'
@@ -104,7 +104,7 @@ export async function queueUpload (
   return true
 }
 
-/** Queues an upload that becomes the whole content of a name, which may exist already. */
+/** Queues an upload that is published as the entire content of a new or existing name. */
 export async function publishUpload (
   session: Session,
   name: string,

@@ -7,10 +7,10 @@ import { pinListOf } from './pin-list/pin-list.ts'
 import type { Session } from './session/session.ts'
 import { confirm } from './ui/dialog.tsx'
 
-/** The names among a set of files, keyed by the CID of the version that represents each name. */
+/** For each file that is a published name, maps the CID of the version shown for it to the state of that name. */
 export type NamesByCid = ReadonlyMap<string, NameState>
 
-/** The time in ms to wait for the content's first block, which tells a file from a folder. */
+/** Timeout in ms for reading the content's first block, which shows whether the content is a file or a folder. */
 const inspectTimeout = 5_000
 
 const restorable =

@@ -54,8 +54,8 @@ export class LocalOnlyContent {
     const release = this.#hold()
     let last: Added | undefined
     const pinned = new Map<string, Added['cid']>()
-    // The CIDs of content that is already stored in shards. Do not wait for them, because they never get the status
-    // `pinned`, and the `add` call has already checked their holders.
+    // The CIDs of content that is already stored in shards. The wait for the status `pinned` below skips these CIDs,
+    // because they never get that status, and because the `add` call has already checked their holders.
     const sharded = new Set<string>()
     const onExisting: typeof options.onExisting = (existing) => {
       if (existing.sharded) sharded.add(existing.cid)

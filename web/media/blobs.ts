@@ -1,4 +1,4 @@
-/** Reads streamed content into the forms that a page can show. */
+/** Reads streamed content for display in a page: either its first bytes, or a Blob. */
 
 /** The maximum size in bytes of a file that is read completely into a Blob in order to display it. */
 export const maxBlobSize = 256_000_000

@@ -233,7 +233,8 @@ export function withSecret ({ join, secret }: ProfileOptions, before: JoinLink |
   const saved = before?.clusterName === link.clusterName ? before.secret : undefined
   const found = secret ?? link.secret ?? saved
   if (found === undefined) throw new SecretNeededError(link.clusterName)
-  // An old link may predate the cluster's member list. Keep the saved key then, so that the peer still uses the list.
+  // A link that is older than the cluster's member list has no key for that list. In that case, keep the saved key, so
+  // that the peer still uses the list.
   const memberListKey = link.memberListKey ?? (found === saved ? before?.memberListKey : undefined)
   return { ...link, secret: found, ...memberListKey !== undefined && { memberListKey } }
 }

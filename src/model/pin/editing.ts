@@ -134,13 +134,13 @@ export interface BackupAccess {
 }
 
 /**
- * The root of unclaimed content: blocks in the embedded store that its pin database does not know, as after that
- * database was restored from an old backup.
+ * The root of a DAG of unclaimed blocks. A block is unclaimed if it is in the embedded store, but the store's pin
+ * database does not know it. This happens, for example, after that database is restored from an old backup.
  * @internal
  */
 export interface UnclaimedRoot {
   readonly cid: CID
-  /** The bytes of its stored blocks. */
+  /** The total size in bytes of the DAG's stored blocks. */
   readonly size: number
   /** True if no block is missing. */
   readonly isComplete: boolean
@@ -170,8 +170,8 @@ export interface Recovery {
   /** Releases this peer's unclaimed blocks, so that garbage collection may delete them. */
   readonly releaseUnclaimed: (options: ForceOptions) => Promise<void>
   /**
-   * Gives up the lost blocks of a pin on all online servers. Yields a result for each server that had lost blocks, or
-   * on which the operation failed.
+   * Tells all online servers to accept that the lost blocks of a pin are gone. Yields one result for each server that
+   * had lost blocks, and for each server on which the operation failed.
    */
   readonly acceptLoss: (cid: CID, options: ForceOptions) => AsyncIterable<AcceptedLoss>
 }

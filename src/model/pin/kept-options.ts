@@ -16,11 +16,12 @@ export const keptExpiryReason = 'already stored permanently or with a later expi
 export const keptExpiryNote = (cid: string): string =>
   `The expiry was not applied, because this content is ${keptExpiryReason}. To shorten its life, run: pinswarm pin set --expire-in DURATION ${cid}`
 
-/** Completes the `given` options with those of the existing pin, except for the expiry and the mode. */
+/** Fills in the options that `given` leaves unset from the existing pin. The expiry and the mode are not included. */
 export function keptOptions (given: Kept, existing: Kept, keepName = false): Kept {
   let min = given.replicationFactorMin || existing.replicationFactorMin
   let max = given.replicationFactorMax || existing.replicationFactorMax
-  // If a replication factor of the existing pin contradicts the given factor, the given factor replaces it.
+  // If only one replication factor was given, the other comes from the existing pin, and the two may conflict. In that
+  // case, use the given factor as both the minimum and the maximum.
   if (min > max || min * max < 0) {
     min = given.replicationFactorMin || max
     max = given.replicationFactorMax || min

@@ -1,14 +1,15 @@
 /**
- * Recognizes the pins that store the versions of names. It is separate from `src/content/versions` so that the modules
- * on which that folder depends can also import it.
+ * Recognizes the pins that store a version of a published name. This file is outside `src/content/versions` so that the
+ * modules which that folder imports can use it without an import cycle.
  */
 
 /** The prefix that marks a pin as a version of a name. The pin's `name` field is `<prefix><name>`. */
 export const versionPrefix = 'pinswarm/names/'
 
 /**
- * Returns true if the pin stores a version of a name. Only the pin's `name` field is tested, not the version record in
- * its metadata, because a version whose record was erased still shares its blocks with the other versions.
+ * Returns true if the pin stores a version of a published name. The test uses only the pin's `name` field, and ignores
+ * the version record in the pin's metadata. A pin whose record was erased must still count, because it still shares
+ * blocks with the other versions.
  */
 export const belongsToName = ({ name }: { readonly name: string }): boolean => name.startsWith(versionPrefix)
 

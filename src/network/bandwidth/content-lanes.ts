@@ -1,7 +1,7 @@
 /**
- * Creates a server's clients for the content protocol, with separate streams for reading content and for pinning it.
- * Responses on a stream arrive in order. On a shared stream with a bandwidth limit on either peer, a read would wait
- * for minutes behind the blocks that are being pinned.
+ * Creates a server's clients for the content protocol. Reading content and pinning it use separate streams, because the
+ * responses on a stream arrive in order. If they shared a stream and either peer had a bandwidth limit, a read would
+ * wait for minutes behind the blocks that are being pinned.
  */
 import { replacing } from '../../base/collections/override-methods.ts'
 import type { Startable } from '../../base/component.ts'
@@ -11,7 +11,10 @@ import { type ContentComponents, ContentExchange } from '../exchange/content.ts'
 import type { BandwidthLimits } from './limits.ts'
 
 export interface ContentLanes {
-  /** The client for the IPFS connector. It treats a fetch with the `from` option as pinning, and others as reads. */
+  /**
+   * The client for the IPFS connector. A fetch with the `from` option uses the stream for pinning, and any other fetch
+   * uses the stream for reading.
+   */
   readonly members: MemberBlocks
   readonly reads: MemberBlocks
   /** The client for quick checks of whether the cluster has a block. It never waits for the download limit. */

@@ -7,7 +7,10 @@ import { TaskGroup } from '../../base/async/task-group.ts'
 import type { FetchOptions } from '../../model/blocks/block-exchange.ts'
 import type { Throttle } from './throttle.ts'
 
-/** Requests may run ahead of the budget by this many seconds, which hides their round-trip time. */
+/**
+ * How many seconds' worth of the download budget may be requested in advance. Requesting early keeps the download busy
+ * during the round trip of each request.
+ */
 const leadTime = 0.5
 /**
  * The time in ms after which an unanswered request stops delaying other requests. Without this timeout, a request for a
@@ -41,7 +44,7 @@ export class FetchGate {
     this.#throttle = throttle
   }
 
-  /** Calls `fetch` once the budget allows it, and counts the block that it returns. */
+  /** Calls `fetch` once the download budget allows it, and deducts the size of the returned block from the budget. */
   async run<T extends Uint8Array | undefined> (
     { signal, onBytes }: Pick<FetchOptions, 'signal' | 'onBytes'>,
     fetch: () => Promise<T>

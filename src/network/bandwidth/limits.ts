@@ -18,9 +18,9 @@ export interface Rates {
 }
 
 /**
- * The number of bytes at the start of a stream to an auditor that are exempt from the upload limit. Each audit
- * challenge opens a new stream and reads only one path through a DAG. The rest of the stream is limited, because an
- * auditor may also fetch content to store copies of it.
+ * On each stream to an auditor, this many initial bytes are exempt from the upload limit. The exemption is meant for
+ * audit challenges, each of which opens a new stream and reads only one path through a DAG. Later bytes are limited,
+ * because an auditor may also fetch content to store copies of it.
  */
 const auditBytes = maxBlockSize
 
@@ -73,8 +73,8 @@ export class BandwidthLimits {
     const gate = this.#gate()
     return {
       fetchNow: async (cid, options = {}) => await gate.run(options, async () => await inner.fetchNow(cid, options)),
-      // `fetch` keeps polling for a block that no peer had, which would hold up the queue. It therefore bypasses the
-      // queue, and the block is counted when it arrives.
+      // If no peer has the block, `fetch` keeps polling for it, which would hold up the queue. `fetch` therefore
+      // bypasses the queue, and the block is deducted from the download budget when it arrives.
       fetch: async (cid, options) => gate.count(await inner.fetch(cid, options))
     }
   }

@@ -16,7 +16,7 @@ import { monotonicTime } from '../../base/component.ts'
 const turnTime = 0.05
 const roundTime = 1
 const burstTime = 0.25
-/** The smallest turn in bytes, which bounds the overhead of framing. */
+/** The minimum number of bytes that a turn allows. Smaller writes would add too much framing overhead. */
 const minTurn = 256
 
 export class Throttle {

@@ -33,7 +33,10 @@ const minRequest = 8
  * the peer has more than twice as many left to answer.
  */
 const gatherTime = { min: 2, max: 50 }
-/** Interval in ms at which the `onBytes` callback of each waiting request is told whether the queue has advanced. */
+/**
+ * Interval in ms between progress reports to the waiting requests. A report calls each request's `onBytes` callback,
+ * with true if the queue has advanced since the previous report.
+ */
 const reportInterval = 1000
 /** Size in bytes of a response without a block. */
 const presenceBytes = 5

@@ -162,7 +162,7 @@ export class ContentExchange implements BlockExchange {
     return await this.#fromAny(recovered, cid, options)
   }
 
-  /** Probes the peers that are skipped after a failed request, and returns those that respond again. */
+  /** Sends a test request to peers that are being skipped because a request failed. Returns the peers that respond. */
   async #recovered (skipped: readonly Candidate[], cid: CID): Promise<PeerId[]> {
     const results = await Promise.all(skipped.map(async ({ peer }) => {
       const responds = async (): Promise<boolean> => await this.#request(peer, cid, 'have', {}) !== undefined
@@ -256,8 +256,8 @@ export class ContentExchange implements BlockExchange {
         return undefined
       }
       this.#log.debug('content request to %s failed: %s', name, error)
-      // Go peers never support the content protocol, so probing them is useless. A peer that lacks the protocol is
-      // therefore probed only if it is the only connected peer.
+      // A peer that lacks the content protocol may be a Go peer, which will never support it, so that probes would be
+      // wasted. Probe such a peer only if no other peer is connected.
       const isUnsupported = error instanceof Error && error.name === 'UnsupportedProtocolError'
       const canProbe = isUnsupported
         ? this.#transport.connectedPeers().length === 1

@@ -7,7 +7,7 @@ import type { PeerId } from '@libp2p/interface'
 import { within } from '../../base/async/signals.ts'
 import { type Clock, timeSince } from '../../base/component.ts'
 
-/** How long callers wait for a probe, and the minimum time between two probes of one peer, in ms. */
+/** A duration in ms that is both the longest wait for a probe and the minimum time between two probes of one peer. */
 const probeTime = 2_000
 
 interface Skip {

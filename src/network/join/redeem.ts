@@ -27,8 +27,8 @@ export async function withIssuer<T> (
 ): Promise<T> {
   const refusedBy: Multiaddr[] = []
   const report = (address: Multiaddr): void => {
-    // Ignore a refusal from a loopback address, unless the issuer has no other addresses. If the issuer is on another
-    // machine, its loopback address may lead to an unrelated peer on this one.
+    // Ignore a refusal from a loopback address, unless the issuer has only loopback addresses. If the issuer runs on
+    // another computer, dialing its loopback address may reach an unrelated peer on the local computer.
     if (!isLoopback(address) || addresses.every(isLoopback)) refusedBy.push(address)
   }
   const membership = new Membership({

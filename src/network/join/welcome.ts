@@ -21,7 +21,10 @@ export interface Introduction {
 
 export const encodeName = (name: string): Uint8Array => new TextEncoder().encode(`${name}\n`).subarray(0, maxName)
 
-/** Encodes a request: a line with the name, and a line with the heads if they are known and at most `maxHeads`. */
+/**
+ * Encodes a request as two lines: the peer's name, and its heads. The second line is empty if the heads are unknown, or
+ * if there are more than `maxHeads`.
+ */
 export function encodeIntroduction ({ name, heads }: Introduction): Uint8Array {
   const line = heads === undefined || heads.length > maxHeads ? '' : ['heads', ...heads].join(' ')
   return new TextEncoder().encode(`${name.replaceAll('\n', '').slice(0, maxName)}\n${line}`)

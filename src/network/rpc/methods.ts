@@ -35,11 +35,11 @@ export interface DrainRecord {
   readonly time: number
 }
 
-/** Asks a holder to check that all blocks of a pin exist and, with `hash`, that they match their hashes. */
+/** Asks a holder to check that it has all blocks of a pin. If `hash` is true, it also verifies their hashes. */
 export interface CopyRequest {
   readonly cid: CID
   readonly hash: boolean
-  /** The maximum age in ms of an earlier check or fetch whose result the holder may reuse. */
+  /** The holder may reuse the result of an earlier check or fetch if that result is at most this many ms old. */
   readonly maxAge: number
 }
 export interface CopyReply {
@@ -50,8 +50,8 @@ export interface CopyReply {
 }
 
 /**
- * One message of a `Names.Publish` call. It contains the JSON of the request, the JSON of an entry, or a chunk of the
- * most recent entry's content.
+ * One message of a `Names.Publish` call. It contains one of three things: the request as JSON, an entry of the upload
+ * (such as a file) as JSON, or a chunk of the content of the entry that was sent last.
  */
 export interface PublishPart {
   readonly json: string
@@ -110,8 +110,8 @@ export interface RpcMethods {
    */
   'PeerMonitor.IsDoubled': Unary<string, boolean>
   /**
-   * pinswarm only: returns the replication report as JSON, as in the REST API. If the argument is true, the peer scans
-   * first. Earlier releases respond only while they are the active reconciler.
+   * pinswarm only: returns the replication report as JSON, as in the REST API. If the argument is true, the callee
+   * first runs a new scan. A callee of an earlier release responds only while it is the active reconciler.
    */
   'Replication.Report': Unary<boolean, string>
   /** pinswarm only: lists the pins in a replication state as JSON, as in the REST API. */
@@ -135,16 +135,16 @@ export interface RpcMethods {
    */
   'Replication.Heads': Unary<Empty, readonly CID[]>
   /**
-   * Tells the callee that the uploads with these root CIDs will not be pinned. Supported only by peers that set
-   * `verifies` in their ping.
+   * Tells the callee that the uploads with these root CIDs will not be pinned, so that its garbage collection does not
+   * wait for those pins. Supported only by peers that set `verifies` in their ping.
    */
   'IPFSConnector.ExpectNoPin': Unary<readonly CID[], Empty>
   'IPFSConnector.BlockStream': Stream<NodeWithMeta, Empty>
   /** pinswarm servers only: returns `present`, `missing` or `unknown` for each DAG, whether it is pinned or not. */
   'IPFSConnector.HasContent': Unary<readonly DagRoot[], readonly string[]>
   /**
-   * pinswarm servers only: erases removed content. Each item of the argument lists a root and its parts. Returns one
-   * state per item.
+   * pinswarm servers only: erases the content of removed pins. The argument has one list per pin, with the root DAG and
+   * the DAGs of its parts. Returns one outcome per list, such as `erased` or `absent`.
    */
   'IPFSConnector.Erase': Unary<ReadonlyArray<readonly DagRoot[]>, readonly string[]>
   /** pinswarm servers only: accepts the loss of a pin's blocks that no peer has, and returns the affected paths. */
@@ -226,8 +226,8 @@ export type Access = 'open' | 'trusted' | 'closed'
 const harmless = /^(PinTracker\.|Replication\.(?!Drains)|IPFSConnector\.(BlockStream|HasContent|RepoStat)$)/
 
 /**
- * Returns true if calls to this method must wait while this peer's member list may be outdated, because the caller may
- * have been revoked in the meantime.
+ * Returns true if calls to this method are delayed while the local member list may be outdated. The delay is needed
+ * because a newer list may have revoked the caller.
  */
 export const isHeld = (method: keyof typeof rpcPolicy): boolean =>
   rpcPolicy[method] === 'trusted' && !harmless.test(method)

@@ -50,7 +50,10 @@ export interface RpcServerComponents {
   readonly handlers: RpcHandlers
   readonly trust: {
     readonly isTrusted: (peer: PeerId) => boolean,
-    /** `released` delays a call for as long as the caller may have been revoked without this peer knowing it. */
+    /**
+     * Calls that need an up-to-date member list wait for `released`. It stays pending while the caller may have been
+     * revoked in a newer list that this peer has not received yet.
+     */
     readonly policy?: { readonly released: (peer: PeerId, options: AbortOptions) => Promise<void> } | undefined
   }
   readonly logger: ComponentLogger

@@ -70,7 +70,7 @@ export interface InvitationListener {
   readonly keys: () => readonly Uint8Array[]
   /**
    * Serves a connection until it ends. The peer's main libp2p node never receives the connection. `remotePeer` is set
-   * if the transport has already encrypted it.
+   * if the transport has already encrypted the connection.
    */
   readonly serve: (connection: MultiaddrConnection, key: Uint8Array, remotePeer?: PeerId) => Promise<void>
 }

@@ -111,7 +111,10 @@ export interface TrustPolicy {
   isMember: (peer: PeerId) => boolean | undefined
   /** Returns true if the peer may not connect. */
   refuses: (peer: PeerId) => boolean
-  /** Returns true while changes from `peer` must wait, because it may have been revoked without this peer knowing. */
+  /**
+   * Returns true while changes from `peer` must be delayed, because a newer member list, which the local peer has not
+   * received yet, may have revoked `peer`.
+   */
   holds: (peer: PeerId) => boolean
   /** Resolves once `holds(peer)` returns false. */
   released: (peer: PeerId, options: AbortOptions) => Promise<void>
@@ -140,8 +143,8 @@ export interface Trust {
    */
   readonly policy?: TrustPolicy | undefined
   /**
-   * Sets the policy. It is called again after each change of the member list. `hasReleased` is true if the changes that
-   * `TrustPolicy.holds` delayed no longer have to wait.
+   * Sets the policy. Called again after each change of the member list. `hasReleased` is true if `TrustPolicy.holds`
+   * was delaying changes from other peers, and that delay has now ended.
    */
   setPolicy?: (policy: TrustPolicy, hasReleased?: boolean) => void
 }
@@ -198,7 +201,10 @@ export interface Consensus extends Startable {
   progress: () => LogProgress
   /** Resolves to the error of the last pinset write, or to undefined if that write succeeded or writing works again. */
   writeFailure?: () => Promise<Error | undefined>
-  /** Gaps in the local history: blocks that it links to, but that this peer lacks. Only the CRDT can have gaps. */
+  /**
+   * Gaps in the local history: blocks that this peer lacks, although a merged block links to them. Only CRDT consensus
+   * can have gaps.
+   */
   readonly gaps?: {
     /** Lists the IDs of up to `limit` missing blocks, excluding the blocks that were passed to `giveUp`. */
     readonly missing: (limit: number) => readonly string[],

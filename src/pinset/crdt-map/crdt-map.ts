@@ -366,8 +366,8 @@ export class CrdtMap<T extends object> implements Startable {
   }
 
   /**
-   * Sends every connected peer the sync requests that a newly connected peer gets. Call this after a period in which no
-   * peer was trusted.
+   * Restarts the sync with every connected peer, as if that peer had just connected. Call this after a period in which
+   * no peer was trusted.
    */
   resumeSync (): void {
     if (this.#running === undefined) return

@@ -161,7 +161,7 @@ interface Waiter {
   readonly count: number
   readonly resolve: () => void
   readonly reject: (error: unknown) => void
-  /** True if the waiter needs an immediate commit, and is rejected if that commit fails. */
+  /** True if the waiter is a `flush` call, which needs an immediate commit and rejects if that commit fails. */
   readonly isFlush: boolean
 }
 

@@ -22,8 +22,9 @@ const reasons: Readonly<Partial<Record<TrackerStatus, MissingReason>>> = {
 
 export function assessStatuses ({ minimum, holders }: Layout, statuses: Statuses, members: Members): Health {
   const servers = members.all.filter(({ isTab }) => !isTab).map(({ id }) => id)
-  // The minimum for factor -1 should not count servers with a storage budget, but budgets are not known here. Count
-  // every server, which can make the minimum too high, but never too low.
+  // For a pin that is replicated everywhere (factor -1), the minimum number of copies should exclude the servers with a
+  // storage budget. The budgets are not known here, so count every server. The resulting minimum may be too high, but
+  // is never too low.
   const health = assess(
     minimum < 0 ? everywhereMinimum(members.all.map(({ id, isTab }) => ({ id, light: isTab }))) : minimum,
     minimum < 0 ? servers : holders,

@@ -11,8 +11,8 @@ export class InventoryFeed {
   readonly folders = new Set<string>()
   readonly health = new Map<string, Health>()
   /**
-   * The names that have a version in a worse state than the current one, each identified by its current version's CID.
-   * For these CIDs, `health` describes the worse version.
+   * The published names for which some version is less healthy than the current version. Each name is stored as the CID
+   * of its current version. For such a CID, `health` describes the less healthy version, not the current one.
    */
   readonly degraded = new Set<string>()
   readonly watch: InventoryWatch
@@ -42,7 +42,10 @@ export class InventoryFeed {
     return this.#loaded === undefined && !this.isUnavailable
   }
 
-  /** Returns the pin's own health. Returns undefined if the inventory lacks it, or describes another version. */
+  /**
+   * Returns the health of this exact pin. Returns undefined if the inventory has no entry for the pin, or if the entry
+   * describes another version of the same name (see `degraded`).
+   */
   healthOfPin (cid: string): Health | undefined {
     return this.isUnavailable || this.degraded.has(cid) ? undefined : this.health.get(cid)
   }

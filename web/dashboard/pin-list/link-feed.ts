@@ -17,7 +17,7 @@ export class LinkFeed {
     this.#onChange = onChange
   }
 
-  /** Returns the items within a file, or the file itself, that its unexpired private links point to. */
+  /** Returns the targets of a file's unexpired private links. A target is the file itself, or an item inside it. */
   of (file: Shareable): readonly Shareable[] {
     return this.#byFile.get(fileKey(file)) ?? []
   }

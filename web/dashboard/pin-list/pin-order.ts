@@ -27,7 +27,7 @@ export interface Listing {
   readonly unsized: number
   /** The number of all pins, without shards and cluster DAGs. */
   readonly files: number
-  /** For each filter, the number of rows that would be shown if it were selected and the other criteria stayed. */
+  /** For each filter, the number of rows that selecting it would show, with the other criteria unchanged. */
   readonly counts: Readonly<Record<Criteria['filter'], number>>
 }
 

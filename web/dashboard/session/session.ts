@@ -59,8 +59,9 @@ export interface Session {
    */
   readonly uploader?: ((onUpload: AddCallOptions['onUpload']) => ClusterClient) | undefined
   /**
-   * Returns URLs for the content with this CID, whose `path` starts with the CID of its pin. They are valid for an hour.
-   * Without this method, content can be read only through `client`.
+   * Returns URLs for a file or folder, which are valid for an hour. `cid` is the CID of that file or folder, and `path`
+   * is its path, starting with the CID of the pin that contains it. If this method is absent, content can be read only
+   * through `client`.
    */
   readonly contentLinks?:
     | ((

@@ -184,8 +184,9 @@ export class Uploads {
           return this.#fail(id, `could not read ${unreadable} because it was changed or removed. Select it again`)
         }
         if (errorCodeOf(error) === 'heads_changed') {
-          // Offer a retry only for HeadsChangedError, which means that the upload lost a race with another change.
-          // Otherwise, the user's confirmation is outdated, and a retry would be refused again.
+          // Two errors have this code. HeadsChangedError means that the upload lost a race with another change, so
+          // offer a retry. The other error means that the name has changed since the user confirmed the upload, so a
+          // retry would be refused again.
           return this.#fail(id, problemText(error), error instanceof Error && error.name === 'HeadsChangedError')
         }
         if (!isUnreachable(error) || !isReplayable(item) || tries === maxTries) {

@@ -1,4 +1,7 @@
-/** The Invite dialog. In a cluster with a member list, invitations expire. Otherwise, they contain the secret. */
+/**
+ * The Invite dialog. In a cluster with a member list, it creates invitations that expire. In other clusters, it creates
+ * links that can contain the cluster secret.
+ */
 import type { JSX } from 'preact'
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { memberListApi } from '../../../src/api/definitions/member-list.ts'

@@ -1,7 +1,7 @@
 /**
- * Implements `Names` for a browser tab. Every change is forwarded to a server, because closing the tab could otherwise
- * leave a current version that no peer can read. Uploads are streamed to that server, so they never occupy the tab's
- * storage.
+ * Implements `Names` for a browser tab. Every change is forwarded to a server: if the tab published a version itself
+ * and was then closed, no peer might be able to read that version. Uploads are streamed to the server, so they never
+ * occupy the tab's storage.
  */
 import { ApiError } from '../../../src/api/errors.ts'
 import { errorText } from '../../../src/base/component.ts'

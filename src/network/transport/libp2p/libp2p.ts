@@ -187,8 +187,8 @@ class NodeTransport implements Libp2pTransport {
         void this.#tasks.track(this.#tag(peer, this.#identified.has(connection ?? {})))
       }
     })
-    // Enable automatic redialing only after the remote peer has responded to identify. If the remote peer refuses this
-    // peer, each dial still succeeds at first, so libp2p would redial without any delay.
+    // Enable automatic redialing only after the remote peer has responded to identify. A dial to a peer that refuses
+    // this one succeeds before the connection is closed, so libp2p would otherwise redial it in a tight loop.
     node.addEventListener('peer:identify', ({ detail: { peerId, connection } }) => {
       this.#identified.add(connection)
       if (this.#connections.isProtected(peerId)) void this.#tasks.track(this.#tag(peerId))

@@ -77,8 +77,8 @@ export async function createNode (
       denyDialPeer: (peer) => bans.isRefused(peer),
       filterMultiaddrForPeer: () => true,
       denyInboundEncryptedConnection: async (peer, connection) => {
-        // Delay the refusal, because earlier releases redial immediately, and because the record that adds a new peer
-        // to the member list may be about to arrive.
+        // Wait before refusing a peer that the member list excludes. The peer may be new, and the record that adds it
+        // to the list may be about to arrive. Also, peers of earlier releases redial immediately after a refusal.
         if (bans.isExcluded(peer)) await systemClock.sleep(refusalDelay)
         return bans.isRefused(peer) || await denyInboundEncryptedConnection?.(peer, connection) === true
       },

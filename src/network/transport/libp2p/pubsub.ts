@@ -160,8 +160,8 @@ export class GossipPubSub implements PubSub {
    * Removes two kinds of useless outbound streams that gossipsub would keep:
    *
    * - A stream that closed before gossipsub began to listen for its `close` event.
-   * - A stream that the remote peer has closed on its side. It does that when it forgets this peer's subscriptions, for
-   *   example after an error on an older connection. Subscriptions are sent again only on a new stream.
+   * - A stream whose remote end is closed. The remote peer closes its end when it forgets this peer's subscriptions,
+   *   for example after an error on an older connection. Gossipsub resends the subscriptions only on a new stream.
    */
   #dropDeadStreams (): void {
     const { streamsOutbound } = this.#gossip as unknown as Internals

@@ -1,10 +1,13 @@
 /**
  * Lets two peers prove to each other that they have the cluster secret. This is needed on WebRTC connections, which
- * bypass the connection protector. The exchange completes before libp2p gets the connection. Each proof is bound to
- * fresh nonces, both peer IDs and both ends of the encrypted channel. The dialer repeats its nonce until it gets a
- * response; no other frame is repeated. The dialer sends its proof before the listener does, so that an outsider cannot
- * obtain a proof by dialing. Nothing is sent after the last proof. See docs/contributors/protocol.md for the frames and
- * docs/security.md for the threats.
+ * bypass the connection protector. The exchange completes before libp2p gets the connection.
+ *
+ * - Each proof is bound to fresh nonces, both peer IDs and both ends of the encrypted channel.
+ * - The dialer repeats its nonce until it gets a response. No other frame is repeated.
+ * - The dialer sends its proof before the listener does, so that an outsider cannot obtain a proof by dialing.
+ * - Nothing is sent after the last proof.
+ *
+ * See docs/contributors/protocol.md for the frames and docs/security.md for the threats.
  */
 import type { PeerId } from '@libp2p/interface'
 import { hmac } from '@noble/hashes/hmac.js'

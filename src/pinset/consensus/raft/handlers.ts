@@ -34,8 +34,8 @@ export function raftHandlers (voter: Voter, onContact: () => void): RaftHandlers
         return await (changes.length === 0 ? proposer?.read() : proposer?.commit(changes))
       } catch (error) {
         if (error instanceof NotAcceptedError) return undefined
-        // Raft frames carry no error code, so the peer that forwarded the change treats every failure as an unknown
-        // outcome. It builds its own OutcomeUnknownError message, so send only the underlying reason.
+        // Raft frames carry no error code, so the peer that forwarded the change wraps every failure in a new
+        // OutcomeUnknownError. Send only the underlying reason, so that the advice is not appended to it twice.
         throw error instanceof OutcomeUnknownError ? new Error(error.reason) : error
       }
     }

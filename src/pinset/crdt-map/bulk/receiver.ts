@@ -38,7 +38,7 @@ const maxHeads = 1024
  */
 const maxOpenLinks = 64
 
-/** Receives the blocks of one stream into the map. The next batch fills while the previous one is merged. */
+/** Merges the blocks of one stream into the map, in batches. While one batch is merged, the next one is collected. */
 export class BulkReceiver {
   readonly #map: BlockMerger
   readonly #groupBlocks: number

@@ -1,4 +1,7 @@
-/** The interface between a map and the relay of its signed head announcements (head-relay.ts). Tabs have no relay. */
+/**
+ * The interface between a map and its relay (head-relay.ts), which stores signed announcements of heads and exchanges
+ * them with other peers. Tabs have no relay.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { Clock, Logger, Startable } from '../../../base/component.ts'

@@ -1,19 +1,20 @@
 /**
- * The store keys of a map. Only blocks, keys and IDs go over the wire, so this layout is specific to pinswarm.
+ * The store keys of a map. The layout is specific to pinswarm. Other peers do not depend on it, because they receive
+ * only blocks, keys and IDs. `<ns>` is the map's namespace.
  *
  * <ns>/format              versions of the store, the view and the rules, JSON
  * <ns>/state               heads and counters, JSON
  * <ns>/announcements       signed announcements of trusted peers (../relay/kept-announcements.ts)
  * <ns>/b<block id>         block bytes; present once the block is merged
  * <ns>/v<key>, <ns>/x/…    record of a key, and its index entries (records/layout.ts)
- * <ns>/e<key><block id>    live element of a key that did not win: priority, value
- * <ns>/t<key><block id>    tombstone that came before its block
+ * <ns>/e<key><block id>    priority and value of a write to the key that lost to another, but is not deleted
+ * <ns>/t<key><block id>    tombstone (deletion marker) that arrived before the block whose write it deletes
  * <ns>/w<block id>         CID of a missing block that a merged one links to
  * <ns>/d                   dirty flag, set manually or after an incomplete repair of records
- * <ns>/o/<first place>     run of merged blocks by priority (block-order.ts)
- * <ns>/r/<place>           block that waits to be merged again (rebuild.ts)
+ * <ns>/o/<first sort key>  part of the index of merged blocks, sorted by priority (block-order.ts)
+ * <ns>/r/<sort key>        block that waits to be merged again (rebuild.ts)
  *
- * Keys and block ids begin with a slash and have no other one: further slashes of a key are escaped.
+ * `<key>` and `<block id>` each begin with a slash and contain no other slash. Further slashes in a key are escaped.
  */
 import { type RecordLayout, recordLayout, storedKey } from '../../records/layout.ts'
 

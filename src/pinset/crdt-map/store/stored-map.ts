@@ -348,8 +348,8 @@ export class StoredMap<T extends object> {
   }
 
   /**
-   * Returns an error if the store cannot be written. After a failed batch, it tests the store with a write that changes
-   * no data, and returns the error of that write.
+   * Returns an error if the store cannot be written. If the last batch failed, this method checks whether writing works
+   * again: it makes a test write that changes no data, and returns the error of that write, if any.
    */
   async writeFailure (): Promise<Error | undefined> {
     return this.#failure && await this.setDirty().then(() => undefined, asError)

@@ -23,7 +23,7 @@ import { JoinPageSwitch, Links } from './parts.tsx'
 
 const inviter = (session: Session) => (session.inviter?.() ?? session.client).json
 
-/** Runs a request, and asks for the admin token if the session may not invite. */
+/** Runs a request. If the session lacks the right to invite, asks for the admin token and retries with it. */
 async function asInviter<T> (
   session: Session,
   work: (api: ClientOf<typeof invitationsApi>) => Promise<T>

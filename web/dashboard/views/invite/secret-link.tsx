@@ -1,6 +1,6 @@
 /**
- * The invite form for a cluster without a member list. It shows a working join link, or the one step that is needed to
- * get such a link.
+ * The invite form for a cluster without a member list. It shows a join link. If no working link can be created yet, it
+ * shows what the user must do first, such as enabling the join page.
  */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'

@@ -32,7 +32,7 @@ async function thenShow (href: string, work: Promise<void>): Promise<void> {
   if (location.hash === before) redirect(href)
 }
 
-/** Uploads files and folders into the folder at `path` in the current version. `folder` is its existing listing. */
+/** Uploads files and folders into the folder at `path` in the current version. `folder` lists what is already there. */
 export async function addItems (
   { session, state }: NameProps,
   path: Path,

@@ -40,7 +40,7 @@ function RetentionDialog ({ session, state, onClose }: NameProps & { readonly on
   const [days, setDays] = useState(daysBefore)
   const [failure, setFailure] = useState<unknown>()
   const [busy, setBusy] = useState(false)
-  // The field shows whole days, so keep the exact retention period unless the user has edited that field.
+  // The form rounds the retention period up to whole days. If the user has not edited the days, keep the exact period.
   const [keep, keepFor] = [Number(count), days === daysBefore ? before.keepFor : Number(days) * day]
   const errorOf = (text: string, min: number, max: number): string | undefined =>
     /^\d+$/.test(text) && Number(text) >= min && Number(text) <= max

@@ -1,4 +1,7 @@
-/** The dialog that previews a change of the member list, asks about unlisted machines, and reports the result. */
+/**
+ * The dialog that previews a change of the member list, and reports its result. It also asks which role to give to each
+ * machine that is not on the list.
+ */
 import type { ComponentChildren, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ClientOf } from '../../../../src/api/client/client-of.ts'

@@ -13,7 +13,7 @@ import { useAction } from './section.tsx'
 /** The maximum number of tokens to list. A limit is needed because a web app can have thousands of upload tokens. */
 const maxShown = 20
 
-/** Lists of scopes, with their labels. */
+/** The rights that a token can be given, as pairs of comma-separated scopes and a label. */
 const rights = [
   ['read', 'Read'],
   ['read,pin', 'Read and add'],

@@ -15,7 +15,8 @@ import type { Session } from '../../session/session.ts'
 export interface ShareState {
   readonly info: SharingInfo
   /**
-   * The gateway's state, for the offer to turn it on. Set only if links need the gateway and this peer can start it.
+   * The gateway's state, which the dialog uses to offer turning the gateway on. Set only if links need the gateway and
+   * this peer can start it.
    */
   readonly offer: GatewayState | undefined
   /** The pin that a public link would share. For a name, this is its current version. */
@@ -66,8 +67,8 @@ export async function loadShareState (
 }
 
 /**
- * Returns a warning if the item is public because a shared file contains it, or notes if the search was incomplete. The
- * search can take many seconds.
+ * Searches for a public file that contains the item, which would make the item public too. Returns a warning if one is
+ * found. Otherwise, returns a note if some public files could not be searched. The search can take many seconds.
  */
 export async function parentWarnings (
   session: Session,
