@@ -110,8 +110,8 @@ export const abortableEntries = (entries: Entries | Iterable<AddEntry>, signal: 
   wrapStreams(entries, (stream) => interruptible(stream, signal))
 
 /**
- * Yields the items of `source`. Calls `watch` before waiting for each item, and the function that `watch` returns when
- * the wait ends.
+ * Yields the items of `source`, and signals each wait for an item. Calls `watch` when a wait begins. `watch` returns a
+ * function, which is called when that wait ends.
  */
 async function* watched<T> (source: AsyncIterable<T>, watch: () => () => void): AsyncGenerator<T> {
   let stop = watch()

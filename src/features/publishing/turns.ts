@@ -1,6 +1,6 @@
 /**
- * Lets the updates of a name take turns. With backoff alone, a client can starve: the client whose update succeeded
- * starts its next update first, and never notices that other clients are waiting.
+ * Makes concurrent updates of the same published name take turns. With backoff alone, a client can starve: the client
+ * whose update succeeded starts its next update first, and never notices that other clients are waiting.
  */
 import { backoffTime } from '../../base/async/backoff.ts'
 import { KeyedLock } from '../../base/async/keyed-lock.ts'
@@ -10,16 +10,16 @@ import { replaces, stateOf } from '../../content/versions/history.ts'
 import { HeadsChangedError, type NameState, type NameVersion } from '../../content/versions/names.ts'
 
 /**
- * How long an update keeps its turn after it was first refused because the name's heads had changed, in ms. The time
- * doubles with each attempt.
+ * How long the turn stays reserved for a client to retry, in ms, after its update was refused because the name's heads
+ * had changed. This is the time after the first refusal. It doubles with each attempt.
  */
 const firstReservation = 2000
 /** The longest time for which one update can delay other updates of the same name, in ms. */
 const longestTurn = 20_000
-/** The attempt number from which an update ignores the versions that other servers publish during its turn. */
+/** From this attempt on, an update ignores the versions that other servers publish during its turn. See `asOf`. */
 const isolatedFrom = 5
 
-/** Returns the part of a name's state that a publish takes into account. */
+/** Filters the state of a published name, and returns the part that a publish takes into account. */
 export type View = (state: NameState | undefined) => NameState | undefined
 
 export interface Attempt extends AbortOptions {
@@ -38,9 +38,9 @@ interface Reservation {
 const everything: View = (state) => state
 
 /**
- * Returns a view that hides the versions that other servers published after `heads`. Other servers do not wait for this
- * server's turns, so they could otherwise make every attempt fail. The update does not replace the hidden versions:
- * they become conflicts, as if they had arrived just after it.
+ * Returns a view that hides the versions that other servers published after `heads`. Turns apply only on this server,
+ * so other servers could otherwise change the heads before every attempt and make it fail. The update does not replace
+ * the hidden versions: they become conflicts, as if they had arrived just after the update.
  */
 const asOf = (heads: readonly NameVersion[], self: string): View => (state) =>
   stateOf(

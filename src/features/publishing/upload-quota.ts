@@ -30,18 +30,24 @@ interface DailyUse {
 /** The state of an owner who has running uploads. */
 interface Account {
   readonly permits: Semaphore
-  /** The bytes of the versions in the pinset. */
+  /** The total size in bytes of the owner's versions in the pinset. */
   stored: number
   /** The bytes that the running uploads have reserved. */
   reserved: number
   daily?: DailyUse
 }
 
-/** Accounts for one upload. Both methods throw an error with the code `quota_exceeded` at a limit. */
+/**
+ * Counts one upload against its owner's limits. Both methods throw an error with the code `quota_exceeded` if a limit
+ * would be exceeded.
+ */
 export interface Meter {
   /** Counts bytes against the limits. Call it before storing them. */
   readonly count: (bytes: number) => void
-  /** Charges a version of `size` bytes and runs `write`, which must not resolve until the version is in the pinset. */
+  /**
+   * Adds a version of `size` bytes to the owner's usage, and runs `write`. `write` must not resolve until the version
+   * is in the pinset.
+   */
   readonly commit: (size: number, write: () => Promise<PublishResult>) => Promise<PublishResult>
 }
 

@@ -15,7 +15,10 @@ import type { CopyReply, CopyRequest } from '../../network/rpc/methods.ts'
 
 type Components = Pick<PeerContext, 'connector' | 'consensus' | 'tracker' | 'clock' | 'log'>
 
-/** The monotonic times at which all blocks of a pin were last found to exist, and to match their hashes. */
+/**
+ * The results of earlier checks of a pin, as monotonic times: when all its blocks were last found to exist
+ * (`completeAt`), and when they last matched their hashes (`hashedAt`).
+ */
 interface Evidence {
   readonly completeAt: number
   readonly hashedAt: number
@@ -37,8 +40,8 @@ const longestWait = 5000
 const maxQueued = 512
 const maxRemembered = 10_000
 /**
- * The minimum time in ms for which a result is reused for untrusted peers, so that they cannot make this peer read a
- * pin more often.
+ * The minimum time in ms for which the result of a check is reused for requests from untrusted peers. It limits how
+ * often they can make this peer read a pin.
  */
 const untrustedAge = 3_600_000
 
@@ -62,8 +65,8 @@ export class CopyChecker implements Startable {
     this.#unsubscribe = tracker.onChange(({ cid, status }, progress) => {
       const key = cid.toString()
       if (progress !== undefined) this.#fetching.set(key, true)
-      // Keep the evidence in these statuses: a pin also passes through them when only its options change, which touches
-      // no block.
+      // These two statuses do not invalidate earlier checks. A pin also passes through them when only its options
+      // change, which affects no block.
       if (status === 'pinning' || status === 'pin_queued') return
       if (status !== 'pinned') this.#discard(key)
       else if (this.#fetching.has(key)) this.#record(key, hashesOnFetch)
@@ -92,7 +95,8 @@ export class CopyChecker implements Startable {
     if (known !== undefined) return { state: known, bytes: 0 }
     const job = this.#enqueue(cid, hash, isTrusted)
     if (job === undefined) return { state: 'checking', bytes: 0 }
-    // Wait only until the running check is `longestWait` old. If it takes longer, waiting would just delay the caller.
+    // Checks run one at a time. Wait only until the one that is running now has run for `longestWait`: behind a slower
+    // check, waiting would just delay the caller.
     const wait = (this.#current?.startedAt ?? 0) + longestWait - monotonicTime(clock)
     if (wait > 0) await withAnySignal([job.ended.signal, signal], async (ended) => await pauseFor(clock, wait, ended))
     const state = job.isVoid ? 'missing' : await this.#stateOf(cid, hash, since, { signal })

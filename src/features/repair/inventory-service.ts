@@ -106,8 +106,8 @@ export class InventoryService {
   expire (): void {
     const isBusy = this.#scanning !== undefined || this.#measuring !== undefined
     if (!isBusy && this.#host.monotonic() - this.#requestedAt >= idleTime) this.#table = this.#last = undefined
-    // Prune the stored sizes here while there is no table. The reconciler stores sizes too, and nothing else would
-    // delete them.
+    // Even while there is no file table, the reconciler keeps storing sizes. Delete those of removed pins here, because
+    // nothing else would.
     const { sizes, monotonic } = this.#host
     if (this.#table !== undefined || !sizes.hasGrown || monotonic() - this.#prunedAt < this.#timing.day) return
     const { consensus: { log: { pinset } }, log } = this.#components

@@ -135,9 +135,9 @@ export class PeerHost implements ReconcilerHost {
   isStarting = (): boolean => this.#components.isStarting?.() === true
 
   /**
-   * Returns the CIDs of those `pins` whose content is on some server. It looks for content that is not garbage
-   * collected yet, and also reads each server's list of retained copies, because those may be too large to check in
-   * time.
+   * Returns the CIDs of those `pins` whose content is on some server. Asks each server whether it has all blocks,
+   * pinned or not. A large copy may take too long to check, so this also reads each server's list of retained copies:
+   * the copies that it still keeps although their pins were reallocated.
    */
   locate: NonNullable<ReconcilerHost['locate']> = async (pins, options) => {
     const components = this.#components
@@ -209,8 +209,8 @@ export class PeerHost implements ReconcilerHost {
   active = (): string | undefined => this.#first('reconciler')
 
   /**
-   * Returns the one server that queries the holders for the report, so that other servers need not query them. A server
-   * that lags is never selected.
+   * Returns the server that makes the replication report for all peers, so that only one server has to query the
+   * holders. A server that lags is never selected.
    */
   reporter = (): string | undefined => this.#first('reconciler', true) ?? this.#first('verifies', true)
 
@@ -239,9 +239,9 @@ export class PeerHost implements ReconcilerHost {
     try {
       const id = peerIdFromText(peer)
       const stat = await timedCall(this.#components, id, 'IPFSConnector.RepoStat', {}, options)
-      // Only the `freespace` metric reflects a storage budget, so use it for peers that may have one. Ignore it for
-      // other peers: it lags behind `RepoStat`, so the capacity computed from both, and with it the peer's quota, would
-      // fluctuate with every transfer.
+      // A storage budget shows only in the `freespace` metric, so read that metric for peers that may have a budget.
+      // For other peers, use `RepoStat` alone. The metric is older than `RepoStat`, so a capacity computed from both
+      // fluctuates with every transfer, and so does the peer's quota.
       const mayHaveBudget = monitor.latestPing(id)?.partial === true || !profileOf(monitor, id).verifies
       const free = mayHaveBudget ? monitor.latestValid('freespace').find((metric) => metric.peer.equals(id)) : undefined
       const available = freeSpaceOf(stat)
@@ -265,8 +265,8 @@ export class PeerHost implements ReconcilerHost {
   isCurrent = (): boolean => this.isSynchronized() && !this.#isAhead()
 
   /**
-   * Returns true if changes of the pinset have been missing for the grace period. Returns false if another server has
-   * the missing changes, because this peer must then wait for them.
+   * Returns true if changes of the pinset have been missing for at least the grace period. Returns false if another
+   * server has the missing changes, because this peer must then wait for them.
    */
   hasGap = (): boolean =>
     this.#components.isGapOverdue?.() === true && this.#components.lag?.() === undefined && !this.#isAhead()

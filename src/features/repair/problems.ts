@@ -1,10 +1,10 @@
-/** The sources of the problems that a replication report shows. */
+/** Finds the problems to show for a replication report. Each source detects one kind of problem. */
 import { machineName } from '../../cluster/members/machine-name.ts'
 import { type ProblemSource, sentences } from '../../model/problem.ts'
 import type { ReplicationReport } from './reconciler/report.ts'
 
 export interface RepairFacts {
-  /** Undefined in a tab, and on a follower. */
+  /** Undefined in a browser tab, and on a peer in follower mode. */
   readonly report?: ReplicationReport | undefined
   /** Formats a number of files, such as `3 files`. */
   readonly files: (count: number) => string

@@ -207,9 +207,9 @@ export class Replication implements ReplicationService {
   }
 
   /**
-   * Returns the report of the active reconciler or, without a reconciler, of the server that queries the holders for
-   * all peers. If the scan takes long, the report is based on the previous scan. Without `isFresh`, the last periodic
-   * scan is used.
+   * Returns the replication report. It comes from the active reconciler or, if there is none, from the server that
+   * queries the holders on behalf of all peers. With `isFresh`, a new scan is requested, but the last one is used if
+   * the new one takes long. Without `isFresh`, the last periodic scan is used.
    */
   async report (isFresh = true): Promise<ReplicationReport> {
     return await this.#report(isFresh)
@@ -264,9 +264,9 @@ export class Replication implements ReplicationService {
   }
 
   /**
-   * Merges this peer's state into the report of another server. With an active reconciler, only this peer's caveat
-   * `pinset_lost` is added. Without one, the report gets all of this peer's caveats, its repair mode and its number of
-   * missing changes.
+   * Adds this peer's own state to a report from another server. If the report names an active reconciler, only the
+   * caveat `pinset_lost` is added, if this peer has it. Otherwise the report gets all of this peer's caveats, this
+   * peer's repair mode, and the number of changes that this peer is missing.
    */
   #adopt (report: ReplicationReport): ReplicationReport {
     const own = this.#caveats().filter((caveat) => report.reconciler === undefined || caveat === 'pinset_lost')
@@ -306,8 +306,8 @@ export class Replication implements ReplicationService {
     try {
       const text = await timedCall(this.#components, peerIdFromText(from), 'Replication.Report', isFresh, { signal })
       report = replicationJson.decode(parseJson(text), 'report')
-      // A server bases its report on pings if the holders refuse its status requests. Discard such a report, so that
-      // this peer builds its own, because the holders may accept its requests.
+      // The other server bases its report on pings if the holders refuse its status requests. The holders may still
+      // accept requests from this peer, so discard that report and let this peer build its own.
       if (report.basis === 'pings') report = undefined
     } catch (error) {
       signal.throwIfAborted()

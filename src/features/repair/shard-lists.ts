@@ -10,7 +10,9 @@ import type { ReconcilerHost } from './reconciler/host.ts'
 
 type Components = Pick<PeerContext, 'connector' | 'consensus' | 'clock'>
 
-/** Timeout in ms for fetching a list of shards. After a failure, none is fetched for ten times as long. */
+/**
+ * The timeout in ms for fetching a list of shards. After a failed fetch, no list is fetched for ten times this period.
+ */
 const listTimeout = 3000
 /**
  * The maximum number of shards in a cached list, which bounds the memory. Longer lists are read again for each scan.

@@ -24,7 +24,7 @@ interface History {
   /** The latest audit. Audits that had no challenge are ignored. */
   latest: Pick<AuditJson, 'at' | 'verdict'>
   passedAt: number
-  /** The pins of the missed audits, by the time of the audit. */
+  /** The CID of the pin that was challenged in each missed audit, by the time of the audit. */
   readonly misses: Map<number, string>
 }
 

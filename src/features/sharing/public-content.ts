@@ -141,7 +141,10 @@ export class PublicContent implements Startable {
     return pin && versionOf(pin) && { ...granted, pin }
   }
 
-  /** Adds a listener for changes of shared names. It is called once with the old content, and once with the new. */
+  /**
+   * Adds a listener that is called when the content of a shared name changes: once with the CID of the old content, and
+   * once with that of the new content.
+   */
   onNameChange (listener: (content: CID) => void): void {
     this.#nameListeners.add(listener)
   }
@@ -164,8 +167,8 @@ export class PublicContent implements Startable {
   }
 
   /**
-   * Indexes the links of a block that is being served. Sharded content is indexed in this way, because walking it in
-   * advance would download all of its shards.
+   * Indexes the child blocks of a block that is being served. Sharded content is indexed like this, block by block,
+   * because walking its DAG in advance would download all of its shards.
    */
   async indexLinks ({ pin, followsLinks }: Access, block: Block): Promise<void> {
     if (followsLinks) await this.#index.addLinks(pin.cid, block)

@@ -17,8 +17,8 @@ export class SharedNames {
   readonly #byName = new Map<string, NameVersion>()
   readonly #byContent = new Map<string, Set<NameVersion>>()
   /**
-   * The CID of the current version, for each name that has any version marked as shared. It is tracked even if that
-   * version is not shared itself, because its removal can make a shared version current.
+   * The CID of the current version of each published name that has at least one version marked as shared. The current
+   * version is tracked even if it is not shared itself, because removing it can make a shared version current.
    */
   readonly #currentCids = new Map<string, string>()
   readonly #namesByCid = new Map<string, string>()

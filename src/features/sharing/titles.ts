@@ -20,7 +20,7 @@ export const shareableOf = ({ cid, name }: NameVersion, path: readonly string[] 
   path: ['content', ...path].join('/')
 })
 
-/** Identifies the file that a pin belongs to. All versions of a name are one file. */
+/** Returns a key that identifies the file that a pin belongs to. All versions of a published name have the same key. */
 export const fileKey = (pin: Shareable): string => publishedName(pin) === undefined ? pin.cid : pin.name
 
 /** Returns the path as the user knows it, without the folder that holds the content of a version. */

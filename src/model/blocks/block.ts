@@ -93,8 +93,8 @@ export const hasPbLinks = ({ cid, bytes }: Block): boolean => cid.code === dagPb
 
 /**
  * Returns true if a DAG-PB block is a leaf: its `Data` field fills all `size` bytes, which leaves no room for links.
- * `start` needs only the first 5 bytes of the block. They may be unverified, because a damaged node with links is
- * mistaken for a leaf only if the damage produces both the `Data` tag and the exact length.
+ * `start` needs to hold only the first 5 bytes of the block. These bytes need not be verified against the hash: a
+ * damaged node with links is mistaken for a leaf only if the damage produces both the `Data` tag and the exact length.
  */
 export function isPbLeaf (start: Uint8Array, size = start.length): boolean {
   let length = 0

@@ -195,9 +195,9 @@ export interface IpfsConnector extends Startable {
     | undefined
   repoStat: (options?: AbortOptions) => Promise<RepoStat>
   /**
-   * Adds a listener that is called when the free space has grown. The listener receives the failed pins that may now
-   * fit. A store that has this method frees space by itself. For other stores, the tracker collects garbage after a
-   * StorageFullError.
+   * Adds a listener that is called when the free space has grown. It receives the CIDs of the failed pins that may now
+   * fit. Having this method also declares that the store frees space by itself. If a store lacks it, the tracker runs
+   * garbage collection after a StorageFullError.
    */
   onSpace?: ((listener: (cids: readonly CID[]) => void) => void) | undefined
   repoGc: (options?: GcOptions) => AsyncIterable<RepoGcKey>

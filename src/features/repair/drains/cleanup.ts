@@ -32,8 +32,8 @@ export class DrainCleanup {
     const members = new Map(membership.all().map((member) => [member.id.toString(), member]))
     for (const record of consensus.name === 'crdt' ? this.#records.all().filter(isRemoval) : []) {
       const { state, lastSeen = 0 } = members.get(record.peer.toString()) ?? {}
-      // End the record of a `gone` peer as soon as the peer sends a ping again. From then on it can receive pins, so
-      // its next outage must raise an alert.
+      // A removed peer in the state `gone` has rejoined if it sends a ping again. End its drain record at once, because
+      // the peer can now receive pins, so its next outage must raise an alert.
       if (record.state === 'gone' && lastSeen > record.learnedAt) await this.#rejoined(record)
       else if (state === 'silent') await membership.forget(record.peer, options)
     }

@@ -62,9 +62,7 @@ export class Drains implements Startable {
   readonly #tasks: TaskGroup
   /** Two concurrent removals could each rely on the replicas of the other peer. */
   readonly #removals = new Mutex()
-  /**
-   * For each peer that is to be removed, the evidence that other servers have intact copies of its pins. By peer ID.
-   */
+  /** By the ID of each peer that is to be removed: the evidence that other servers have intact copies of its pins. */
   readonly #evidence = new Map<string, DrainEvidence>()
   #removing: string | undefined
 
@@ -212,9 +210,9 @@ export class Drains implements Startable {
   }
 
   /**
-   * Runs `remove` when this peer leaves by itself. A leaving peer can neither drain first nor force the removal, so the
-   * removal is refused only if the peer holds the last replica of a pin. The check relies on statuses and has a time
-   * limit, because a shutdown waits for it.
+   * Runs `remove` when this peer leaves the cluster on its own initiative. It can neither drain first nor force the
+   * removal, so the removal is refused only if it holds the last replica of a pin. Because a shutdown waits for that
+   * check, the check has a time limit and trusts the pin statuses that the other holders report.
    */
   async leave (remove: () => Promise<void>): Promise<void> {
     await this.#removeInTime(this.#components.self, remove, true)

@@ -1,7 +1,7 @@
 /**
  * Collects evidence that one peer can be removed safely: in the background, it asks other servers to hash their copies
- * of that peer's pins. A result stays valid as long as this object exists, unless its holder restarts. It needs no
- * expiry, because a holder that finds damage later stops reporting the status `pinned`.
+ * of that peer's pins. A result stays valid as long as this object exists, unless the server that reported it restarts.
+ * Results need no expiry, because a server that finds damage later stops reporting the status `pinned`.
  */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
@@ -25,7 +25,7 @@ export class DrainEvidence implements Evidence {
    * blocks. Go peers and earlier releases can only confirm pins in this way.
    */
   statusOnly = 0
-  /** The CIDs that were allocated to the peer during its drain. */
+  /** The CIDs of the pins that had this draining peer among their holders at some time during the drain. */
   readonly allocated = new FingerprintSet()
   readonly #components: SurveyComponents
   readonly #peer: PeerId

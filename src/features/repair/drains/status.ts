@@ -49,7 +49,10 @@ export interface DrainStatus {
    * Undefined while `allocated` is not 0, because the check needs a request for each of them.
    */
   readonly unconfirmed: number | undefined
-  /** True if the drain cannot complete, because changes of the pinset have been missing for the grace period. */
+  /**
+   * True if the drain cannot complete because of a gap in the pinset's history: some changes have been missing for at
+   * least the grace period.
+   */
   readonly hasGap?: boolean | undefined
   /**
    * True if the pins stay allocated to the peer for now, because the reconciler has only recently become active and
@@ -63,7 +66,10 @@ export interface DrainStatus {
    * earlier releases, which cannot check blocks.
    */
   readonly statusOnly?: number | undefined
-  /** The number of pins that cannot leave the peer at present. It includes those that no other server confirms. */
+  /**
+   * The number of pins that cannot leave the peer at present, including the pins of which no other server confirms a
+   * copy.
+   */
   readonly blocked: number
   /** The first 100 blocked pins. */
   readonly blockedPins: readonly BlockedPin[]

@@ -124,7 +124,8 @@ export class DrainSurvey {
   }
 
   /**
-   * Adds to `statusOnly` the pins that were moved off the peer (`moved`), if none of their holders can check blocks.
+   * Counts in `statusOnly` each pin that has already been moved off the peer (`moved`) to holders that are all unable
+   * to check blocks.
    */
   async noteUnchecked (moved: FingerprintSet): Promise<void> {
     const unable = new Set([...this.#online].flatMap(([id, peer]) => this.holders.verifies(peer) ? [] : id))
@@ -237,8 +238,9 @@ export class DrainSurvey {
   }
 
   /**
-   * Asks the other holders to hash a pin now, unless this survey has used up `checkBudget`. Otherwise each new pin
-   * would need another round of checks, and the rounds would never end while pins keep arriving.
+   * Asks the other holders to hash a pin now, unless this survey has used up `checkBudget`. Without this immediate
+   * check, each newly added pin would need another round of checks, and the rounds would never end while pins keep
+   * arriving.
    */
   async #checkNow ({ cid, others, code, reason }: Copy, { since, add }: Evidence): Promise<Obstacle | undefined> {
     const { clock } = this.#components

@@ -15,7 +15,10 @@ interface Entry extends Pick<AssessedFile, 'stored'> {
   kind: InventoryFile['kind']
   size: InventoryFile['size']
   assessment: Assessment
-  /** The holders of this pin only. For a name, `assessment.holders` can also include the holders of other versions. */
+  /**
+   * The holders of this pin only. If the pin is a version of a published name, `assessment.holders` can also include
+   * the holders of the other versions.
+   */
   holders: readonly string[]
   named: InventoryFile['named']
   version: number

@@ -1,4 +1,4 @@
-/** Presents the versions of a name as one file. */
+/** Presents all versions of a published name as one file in the inventory. */
 import { stateOfPins } from '../../../content/versions/reader.ts'
 import type { PinJson } from '../../../model/pin/pin-json.ts'
 import { type Assessment, assessShards, fileStates } from '../reconciler/assessment.ts'
@@ -18,8 +18,9 @@ export interface AssessedPin extends Pick<InventoryFile, 'named'> {
 const rank = ({ state }: Assessment): number => fileStates.indexOf(state)
 
 /**
- * Combines the assessment of a name's current version with those of its versions in a `worse` state. The worst state
- * wins, but the name is unavailable only if its current version is. Returns undefined if `worse` is empty.
+ * Combines the assessment of a published name's current version with `worse`, the assessments of the versions that are
+ * in a worse state. The worst state wins, except that an unavailable version in `worse` only makes the name `at_risk`.
+ * Returns undefined if `worse` is empty.
  */
 function combine (current: Assessment, worse: readonly Assessment[]): Assessment | undefined {
   if (worse.length === 0) return undefined

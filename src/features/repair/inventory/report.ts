@@ -24,7 +24,9 @@ export interface InventoryFile {
   readonly minimum: number
   /** The holders whose copies do not count, by peer ID. A safe file can have some too. */
   readonly missing: Readonly<Record<string, MissingReason>>
-  /** Set for the current version of a name. `kind` and `size` then describe its content. */
+  /**
+   * Set if the file is the current version of a published name. `kind` and `size` then describe the version's content.
+   */
   readonly named?: {
     readonly name: string,
     /** The CID of the content. */
@@ -73,7 +75,10 @@ export interface InventoryPeer extends FileTotal {
   readonly held?: FileTotal | undefined
 }
 
-/** The totals of all files in the cluster. `files` counts unexpired ordinary and sharded pins, and each name once. */
+/**
+ * The totals of all files in the cluster. `files` counts the ordinary and sharded pins that have not expired. All
+ * versions of a published name count as one file.
+ */
 export interface Inventory extends FileTotal {
   /** The server that made the inventory. A browser tab forwards requests to a server. */
   readonly source: string
@@ -96,6 +101,6 @@ export interface Inventory extends FileTotal {
   readonly safe_copies?: readonly number[] | undefined
   /** The number of servers that the source knows, including those that are offline. Absent before 0.4.0. */
   readonly servers?: number | undefined
-  /** The peers that should hold files. `files` and `bytes` count those files. */
+  /** The peers that should hold files. `files` and `bytes` of each entry count the files that the peer should hold. */
   readonly peers: readonly InventoryPeer[]
 }

@@ -1,7 +1,7 @@
 /**
  * Tracks gaps in the history of the pinset: changes that no peer can supply, because their author failed before any
- * peer had fetched them. An operator can give up such changes. Other servers learn of that decision through the RPC
- * method `Replication.Gaps`.
+ * peer had fetched them. An operator can give up such changes, which means that the server stops waiting for them.
+ * Other servers learn of that decision through the RPC method `Replication.Gaps`.
  */
 import { type AbortOptions, errorText, monotonicTime } from '../../../base/component.ts'
 import { prefixRange, type Store } from '../../../base/store/store.ts'
@@ -33,7 +33,7 @@ export class HistoryGaps {
     this.#timing = timing
   }
 
-  /** The number of changes that no peer has supplied for the grace period. */
+  /** The number of changes that have been missing for at least the grace period. */
   get overdue (): number {
     return this.#missingFor(this.#timing.grace).length
   }
@@ -50,8 +50,8 @@ export class HistoryGaps {
   }
 
   /**
-   * Updates the list of missing blocks, and gives up the stalled ones that other servers have given up. Must be called
-   * periodically.
+   * Updates the list of missing blocks. If a block has been missing for too long and another server has given it up,
+   * this peer gives it up too. Must be called periodically.
    */
   async update (options: AbortOptions): Promise<void> {
     const { consensus, clock } = this.#components

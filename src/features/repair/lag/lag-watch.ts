@@ -19,8 +19,8 @@ interface Goal {
   readonly position: ServerPosition
   readonly since: number
   /**
-   * True if this peer counts as lagging until it reaches this goal, because it has just started, or took too long to
-   * reach the previous goal.
+   * True if this peer counts as lagging until it reaches this goal. It is set when this peer has just started, or took
+   * too long to reach the previous goal.
    */
   readonly isDoubtful: boolean
 }
@@ -37,7 +37,7 @@ export class LagWatch implements Startable {
   readonly positions: Positions
   readonly #components: LagWatchComponents
   readonly #tasks: TaskGroup
-  /** The oldest position of each server that this peer has not reached, by peer ID. */
+  /** The goal for each server, by peer ID: the server's oldest position that this peer has not reached yet. */
   #goals = new Map<string, Goal>()
   #lag: Lag | undefined
   #progress = { value: '', at: 0 }
@@ -90,8 +90,8 @@ export class LagWatch implements Startable {
     const { positions } = this
     const now = monotonicTime(this.#components.clock)
     const [isFirst, mayFetch] = [!this.#hasReachedAny, now - this.#fetchedAt >= longInterval]
-    // Normally, drop the goals of servers that have left, because their changes may be lost for good. Keep those goals
-    // while this peer cannot write, because it could not store the changes anyway.
+    // The goal for a server that has left is normally dropped, because that server's changes may be lost for good.
+    // While this peer cannot write, keep such goals: it could not store the changes even if they were available.
     const former = cannotWrite ? Array.from(this.#goals.values(), ({ position }) => position) : []
     const latest = new Map([...former, ...positions.ofServers(cannotWrite)].map((each) => [each.peer.toString(), each]))
     const goals = new Map<string, Goal>()
@@ -120,8 +120,8 @@ export class LagWatch implements Startable {
     const goals = [...this.#goals.values()]
     const isOverdue = goals.some(({ since }) => now - since >= allowedLag)
     const progress = consensus.progress()
-    // A write failure counts as lag if changes are waiting. Check the local progress too, because the only voter of a
-    // Raft cluster has no goals, but may have committed entries that it cannot apply.
+    // A write failure counts as lag if there are changes to apply. Goals alone do not show that: the only voter of a
+    // Raft cluster has no goals, but may have committed entries that it cannot apply. So check the local progress too.
     const isBlocked = failure !== undefined && (goals.length > 0 || !isSynchronized(progress))
     if (!isOverdue && !isBlocked && !goals.some(({ isDoubtful }) => isDoubtful)) return undefined
     return {

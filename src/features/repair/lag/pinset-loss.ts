@@ -1,6 +1,7 @@
 /**
  * Remembers that the database with the pinset has lost changes. The lost changes may have added pins, or extended an
- * expiry or a retention. The loss ends when another server has supplied the changes, or the operator gives them up.
+ * expiry time or a retention period. The loss stays recorded until another server has supplied the changes, or the
+ * operator gives them up.
  */
 import type { CID } from 'multiformats/cid'
 import { TaskGroup } from '../../../base/async/task-group.ts'
@@ -59,7 +60,7 @@ export class PinsetLoss implements Startable {
     }).catch((error: unknown) => log.debug('failed to compare the pinset with the stored pins:', errorText(error)))
   }
 
-  /** Accepts the pinset as it is. Returns false if there was no loss. */
+  /** Clears the recorded loss, and accepts the pinset as it is. Returns false if no loss was recorded. */
   async end (): Promise<boolean> {
     if (!this.#isActive) return false
     await this.#components.store?.batch([{ type: 'del', key }], { sync: true })

@@ -73,9 +73,9 @@ export class Positions {
     const { self, transport, consensus, consensus: { trust }, monitor } = this.#components
     const { log } = this.own()
     const { synced, known } = consensus.progress()
-    // Go peers report no Raft position, so assume that they have every entry that this peer knows of. A failed write
-    // pauses Raft, and this peer then learns of no new entries from the leader, so assume that they are one entry
-    // ahead.
+    // Go peers report no Raft position, so assume that they have every entry that this peer knows of. After a failed
+    // write, assume instead that they are one entry ahead of this peer: the failure pauses Raft here, so this peer no
+    // longer learns of new entries from the leader.
     const assumed = isCrdt(consensus) ? undefined : { log, applied: cannotWrite ? synced + 1 : known, heads: [] }
     const pinging = new Map(monitor.latestValid('ping').map(({ peer }) => [peer.toString(), peer]))
     // Include the connected peers, because a wrong clock can make their pings look expired.
@@ -96,8 +96,8 @@ export class Positions {
     const { consensus } = this.#components
     const { synced, wanted } = consensus.progress()
     if (!isCrdt(consensus)) return synced >= applied
-    // Compare the numbers of applied changes first, because the heads alone miss two cases: this peer has the heads but
-    // lacks blocks below them, or the server has more heads than a position can list.
+    // Compare the numbers of applied changes first. Comparing only the heads would wrongly succeed in two cases: this
+    // peer has the heads but lacks earlier changes, or the server has more heads than fit in a position.
     if (synced < applied && (wanted > 0 || heads.length >= maxPositionHeads)) return false
     const own = consensus.stats().heads
     return await hasHeads(consensus, heads.filter((head) => !own.some(({ cid }) => cid.equals(head))), options)

@@ -37,9 +37,9 @@ export interface Assessment {
 }
 
 /**
- * Returns the minimum number of copies for a pin with replication factor -1: 2 if at least two servers store all such
- * pins, and otherwise 1. Offline servers count, but tabs, servers with a storage budget and peers that fail
- * `isAccepted` do not.
+ * Returns the minimum number of copies for a pin with replication factor -1. The minimum is 2 if at least two servers
+ * store every pin with that factor, and 1 otherwise. Offline servers count. Browser tabs, servers with a storage
+ * budget, and peers for which `isAccepted` returns false do not.
  */
 export function everywhereMinimum (
   peers: ReadonlyArray<{ readonly id: string, readonly light: boolean, readonly partial?: boolean | undefined }>,

@@ -61,11 +61,11 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   /** The number of pins allocated to each holder. */
   loads = new Map<string, number>()
   /**
-   * Raised minimums, by the CID of a shard. A shard that is listed by a root with a higher minimum than its own must
-   * meet the minimum of that root.
+   * The raised minimum number of copies of some shards, by CID. If a shard belongs to a sharded file whose minimum is
+   * higher than the shard's own, the file's minimum applies.
    */
   floors: ReadonlyMap<string, number> = new Map()
-  /** The number of allocations, without those beyond a pin's maximum. */
+  /** The total number of allocations of all pins. A pin contributes at most its maximum replication factor. */
   total = 0
   #servers: readonly string[] = []
   /**
@@ -75,18 +75,21 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   #holdersOfAll: readonly string[] = []
   #minimumOfAll = 1
   /**
-   * The peers that the last poll queried (`asked`), and those of them that were also asked for the pins that they have
-   * skipped (`withSkipped`). Undefined if only pings are used.
+   * The peers that the last poll queried (`asked`). `withSkipped` has those that were also asked to list the pins that
+   * they skipped because of their storage budget. Undefined if only pings are used.
    */
   #poll: { readonly asked: ReadonlySet<string>, readonly withSkipped: ReadonlySet<string> } | undefined
   /**
-   * Caches the assessments since the last refresh. For a pin without problems, the cache key is its minimum and its
-   * allocations. For any other pin, it is the `key` of the assessment.
+   * Caches the assessments since the last refresh. For a pin without reported problems, the cache key consists of the
+   * pin's minimum number of copies and its allocations. For any other pin, it is the `key` of the assessment.
    */
   readonly #assessments = new Map<string, Assessment>()
   /** With rewards, the known peers and holders that are neither admitted nor trusted. They are treated as draining. */
   #strangers: ReadonlySet<string> = new Set()
-  /** A fingerprint of the peers' state at the last call of `differsFrom`, which avoids recomputing `summary`. */
+  /**
+   * A fingerprint of the peers' state at the last call of `differsFrom`. While it stays the same, `differsFrom` need
+   * not recompute `summary`.
+   */
   #compared: string | undefined
   #refreshedAt = 0
   /** How long the local peer has been connected to another server, or undefined if it is not. */
@@ -177,9 +180,10 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   }
 
   /**
-   * Assesses the parts of sharded content. A shard can belong to several roots, and must meet the minimum of `root` as
-   * well as its own. If the minimum of `root` is higher, it is recorded in `floors`. In the result, `isOwn` is true if
-   * the assessment is specific to `root`, and differs from the one that the part gets as a separate pin.
+   * Assesses the parts of the sharded file `root`. A shard can belong to several files, and must meet both its own
+   * minimum number of copies and that of `root`. If the minimum of `root` is higher, it is recorded in `floors`. In the
+   * result, `isOwn` marks an assessment that applies only to `root`: assessing the part as a separate pin would not
+   * produce it.
    */
   async assessParts (
     root: PinJson,
@@ -193,8 +197,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       if (part === undefined) return { assessment: missingShard, isOwn: true }
       const min = this.minimumOf(root)
       if (part.type === 'clusterdag-pin') {
-        // Include this pin, the list of shards, only if it lacks copies. Every server holds the list, so including it
-        // always would make every server a holder of the file.
+        // This part is the list of shards, which every server holds. Include it only if it has too few copies, because
+        // otherwise every server would appear as a holder of the file.
         const assessment = this.assess(part)
         const isShort = ['unavailable', 'at_risk'].includes(assessment.state) && assessment.copies < min
         return isShort ? { assessment, isOwn: false } : []
@@ -220,8 +224,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   #reasonOf (cid: string, peer: string): MissingReason | undefined {
     const { kind, hasFailed = false } = this.statuses.problemsOf(cid)?.get(peer) ?? {}
     const ofPeer = this.problemOf(peer)
-    // A problem of the whole peer takes precedence, unless the peer responds and has listed a problem with this pin.
-    // That entry is reliable even if the peer's listing was incomplete.
+    // A problem of the whole peer takes precedence, unless the peer responds and has reported a problem with this pin.
+    // Such a report is reliable even if the peer's list of unfinished pins was incomplete.
     if (ofPeer !== null && (kind === undefined || kind === 'outdated' || !this.#isResponsive(peer))) return ofPeer
     if (this.#host.audit?.(peer, cid) === 'failed') return 'error'
     if (kind === 'absent' && this.peers.get(peer)?.lag === 'behind') return 'error'

@@ -21,7 +21,7 @@ export interface PeerPresence {
   readonly storageFailed?: boolean | undefined
   /** Set if it is online, and lacks changes of the pinset that another server has applied. */
   readonly lag?: LagState | undefined
-  /** True if this peer has just started, and has not received a ping from that one yet. */
+  /** True if the local peer has just started, and is still waiting for the first ping from the described peer. */
   readonly awaited?: boolean | undefined
 }
 
@@ -76,7 +76,10 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, ConflictSource, S
   mayReconcile: () => boolean
   /** Returns true if the pinset is fully synchronized and the local clock is not ahead. */
   isCurrent: () => boolean
-  /** Returns true if `isCurrent` is false only because of changes that no peer has supplied for the grace period. */
+  /**
+   * Returns true if `isCurrent` is false only because of a gap in the pinset's history: changes that have been missing
+   * for at least the grace period.
+   */
   hasGap?: (() => boolean) | undefined
   /** Returns the CIDs of those pins whose content an online server has, whether it is a holder or not. */
   locate?: ((pins: readonly PinJson[], options: AbortOptions) => Promise<ReadonlySet<string>>) | undefined

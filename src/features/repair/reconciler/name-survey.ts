@@ -1,4 +1,7 @@
-/** Collects the holders and the current size of each name during a scan. It stores nothing for other pins. */
+/**
+ * Collects the holders of each published name, and the size of its current version, during a scan. Stores nothing for
+ * pins that are not versions.
+ */
 import { newestFirst } from '../../../content/versions/history.ts'
 import type { NameVersion } from '../../../content/versions/names.ts'
 import { versionOf } from '../../../content/versions/record.ts'
@@ -40,7 +43,7 @@ export class NameSurvey {
     return affinity && { affinity, size: this.#current.get(pin.name)?.size }
   }
 
-  /** Yields the size of each name, and the peers that hold any of its versions. */
+  /** Yields, for each published name, the size of its current version and the peers that hold any of its versions. */
   *all (): Generator<{ readonly size: number | undefined, readonly holders: readonly string[] }> {
     for (const [name, current] of this.#current) yield { size: current?.size, holders: this.#holders.of(name) }
   }

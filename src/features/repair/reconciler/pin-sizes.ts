@@ -39,11 +39,20 @@ export class PinSizes {
    * repeats its blocks or declares a false size.
    */
   #limit = Infinity
-  /** For each peer, the amount to add to its number of pins to get their total weight. See `weightOf`. */
+  /**
+   * For each peer, the total weight of its pins minus their number. Adding it to the pin count gives the peer's load.
+   * See `weightOf`.
+   */
   extraLoads = new Map<string, number>()
-  /** The amount to add to the total number of replicas, so that all versions of a name count as one per holder. */
+  /**
+   * A correction to add to the total number of replicas, so that all versions of a published name on one holder count
+   * as one replica.
+   */
   extraTotal = 0
-  /** The holders and sizes of the names at the last scan, updated with the reconciler's changes since then. */
+  /**
+   * The holders of each published name, and the size of its current version. Collected by the last scan, and updated
+   * when the reconciler changes allocations.
+   */
   names: NameSurvey
   /** The bytes that each peer was fetching at the last scan, or has been assigned since. */
   arriving = new Map<string, number>()
@@ -61,7 +70,8 @@ export class PinSizes {
 
   /** Returns the size of a pin relative to the average. A pin of unknown size counts as an average one. */
   weightOf (pin: PinJson): number {
-    // A version has no weight of its own, because `scan` counts the weight of its name once per holder.
+    // A version of a published name has no weight of its own. Instead, `scan` adds the weight of the name's current
+    // version once for each holder.
     if (this.#average > 0 && belongsToName(pin)) return 0
     const size = this.sizeOf(pin)
     return size === undefined || size > this.#limit || this.#average === 0 ? 1 : size / this.#average
@@ -125,8 +135,8 @@ export class PinSizes {
       }
     }
     /**
-     * Adjusts the scanner's replica counts, which count each version separately, so that a name counts once. `change`
-     * is -1 to subtract a version, and 1 to add a name.
+     * Corrects the scanner's replica counts, which count each version separately, so that a published name counts once
+     * per holder. `change` is -1 to subtract a single version, and 1 to add the name as a whole.
      */
     const recount = (change: 1 | -1, holders: readonly string[], max: number): void => {
       for (const peer of holders) add(extraLoads, peer, change)

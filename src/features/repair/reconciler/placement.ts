@@ -23,7 +23,7 @@ export interface ObservedPeer extends PeerFacts {
 export interface Site extends ObservedPeer {
   /** The load that it would have in a balanced cluster. */
   readonly quota: number
-  /** Its weight in the random draw. */
+  /** Its weight in the random selection of a peer for a new replica: its free space, capped if it is untrusted. */
   readonly weight: number
 }
 
@@ -55,9 +55,9 @@ const takesPart = (peer: ObservedPeer): boolean =>
   peer.allocatable && !peer.light && !peer.leaving && (peer.trusted || peer.admitted !== false)
 
 /**
- * Returns the layout that divides `replicas` among the peers as quotas. `replicas` must not count replicas beyond a
- * pin's maximum: a move adds such a replica before it trims the old one, so counting it would shift the quotas, and the
- * trim could then remove the new replica.
+ * Returns a layout in which each peer's quota is its share of `replicas`, the total number of replicas. That number
+ * must exclude replicas beyond a pin's maximum. A move temporarily creates one, because it adds the new replica before
+ * it removes the old one. Counting it would shift the quotas, and the move could then remove the new replica instead.
  */
 export function layoutOf (peers: readonly ObservedPeer[], replicas: number): Layout {
   // A peer that is briefly offline keeps its quota, so that a reboot moves nothing.

@@ -124,8 +124,8 @@ function placeBeside (
 ): readonly string[] {
   const domains = holders.map((peer) => domainOf(layout, peer))
   const hosts = holders.map((peer) => hostOf(layout, peer))
-  // For a version of a name, prefer a peer that can also fit the current version, even if this one is small. The other
-  // versions will follow this one to the same peers.
+  // If the pin is a version of a published name, prefer a peer that also has space for the name's current version, even
+  // if this pin is small. The other versions will be allocated to the same peers.
   const needed = name === undefined ? size : Math.max(ownSize, name.size ?? 0)
   return place(candidates, domains, count, random, hosts, needed, name?.affinity)
 }
@@ -134,16 +134,17 @@ function placeBeside (
 const hasVersion = ({ name }: Situation, { id }: Site): boolean => name !== undefined && name.affinity(id) > 0
 
 /**
- * Returns `(load + change) / quota` for a peer. When moves and trims compare two peers, they choose `change` as if each
- * peer held half of the pin. Every move then lowers the sum of load² / quota, so that moves cannot form a cycle.
+ * Returns how full a peer would be relative to its quota: `(load + change) / quota`. To compare two peers for a move or
+ * a trim, callers choose `change` as if each peer held half of the pin. This ensures that every move lowers the sum of
+ * load² / quota over all peers, so a series of moves can never form a cycle.
  */
 const fullnessOf = (site: Site | undefined, change: number): number =>
   site === undefined ? 1 : site.quota === 0 ? Infinity : (site.load + change) / site.quota
 
 /**
- * Returns the holder to trim first. Narrows the holders down to those that share a failure domain with another holder,
- * then to those that share a host, and then to those with the fewest versions of the name, and picks the most
- * overloaded one. `added` is a new holder, whose load does not include this pin yet.
+ * Returns the holder whose replica should be removed first. Prefers holders that share a failure domain with another
+ * holder, then those that share a host, then those with the fewest versions of the same published name. Among the
+ * remaining holders, picks the most overloaded one. `added` is a new holder, whose load does not include this pin yet.
  */
 function mostDispensable ({ layout, weight, name }: Situation, holders: readonly string[], added?: string): string {
   const shares = (keyOf: typeof domainOf) => (peer: string): boolean =>

@@ -268,8 +268,8 @@ export class Reconciler {
       decide: (pin, replicas) => {
         const decision = this.#decide(pin, replicas, layout)
         if (decision?.rule !== 'blocked' || decision.reason !== 'no source') return decision
-        // Keep a random sample of the pins without a source (reservoir sampling), so that each is eventually searched
-        // for.
+        // Keep a random sample (reservoir sampling) of the pins that no holder can supply. Only the sample is searched
+        // for on other servers, and the randomness gives every such pin a turn eventually.
         const place = lostCount++ < batchSize ? lost.length : Math.floor(this.#host.random() * lostCount)
         if (place < batchSize) lost[place] = pin
         return decision

@@ -47,7 +47,7 @@ export interface PeerPins extends NamedPeer {
 export interface OfflineHolder extends PeerPins {
   /** Unix time in ms of its last ping. Undefined if none is recorded. */
   readonly lastSeen: number | undefined
-  /** The time in ms that counts toward its grace period. Only a reconciler reports it. */
+  /** How long it has been down, in ms, as counted toward the grace period. Only a reconciler reports this field. */
   readonly downtime?: number | undefined
   /** True if it is online, but its disk or its IPFS node does not work. */
   readonly storageFailed?: boolean | undefined
@@ -91,7 +91,10 @@ export interface ReplicationReport {
   /** Whether repair is enabled on the peer that made the report. A follower never repairs. */
   readonly repair: 'on' | 'off' | 'follower'
   readonly caveats: readonly ReplicationCaveat[]
-  /** The number of pinset changes that no peer has supplied for the grace period. Repair then only adds replicas. */
+  /**
+   * The number of pinset changes that have been missing for at least the grace period. While there are any, repair adds
+   * replicas but removes none.
+   */
   readonly missingChanges?: number | undefined
   /** The offline peers that pins depend on, those with the most pins first. */
   readonly offline: readonly OfflineHolder[]

@@ -14,7 +14,10 @@ import type { PinReplication, ReplicationState } from './report.ts'
 
 /** The options of a scan. Without `requests`, it relies on pings. Without `decide`, it plans no changes. */
 export interface ScanOptions extends AbortOptions {
-  /** For checks of single replicas. The caller must have polled the holders' unfinished pins. */
+  /**
+   * Used to request the status of individual replicas. The caller must already have polled the holders for their
+   * unfinished pins.
+   */
   readonly requests?: StatusRequests | undefined
   /** Called with each chunk of the pinset, before `decide` receives its pins. */
   readonly prepare?: (chunk: readonly PinJson[]) => Promise<void>
@@ -71,17 +74,17 @@ export class Scanner {
   readonly #view: ClusterView
   readonly #timing: Timing
   /**
-   * The monotonic time since which each pin has been under-replicated. Pins for which no holder reports a problem share
-   * one entry per minimum and allocations, because they have the same state. An outage thus does not cost memory for
-   * every pin.
+   * The monotonic time since which each pin has been under-replicated. If no holder reports a problem with a pin, its
+   * state depends only on its minimum number of copies and its allocations. Such pins share one entry if those two
+   * values match, so that an outage does not cost memory for every pin.
    */
   #shortSince = new Map<string, number>()
   #lastSlot: number | undefined
   /** The Unix time in ms at which the last scan began. */
   #lastScan: number | undefined
   /**
-   * The newest timestamp among the pins that were checked as possible late arrivals. Pins up to this timestamp are not
-   * checked for that reason again.
+   * Pins that reach this peer long after their timestamp are checked individually. This is the newest timestamp among
+   * those checked so far. Pins up to this timestamp no longer count as late arrivals.
    */
   #newest = ''
 

@@ -8,7 +8,7 @@ import type { ReportHost } from './host.ts'
 export interface Problem {
   /**
    * `absent` means that the pin has not reached the holder. `outdated` means that the holder has the content, but
-   * reported another version of the pin.
+   * reported a different timestamp or different allocations for the pin.
    */
   readonly kind: 'fetching' | 'absent' | 'error' | 'full' | 'outdated'
   /** When the replica was first seen incomplete, or last made progress. Retries do not reset this time. */

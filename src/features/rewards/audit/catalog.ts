@@ -111,7 +111,8 @@ export class Catalog {
         if (holdings.allocated.get(peer)?.push(pin) === undefined) holdings.allocated.set(peer, [pin])
       }
     }
-    // Versions share most of their blocks, so each name is paid only for its newest version that is old enough.
+    // The versions of a published name share most of their blocks, so only one of them earns rewards: the newest
+    // version that is old enough.
     const paidVersions = new Map<string, { version: NameVersion, pin: PaidPin, line: PinJson }>()
     const noteVersion = (version: NameVersion, pin: PaidPin, line: PinJson): void => {
       const best = paidVersions.get(version.name)

@@ -39,7 +39,8 @@ export class Slicer {
     const sizes = new Map<string, number>()
     if (sliceMinBytes > 0 && (isSigner() || (await ledger.roster()).admitted.has(self))) {
       for await (const { cid, name } of tracker.statusAll(trackerStatusBits.pinned, options)) {
-        // Skip versions of names. A tree per version would make every holder read the whole folder after each edit.
+        // Skip the versions of published names. Building a Merkle tree for each version would make every holder read
+        // the whole folder after each edit.
         if (belongsToName({ name })) continue
         const size = this.#sizes.get(cid.toString())
           ?? dagSize(cid, await connector.blockGetLocal(cid, options) ?? new Uint8Array(0))

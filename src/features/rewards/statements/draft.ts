@@ -16,9 +16,9 @@ export const throughOf = ({ policy }: Chain, period: Period): number =>
   'month' in period ? lastEpochOf(policy.body, period.month) : period.through
 
 /**
- * Returns the statement for a period, with its Merkle root only if `hasRoot` is set. The statement includes earlier
- * epochs that became payable only after their own period. If it pays an amount below the minimum payout, the issuer
- * must link it to the policy from `withoutMinimum`. Throws RewardsError.
+ * Returns the statement for a period. Its Merkle root is computed only if `hasRoot` is set. The statement also covers
+ * epochs of earlier periods that became payable too late for their own statement. If the statement pays an amount below
+ * the minimum payout, the issuer must link it to the policy that `withoutMinimum` returns. Throws RewardsError.
  */
 export function draftOf (
   chain: Chain,

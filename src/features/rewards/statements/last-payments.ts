@@ -1,14 +1,15 @@
 /**
- * Pays the balance of an owner who has left, even if it is below the minimum payout. A statement with such a last
- * payment links to a copy of the policy that has no minimum, and explicitly withholds all other balances below the
- * minimum. It therefore needs no special rule, and every release that supports statements can verify it.
+ * Pays the balance of an owner who has left, even if it is below the minimum payout. This is called a last payment. A
+ * statement that makes one links to a copy of the policy without a minimum, and explicitly withholds all other balances
+ * below the minimum. Verifying such a statement needs no special rule, so every release that supports statements can do
+ * it.
  */
 import type { Body } from '../ledger/records.ts'
 import type { Chain } from './book.ts'
 import { linesIn } from './judge.ts'
 import type { WithholdingJson } from './views.ts'
 
-/** The reason that a statement with last payments gives for withholding the other balances below the minimum. */
+/** The reason recorded for each balance below the minimum that is withheld in a statement with last payments. */
 export const belowMinimum = 'below the minimum payout'
 
 /**
@@ -25,9 +26,9 @@ export const paysBelowMinimum = ({ terms }: Chain, body: Body<'statement'>): boo
   linesIn(body).some(({ amount }) => amount > 0n && amount < terms.minimumMicro)
 
 /**
- * Returns the addresses to withhold when `body`, a statement that applies the minimum payout, is recomputed without the
- * minimum in order to make last payments. A last payment is due to an address that no admitted peer uses after the
- * statement's period. Returns undefined if none is due.
+ * Returns the payout addresses whose balances must be withheld in a statement with last payments, or undefined if no
+ * last payment is due. `body` is the ordinary statement, which applies the minimum payout; the caller then recomputes
+ * it without the minimum. A last payment is due to an address that no admitted peer uses after the statement's period.
  */
 export function withheldForLastPayments (
   { roster, terms }: Chain,

@@ -18,8 +18,8 @@ const prefix = '/private-links/'
  */
 const bucketOf = (id: string): number => Number.parseInt(id.slice(0, 2), 16)
 /**
- * Returns the hash of a record for the digest of its bucket. The ID is already a hash, so this takes one slice of the
- * ID for an active link, and a different slice for a revocation.
+ * Returns the value that a record contributes to the digest of its bucket. The link ID is already a hash, so the value
+ * is a slice of the ID: one slice for an active link, and a different one for a revocation.
  */
 const hashOf = ({ id, link }: LinkRecord): bigint => BigInt(`0x${link === undefined ? id.slice(48) : id.slice(32, 48)}`)
 
@@ -45,8 +45,9 @@ export class LinkSet {
   }
 
   /**
-   * Reads the stored records. A link whose pin is missing is deleted, but not revoked, because this server's pinset may
-   * only have been reset. In that case, the other servers send the link again.
+   * Loads the stored records. If the pin of a link is missing, the link is deleted locally but not revoked, because the
+   * pin may be missing only because this server's pinset was reset. In that case, the other servers send the link
+   * again.
    */
   async load (isPinned: (cid: CID) => Promise<boolean>): Promise<void> {
     for await (const entries of this.#store.entries(prefixRange(prefix))) {

@@ -60,7 +60,7 @@ export class PrivateLinks implements Startable {
   readonly #protocol: LinkProtocolComponents
   readonly #exchange: RecordExchange
   readonly #tasks: TaskGroup
-  /** The last response of each server, with the version of the records that it was sent. */
+  /** The last response of each server, and the value of `LinkSet.version` when the records were sent to that server. */
   readonly #deliveries = new LruMap<string, { readonly version: number, readonly delivery: Delivery | 'unsupported' }>(
     4096
   )
@@ -221,8 +221,8 @@ export class PrivateLinks implements Startable {
   async #send (peer: PeerId, options: AbortOptions): Promise<void> {
     const { version } = this.#links
     const key = peer.toString()
-    // If a server has responded before, a missing protocol only means that it is restarting. It still has its links, so
-    // do not record it as unsupported.
+    // If a server has responded before and now rejects the links protocol, it is only restarting. It still has its
+    // links, so do not record it as unsupported.
     const hasResponded = typeof this.#deliveries.get(key)?.delivery === 'object'
     const delivery = await sendLinks(this.#protocol, peer, options).catch((error: unknown) => {
       if (!hasResponded && error instanceof Error && error.name === 'UnsupportedProtocolError') {
@@ -231,7 +231,8 @@ export class PrivateLinks implements Startable {
       throw error
     })
     if (version >= (this.#deliveries.get(key)?.version ?? 0)) this.#deliveries.set(key, { version, delivery })
-    // Throw so that the exchange retries. That includes a server without the protocol, which may still be starting.
+    // Throw so that the exchange retries. Retry even if the server does not support the links protocol, because it may
+    // still be starting.
     if (delivery === 'unsupported' || !delivery.hasLinks) throw new Error('the server did not take all links')
   }
 }

@@ -12,7 +12,10 @@ import type { Greeting, LinkRecord } from './records.ts'
 import { decodeAs, encodeAs, greeting, linkRecord, position, receipt } from './records.ts'
 
 export const linksProtocol = '/pinswarm/links/1.0.0'
-/** The limit on active links when a server creates one, and on the new links that it accepts from one stream. */
+/**
+ * Limits two numbers. A server creates no link while it has this many active links, and it accepts at most this many
+ * new links from one stream.
+ */
 export const maxLinks = 10_000
 const maxFrame = 512 * 1024
 /** How long an exchange may go without progress before it is aborted, in ms. */
@@ -26,7 +29,10 @@ export interface LinkProtocolComponents extends Pick<PeerContext, 'transport' | 
   readonly openness: () => Openness
 }
 
-/** A server's response to the links that were sent to it. If `isTrusted` is set, it has stored all revocations. */
+/**
+ * A server's response to the link records that were sent to it. If `isTrusted` is true, that server trusts the sender
+ * and has stored all revocations.
+ */
 export interface Delivery extends Omit<Greeting, 'digests'> {
   /** True if the server has also stored all active links. */
   readonly hasLinks: boolean
@@ -86,7 +92,8 @@ export async function sendLinks (
   return await converse(components, open, options, async ({ read, write, end }) => {
     const { digests, ...server } = expected(await read(greeting))
     if (server.isTrusted) {
-      // Read the pinset's heads after the records, so that the heads cover the pin of every link that is sent.
+      // Read the pinset's heads after the link records. A receiver that has caught up with these heads has then seen
+      // the pin of every link that is sent.
       const records = components.links.differingFrom(digests)
       await write(position, { heads: await currentHeads(components) })
       for (const record of records) await write(linkRecord, record)
@@ -117,9 +124,9 @@ export async function receiveLinks (
 }
 
 /**
- * Merges the sender's records. Revocations are merged at once. New links are merged only when the local pinset has
- * caught up with the sender's, because only then does a missing pin mean that it was removed after the link was made.
- * Returns false if links had to be left out.
+ * Merges the sender's link records. Revocations are merged at once. New links are merged only when the local pinset has
+ * caught up with the sender's. Before that, a link's pin may be missing because it has not arrived yet, and not because
+ * it was removed after the link was made. Returns false if links had to be left out.
  */
 async function mergeRecords (components: LinkProtocolComponents, { read, signal }: Channel): Promise<boolean> {
   const { links, consensus } = components
