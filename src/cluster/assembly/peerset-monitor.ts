@@ -1,6 +1,6 @@
 /**
- * Filters the monitor's metrics and alerts to those of cluster members. This applies only to a consensus that keeps a
- * member list, such as Raft.
+ * Filters the monitor's metrics and alerts to those of cluster members. It is used with a consensus that has a fixed
+ * set of peers, such as Raft, and to hide the peers that the signed member list refuses.
  */
 import { replacing } from '../../base/collections/override-methods.ts'
 import type { Monitor } from '../../network/monitor/monitor.ts'

@@ -25,7 +25,7 @@ export interface NameProps {
 const dateFormat = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' })
 export const dateOf = (version: NameVersion): string => dateFormat.format(timeOfVersion(version))
 
-/** Runs `work` and then shows `href`, unless the user has gone to another page in the meantime. */
+/** Waits for `work` and then shows `href`, unless the user has gone to another page in the meantime. */
 async function thenShow (href: string, work: Promise<void>): Promise<void> {
   const before = location.hash
   await work
