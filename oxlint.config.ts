@@ -23,7 +23,7 @@ const portable = {
 /** Forbids relative imports from folders with these names. */
 const folders = (names: readonly string[], message: string) => ({ regex: `^(\\.\\./)+(${names.join('|')})/`, message })
 
-const above = (layer: string) =>
+const laterLayers = (layer: string) =>
   folders(
     layers.slice(layers.indexOf(layer) + 1),
     `src/${layer} may import only the layers that precede it in oxlint.config.ts.`
@@ -37,16 +37,16 @@ const restrictImports = (files: string, ...patterns: readonly object[]) => ({
 
 const importRules = [
   restrictImports('src/**/*.ts'),
-  ...layers.slice(0, -1).map((layer) => restrictImports(`src/${layer}/**/*.ts`, above(layer))),
+  ...layers.slice(0, -1).map((layer) => restrictImports(`src/${layer}/**/*.ts`, laterLayers(layer))),
   restrictImports(
     'src/pinset/{crdt,crdt-map,records}/**/*.ts',
-    above('pinset'),
+    laterLayers('pinset'),
     folders(['model/pin', 'reader', 'consensus'], 'The replicated map must not depend on the values that it stores.')
   ),
   ...Object.entries(features).map(([feature, allowed]) =>
     restrictImports(
       `src/features/${feature}/**/*.ts`,
-      above('features'),
+      laterLayers('features'),
       folders(
         Object.keys(features).filter((other) => other !== feature && !allowed.includes(other)),
         'Move code that features share to a lower layer, or list the dependency in oxlint.config.ts.'

@@ -134,7 +134,8 @@ const identity = eachServer('identity', 'alert', ({ name, sharesIdentity }) => {
   if (sharesIdentity !== true) return undefined
   return {
     title: `Two machines use the identity of ${name}`,
-    advice: 'A copied configuration folder causes this. Stop one of them, and join it again with a new folder.'
+    advice:
+      'A copied configuration folder causes this. Stop pinswarm on one of them, and run "pinswarm service identity new" there.'
   }
 })
 

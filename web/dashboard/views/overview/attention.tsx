@@ -36,7 +36,9 @@ async function enableRepair (session: Session): Promise<void> {
     )
     if (settings === undefined) return
     toast({
-      text: settings.values.repair ? 'Automatic repair is on' : 'Restart this machine to start automatic repair'
+      text: settings.values.repair
+        ? 'Automatic repair is on'
+        : 'Restart pinswarm on this machine to start automatic repair'
     })
   } catch (error) {
     toastError('Could not enable repair', error)
