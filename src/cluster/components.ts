@@ -187,9 +187,9 @@ export interface PeerOptions {
    * @default no ID is announced
    */
   readonly hostId?: string | undefined
-  /** @default -1 */
+  /** The minimum number of copies of a new pin. -1 means every peer. @default -1 */
   readonly replicationFactorMin?: number | undefined
-  /** @default -1 */
+  /** The maximum number of copies of a new pin. -1 means every peer. @default -1 */
   readonly replicationFactorMax?: number | undefined
   /** @default 300_000 */
   readonly stateSyncInterval?: number | undefined

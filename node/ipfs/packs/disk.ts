@@ -22,7 +22,7 @@ export interface DiskSettings {
 export interface DiskComponents {
   readonly fs: FileSystem
   readonly clock: Clock
-  /** The pin database, which stores its copy of the disk's counter. @default the disk has no counter */
+  /** The pin database, which keeps a copy of the disk's counter. If it is omitted, the disk gets no counter. */
   readonly records?: Store | undefined
   /** Generates the ID of a disk counter: 16 hexadecimal digits. @default a random ID */
   readonly newId?: (() => string) | undefined

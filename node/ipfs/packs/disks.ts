@@ -213,7 +213,8 @@ export class Disks {
     const disks = [...this.present, ...this.#databases]
     for (const disk of disks) await disk.measure()
     const full = disks.filter(({ free, packSize }) => free < 2 * packSize)
-    // If no disk looks full, release all reserves. A quota may be exceeded, which the free space does not show.
+    // This runs after a write has failed for lack of space. If no disk looks full, the cause may be a quota, which the
+    // free space does not show. The full disk is then unknown, so release all reserves.
     for (const disk of full.length > 0 ? full : disks) await disk.releaseReserve()
   }
 

@@ -117,7 +117,7 @@ export const selectionQuery = (
 export interface InviteRequest {
   /** @default 'member', or 'reader' in a cluster with rewards */
   readonly role?: JoinRole | undefined
-  /** @default true */
+  /** Whether the link contains the cluster secret. @default true */
   readonly secret?: boolean | undefined
 }
 

@@ -73,10 +73,11 @@ export type NameSource<Entries = AsyncIterable<AddEntry> | Iterable<AddEntry>> =
   | { readonly kind: 'edit', readonly entries: Entries, readonly remove?: readonly string[] | undefined }
   | { readonly kind: 'path', readonly path: string }
 
+/** An option with the default `inherited` keeps the value that the current version has. */
 export interface PublishOptions extends AbortOptions {
-  /** @default inherited */
+  /** The number of different contents whose newest version is kept. @default inherited */
   readonly keep?: number | undefined
-  /** In ms. @default inherited */
+  /** How long every version is kept after it was replaced, in ms. @default inherited */
   readonly keepFor?: number | undefined
   /**
    * The dotfiles and dot folders that a shared version may contain. Replaces the list of the previous version.
@@ -116,9 +117,9 @@ export interface PublishOptions extends AbortOptions {
   readonly maxSize?: number | undefined
   /** The expected size of the upload in bytes. Peers with that much free space are preferred. @default unknown */
   readonly size?: number | undefined
-  /** @default inherited */
+  /** The minimum number of copies. -1 means every peer. @default inherited */
   readonly replicationFactorMin?: number | undefined
-  /** @default inherited */
+  /** The maximum number of copies. -1 means every peer. @default inherited */
   readonly replicationFactorMax?: number | undefined
 }
 

@@ -215,7 +215,7 @@ export class Replication implements ReplicationService {
     return await this.#report(isFresh)
   }
 
-  /** Lists the pins that `report` counts in a state. Rejects if the list would come from a peer that lags. */
+  /** Lists the pins in the given state, as `report` counts them. Rejects if the list would come from a lagging peer. */
   async *list (state: ReplicationState, { signal }: AbortOptions = {}): AsyncGenerator<PinReplication> {
     const from = this.#host.reporter()
     if (isOutdated(await this.report())) throw outdatedError()

@@ -7,7 +7,7 @@ import type { Metric } from './metric.ts'
 export interface MetricLimits {
   /** Metrics kept per name and peer. @default 25 */
   readonly window: number
-  /** @default 4096 */
+  /** Peers whose metrics are kept. @default 4096 */
   readonly peers: number
   /** Different metric names per peer. @default 128 */
   readonly namesPerPeer: number

@@ -26,8 +26,9 @@ interface Declared {
 }
 
 /**
- * The minimum encoded size of a link, in bytes. It identifies the leaves of a file without fetching them: a part whose
- * DAG is larger than its file data by less than this has no space for a link.
+ * The minimum encoded size of a link, in bytes. It identifies the leaves of a file without fetching them. A parent
+ * declares both the DAG size and the file size of each child. If they differ by less than this, the child cannot
+ * contain a link, so it is a leaf.
  */
 const minLinkSize = 38
 /**
