@@ -19,14 +19,14 @@ test.each([
   [ctlProgram.name, ctlProgram, runCtl, 50],
   [serviceProgram.name, serviceProgram, runService, 20],
   [followProgram.name, followProgram, runFollow, 5]
-])('%s help fits in 80 columns', async (name, program, run, count) => {
+])('%s help fits in 80 columns, and uses the words of the manual', async (name, program, run, count) => {
   const commands = allCommands<never>(program)
   expect(commands.length).toBeGreaterThan(count)
   for (const [words] of commands) {
     const { code, stdout } = await runInProcess(run, [...words, '--help'])
     expect.soft([code, wide(stdout)], words.join(' ')).toEqual([0, []])
     expect(stdout).toContain(`Usage: ${[name, ...words].join(' ')}`)
-    if (program === startProgram) expect.soft(stdout).not.toMatch(/\s(?:replicas?|pinset|factors?|the\speer(?!\sID))\b/)
+    expect.soft(stdout).not.toMatch(/\s(?:replicas?|factors?|the\speer(?!\sID))\b/)
   }
 })
 

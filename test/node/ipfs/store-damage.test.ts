@@ -87,7 +87,7 @@ describe('garbage collection', () => {
     const [root, other] = [await blockOf(dagCbor.code, Uint8Array.of(0x82, 1)), await rawBlock('maybe linked')]
     await putAll(peer.connector, [root, other])
     await peer.store.batch([{ type: 'put', key: `pin/${root.cid}`, value: utf8('-1') }])
-    await expect(gc(peer)).rejects.toThrow(`pin ${root.cid} is unreadable: failed to decode block ${root.cid}`)
+    await expect(gc(peer)).rejects.toThrow(`the file ${root.cid} is unreadable: failed to decode block ${root.cid}`)
     expect(await peer.damagedBlocks([root, other])).toEqual([])
   })
 

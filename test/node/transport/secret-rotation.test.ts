@@ -78,7 +78,7 @@ it('warns once about peers that still use the old secret, and never about peers 
   })
   expect(here.lines).toEqual([
     expect.stringMatching(
-      /^connection from \/ip4\/127\.0\.0\.1\/tcp\/\d+ uses a previous cluster secret: that peer does not have the new secret yet$/
+      /^connection from \/ip4\/127\.0\.0\.1\/tcp\/\d+ uses a previous cluster secret: that machine does not have the new secret yet$/
     )
   ])
 })

@@ -1,4 +1,5 @@
 /** Computes and describes the configuration changes that `join` makes. Writes nothing. */
+import { plural } from '../../../../src/base/encoding/counts.ts'
 import type { FormerChoice } from '../../../../src/cluster/former-pin-records.ts'
 import type { Config, Environment } from '../../../../src/config/config.ts'
 import { decodeConfig } from '../../../../src/config/decode.ts'
@@ -91,7 +92,9 @@ export function changesText (
     ...next.maxStorage === undefined
       ? []
       : change('max_storage', String(pinTracker.stateless.maxStorage), String(next.maxStorage)),
-    ...pins === undefined ? [] : [`  the pinset (files: ${pins}). It is exported to a file, and ${outcome}`],
+    ...pins === undefined
+      ? []
+      : [`  the pinset with ${plural(pins, 'file')}. These files are exported, and ${outcome}`],
     ''
   ].join('\n')
 }

@@ -118,7 +118,7 @@ describe('join', () => {
     const before = await readFile(join(home, 'b/service.json'), 'utf8')
     const declined = await service('b', ['join', member], { stdin: `${secret}\nn\n` })
     expect(declined.code).toBe(1)
-    for (const text of ['cluster.secret\n', member, '(pins: 1)', 'nothing was changed']) {
+    for (const text of ['cluster.secret\n', member, 'the pinset with 1 file.', 'nothing was changed']) {
       expect(declined.stderr).toContain(text)
     }
     expect(declined.stdout).toMatch(/Continue\? \[y\/n\]: $/)

@@ -47,7 +47,7 @@ test('enable changes only the replication settings, reports them, and can be rep
   cluster.replication.repair: (none) -> true
   cluster.replication.scrub_interval: (none) -> "720h0m0s"
   cluster.disable_repinning: false -> true\n`)
-  expect(stderr).toMatch(/default replication factor is -1[^]*A running peer applies the changes/)
+  expect(stderr).toMatch(/every server stores every file[^]*A running peer applies the changes/)
   expect((await peer.text()).replace(/,\s*"replication": \{[^}]*\}/, '').trimEnd())
     .toBe(before.replace('"disable_repinning": false', '"disable_repinning": true'))
   expect((await stat(peer.path)).mode & 0o777).toBe(0o600)
@@ -98,7 +98,7 @@ test.each([
     {},
     {},
     [2, 3],
-    /were -1 \(all peers\), and are now 2 to 3[^]*pin set --all --replication-min 2 --replication-max 3/
+    /were -1 \(all machines\), and are now 2 to 3[^]*pin set --all --replication-min 2 --replication-max 3/
   ],
   [{ CLUSTER_REPLICATIONFACTORMIN: '1', CLUSTER_REPLICATIONFACTORMAX: '4' }, {}, [1, 4], /remain 1 to 4/],
   [{}, { CLUSTER_REPLICATIONFACTORMIN: '-1', CLUSTER_REPLICATIONFACTORMAX: '-1' }, [2, 3], /The environment sets/]

@@ -94,7 +94,7 @@ describe.runIf(has('kubo')).each([false, true])(`a corrupt block, with HashOnRea
     await hasStatus(root, 'pin_error')
     expect((await stored.infoOf(root))?.error).toMatch(/is corrupt.*--repair/)
     // Garbage collection must be refused, because kubo would follow the corrupt link and delete the first leaf.
-    expect(await ctl('ipfs', 'gc', '--local')).toMatchObject(outcome(1, `damaged pins (${root.toString()})`))
+    expect(await ctl('ipfs', 'gc', '--local')).toMatchObject(outcome(1, `damaged files (${root.toString()})`))
     expect(deletions(stored)).toEqual([])
 
     expect(await ctl('ipfs', 'verify', '--repair')).toMatchObject(outcome(0, 'PINNED | 1 block corrupt | repaired'))
@@ -175,7 +175,7 @@ describe.runIf(has('kubo'))(`the list of damaged pins${needs('kubo')}`, () => {
     await restart()
     expect(await connector.pinStatus(pin)).toBe('indirect')
     expect(await collect(connector.pins())).toContainEqual({ cid: root, status: 'indirect' })
-    await expect(collect(connector.repoGc())).rejects.toThrow('damaged pins')
+    await expect(collect(connector.repoGc())).rejects.toThrow('damaged files')
     await corrupt(root)
     await expect(connector.pin(pin)).rejects.toThrow(`${leaf} is corrupt`)
     await corrupt(leaf)

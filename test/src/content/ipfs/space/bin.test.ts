@@ -125,7 +125,7 @@ it('deletes nothing, and counts nothing as free, while the links of a pin are un
   await store.restart()
   await store.storage.delete(a.pin.cid)
   await store.remove(b)
-  await expect(store.add(c)).rejects.toThrow(`pin ${a.pin.cid} is unreadable`)
+  await expect(store.add(c)).rejects.toThrow(`the file ${a.pin.cid} is unreadable`)
   expect(await store.has({ blocks: a.blocks.slice(0, -1) })).toEqual([true])
   expect((await store.space()).free).toBeLessThan(100)
 })

@@ -66,7 +66,7 @@ describe('--bootstrap', () => {
       await survivor.start({ joinThrough: founder.addresses })
       await cluster.until(() => logOf(survivor).includes('there is no leader. '))
       expect([survivor.peer.pinCount(), survivor.storage.backups]).toEqual([3, 0])
-      expect(logOf(survivor)).toMatch(/--bootstrap is ignored.* 3 pins.*`state export/)
+      expect(logOf(survivor)).toMatch(/--bootstrap is ignored.* 3 files.*`state export/)
     }
   )
 
@@ -101,7 +101,7 @@ describe('--bootstrap', () => {
       await (await member.start({ joinThrough: target.addresses })).peer.ready()
     }
     expect([await votersOf(unused), await confirmedNames(used)]).toEqual([2, ['1']])
-    await cluster.until(() => /--bootstrap is ignored.* 1 pin\b.*`state export/.test(logOf(used)))
+    await cluster.until(() => /--bootstrap is ignored.* 1 file\b.*`state export/.test(logOf(used)))
   })
 
   it('keeps a damaged log if the bootstrap address belongs to a peer of another cluster', async () => {
@@ -111,7 +111,7 @@ describe('--bootstrap', () => {
     ;(await damaged.storage.log.get('/e/00000000000007'))?.fill(7, 20, 21)
     await damaged.start({ joinThrough: founder.addresses })
     const outcome = await Promise.race([damaged.peer.ready(), damaged.consensus.ended])
-    expect([outcome?.message, damaged.storage.backups]).toEqual([expect.stringMatching(/3 pins.*`state export/), 0])
+    expect([outcome?.message, damaged.storage.backups]).toEqual([expect.stringMatching(/3 files.*`state export/), 0])
   })
 })
 
@@ -137,7 +137,7 @@ describe('state import', () => {
     const members = await new MemoryCluster().found(3)
     await put(members[0], 1)
     await importAt(members[1], members, 7, 8)
-    expect(await outcomeOf(members[1])).toMatch(/`state import`.* 2 pins.*`state export/)
+    expect(await outcomeOf(members[1])).toMatch(/`state import`.* 2 files.*`state export/)
     expect(await confirmedNames(members[0])).toEqual(['1'])
   })
 
@@ -226,7 +226,7 @@ describe('without a leader', () => {
         await alone.stop()
         await alone.start()
       }
-      await cluster.until(() => /there is no leader\. .*Recover from a lost majority.* 1 pin\b/.test(logOf(alone)))
+      await cluster.until(() => /there is no leader\. .*Recover from a lost majority.* 1 file\b/.test(logOf(alone)))
       await cluster.clock.sleep(60_000)
       expect(alone.peer.lacking()).toEqual(['consensus', 'sync'])
       const file = async function* () {
