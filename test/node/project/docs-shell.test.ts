@@ -42,6 +42,10 @@ state) [ -e ~/peers ] && ipfs-cluster-ctl add --name README.md ~/README.md && st
 token) export CLUSTER_RESTAPI_BASICAUTHCREDENTIALS=USER:PASSWORD ;;
 *) [ -e ~/peers ] || pinswarm ;;
 esac
+# A server that has just joined is still fetching its copies. Wait for them, because the report would exit with 1.
+if [ "$*" = 'health replication' ]; then
+  until [ -z "$(ipfs-cluster-ctl health replication --list under_replicated)" ]; do sleep 0.2; done
+fi
 "$NODE" "$PROGRAMS/pinswarm.js" "$@" | tee ~/"$1.txt"`,
   // `npm ci` is a no-op here, because the dependencies are already installed. The dashboard tests cover the build.
   npm: `case "$1 $2 $3" in
