@@ -1,7 +1,12 @@
 /** Describes problems that a user must act on. Alerts, the overview and the log all present the same problems. */
 
-/** A remedy for a problem. The dashboard offers it as a button, and the terminal output as a command. */
+/** A remedy that the dashboard offers as a button. */
 export type Action = 'replace' | 'show-files' | 'enable-repair' | 'raise-limit' | 'retry' | 'add-machine'
+
+/** A remedy that `pinswarm status` and alerts offer. `purpose` begins a sentence, as in `To add a machine`. */
+export type Command = readonly [purpose: string, command: string]
+
+export const addMachine: Command = ['To add a machine', 'pinswarm invite']
 
 export interface Problem {
   /** The ID of the affected peer. Undefined for a problem of the whole cluster. */
@@ -11,8 +16,7 @@ export interface Problem {
   /** The cause and the remedy, in whole sentences. */
   readonly advice: string
   readonly action?: Action
-  /** A sentence that replaces `action` in an alert or a log, which have no buttons. */
-  readonly instruction?: string
+  readonly commands?: readonly Command[]
   /** True if files cannot be read or changed. */
   readonly isUrgent?: boolean
 }
@@ -35,5 +39,8 @@ export const sentences = (...parts: ReadonlyArray<string | false | undefined>): 
   parts.filter((part) => typeof part === 'string' && part !== '').join(' ')
 
 /** Formats a problem for an alert or a log. Like other messages, the result has no final period. */
-export const problemText = ({ title, advice, instruction }: Problem): string =>
-  sentences(`${title}.`, advice, instruction).replace(/\.$/, '')
+export const problemText = ({ title, advice, commands = [] }: Problem): string =>
+  sentences(`${title}.`, advice, ...commands.map(([purpose, command]) => `${purpose}, run "${command}".`)).replace(
+    /\.$/,
+    ''
+  )

@@ -1,28 +1,15 @@
-/** Loads the state of files and machines, and summarizes it with `src/api/overview`, which the dashboard also uses. */
+/** Loads the state of files and machines, in the form that `src/api/overview` takes. */
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { healthApi } from '../../../src/api/definitions/health.ts'
-import { historyApi } from '../../../src/api/definitions/history.ts'
 import { peersApi } from '../../../src/api/definitions/peers.ts'
 import { replicationApi } from '../../../src/api/definitions/replication.ts'
 import { ApiError } from '../../../src/api/errors.ts'
-import { activitiesOf } from '../../../src/api/overview/activities.ts'
-import { type Headline, headlineOf } from '../../../src/api/overview/headline.ts'
 import { type Machine, machinesOf, type Member, spacesOf } from '../../../src/api/overview/machines.ts'
-import type { Noun } from '../../../src/api/overview/phrases.ts'
-import { tasksOf } from '../../../src/api/overview/tasks.ts'
 import { asObject, asText } from '../../../src/base/encoding/go/json.ts'
 import type { Inventory } from '../../../src/features/repair/inventory/report.ts'
-import type { Problem } from '../../../src/model/problem.ts'
 import type { CtlContext } from './command.ts'
 
 type Context = Pick<CtlContext, 'client' | 'signal'>
-
-export interface Summary {
-  readonly headline: Headline
-  readonly machines: readonly Machine[]
-  readonly activities: readonly string[]
-  readonly tasks: readonly Problem[]
-}
 
 /** Resolves to undefined if the peer lacks the route, or the token may not use it. */
 export const unlessUnsupported = async <T>(call: Promise<T>): Promise<T | undefined> =>
@@ -61,23 +48,4 @@ export async function loadMachines (
     storage?.peers?.map(({ peer, ...stat }) => [peer, stat])
   )
   return members && machinesOf({ self: members[0]?.id ?? '', members, inventory, spaces })
-}
-
-/** Loads the summary of the cluster. Returns undefined if the peer cannot count copies. */
-export async function loadSummary (context: Context, noun: Noun): Promise<Summary | undefined> {
-  const inventory = await loadInventory(context)
-  if (inventory === undefined) return undefined
-  const { client, signal } = context
-  const [machines = [], report, alerts = [], raft] = await Promise.all([
-    loadMachines(context, inventory),
-    unlessUnsupported(clientOf(replicationApi, client, { signal }).replication()),
-    unlessUnsupported(clientOf(historyApi, client, { signal }).activeAlerts()),
-    unlessUnsupported(client.raft({ signal }))
-  ])
-  return {
-    headline: headlineOf({ kind: 'loaded', inventory }, machines, { noun }),
-    machines,
-    activities: activitiesOf(inventory, report, noun),
-    tasks: tasksOf({ machines, inventory, report, alerts, raft }, noun)
-  }
 }

@@ -1,19 +1,54 @@
 /** Formats the dashboard's overview for a terminal, with commands in place of its buttons. */
 import { clientOf } from '../../../src/api/client/client-of.ts'
+import { historyApi } from '../../../src/api/definitions/history.ts'
 import { memberListApi, type MemberListStatus } from '../../../src/api/definitions/member-list.ts'
+import { replicationApi } from '../../../src/api/definitions/replication.ts'
 import { roleText, statusNotes } from '../../../src/api/overview/access.ts'
+import { activitiesOf } from '../../../src/api/overview/activities.ts'
 import { formatBytes, formatCount } from '../../../src/api/overview/format.ts'
+import { type Headline, headlineOf } from '../../../src/api/overview/headline.ts'
 import type { Machine } from '../../../src/api/overview/machines.ts'
 import type { Noun } from '../../../src/api/overview/phrases.ts'
-import type { Action, Problem } from '../../../src/model/problem.ts'
+import { tasksOf } from '../../../src/api/overview/tasks.ts'
+import type { Problem } from '../../../src/model/problem.ts'
 import { quoted } from '../invocation.ts'
 import { type CtlContext, nounOf } from './command.ts'
 import { table, wrapped } from './format/table.ts'
 import { machineSelectors, stateText, withListed } from './lookup/machines.ts'
-import { loadInventory, loadMachines, loadSummary, type Summary, unlessUnsupported } from './overview.ts'
+import { loadInventory, loadMachines, unlessUnsupported } from './overview.ts'
+
+interface Summary {
+  readonly headline: Headline
+  readonly machines: readonly Machine[]
+  readonly activities: readonly string[]
+  readonly tasks: readonly Problem[]
+}
 
 /** The maximum number of entries in each list of the summary. Problems come first. */
 const maxShown = 12
+
+/** Loads the summary of the cluster. Returns undefined if the peer cannot count copies. */
+async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | undefined> {
+  const inventory = await loadInventory(context)
+  if (inventory === undefined) return undefined
+  const { client, signal } = context
+  const [machines = [], report, alerts = [], raft] = await Promise.all([
+    loadMachines(context, inventory),
+    unlessUnsupported(clientOf(replicationApi, client, { signal }).replication()),
+    unlessUnsupported(clientOf(historyApi, client, { signal }).activeAlerts()),
+    unlessUnsupported(client.raft({ signal }))
+  ])
+  const selectorOf = machineSelectors(machines)
+  return {
+    headline: headlineOf({ kind: 'loaded', inventory }, machines, { noun }),
+    machines,
+    activities: activitiesOf(inventory, report, noun),
+    tasks: tasksOf(
+      { machines, inventory, report, alerts, raft, selectorOf: (machine) => quoted(selectorOf(machine)) },
+      noun
+    )
+  }
+}
 
 function formatMachines (machines: readonly Machine[], noun: Noun, limit = Infinity, list?: MemberListStatus): string {
   const roles = list && new Map(list.peers.map((peer) => [peer.id, roleText(peer)]))
@@ -33,25 +68,6 @@ function formatMachines (machines: readonly Machine[], noun: Noun, limit = Infin
   return [...table(header, rows)].join('')
 }
 
-/** Returns the commands to suggest for an action. `machine` is the argument that identifies the affected machine. */
-function commandsFor (action: Action, machine: string): readonly string[] {
-  const invite = 'To add a machine: pinswarm invite'
-  switch (action) {
-    case 'replace':
-      return [invite, `To remove the lost one: pinswarm peers rm ${quoted(machine)}`]
-    case 'add-machine':
-      return [invite]
-    case 'show-files':
-      return ['To see the state of each file: pinswarm ls']
-    case 'raise-limit':
-      return ['To raise the limit: pinswarm settings set storage-limit=SIZE']
-    case 'enable-repair':
-      return ['To turn it on: pinswarm settings set repair=on']
-    case 'retry':
-      return ['To see the errors: pinswarm status --filter error', 'To retry: pinswarm recover']
-  }
-}
-
 const more = ({ length }: readonly unknown[]): string =>
   length > maxShown ? `and ${formatCount(length - maxShown)} more\n` : ''
 
@@ -59,11 +75,9 @@ function formatSummary (
   { headline: { sentence, cause, notes }, machines, activities, tasks }: Summary,
   noun: Noun
 ): string {
-  const selectorOf = machineSelectors(machines)
-  const selectors = new Map(machines.map((machine) => [machine.id, selectorOf(machine)]))
-  const taskLines = ({ title, advice, action, peer = '' }: Problem): readonly string[] => [
+  const taskLines = ({ title, advice, commands = [] }: Problem): readonly string[] => [
     `  - ${title}. ${advice}`,
-    ...action === undefined ? [] : commandsFor(action, selectors.get(peer) ?? peer).map((each) => `    ${each}`)
+    ...commands.map(([purpose, command]) => `    ${purpose}: ${command}`)
   ]
   return [
     wrapped(`${sentence}${cause === undefined ? '' : `: ${cause}`}${sentence.endsWith('…') ? '' : '.'}`, ...notes),

@@ -17,12 +17,14 @@ export interface TaskSources {
   readonly report: ReplicationReport | undefined
   readonly alerts: readonly ActiveAlert[]
   readonly raft?: RaftJson | undefined
+  /** Returns the argument that selects a machine in a command. */
+  readonly selectorOf?: (machine: Machine) => string
 }
 
-function factsOf ({ machines, inventory, report, alerts, raft }: TaskSources, noun: Noun): ClusterFacts {
+function factsOf ({ machines, inventory, report, alerts, raft, selectorOf }: TaskSources, noun: Noun): ClusterFacts {
   const isBehind = (id: string): boolean => alerts.some(({ name, peer }) => name === 'behind' && peer === id)
   const servers = machines.filter(({ isTab }) => !isTab)
-    .map((machine) => ({ ...machine, behind: isBehind(machine.id) ? {} : undefined }))
+    .map((machine) => ({ ...machine, selector: selectorOf?.(machine), behind: isBehind(machine.id) ? {} : undefined }))
   const facts = {
     servers,
     files: (count: number) => plural(count, noun),

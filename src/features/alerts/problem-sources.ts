@@ -1,5 +1,5 @@
 /** The checks for the problems of a cluster. Their results feed a server's alerts and the cluster overview. */
-import type { ProblemSource } from '../../model/problem.ts'
+import { addMachine, type ProblemSource } from '../../model/problem.ts'
 import { type RepairFacts, repairSources } from '../repair/problems.ts'
 import { type ServersFacts, serverSources } from './server-problems.ts'
 
@@ -22,7 +22,8 @@ const oneServer: ProblemSource<ClusterFacts, 'one_server'> = {
     hasOneServer !== true ? [] : [{
       title: 'Only one machine stores your files',
       advice: 'A second machine protects your files against a disk failure.',
-      action: 'add-machine'
+      action: 'add-machine',
+      commands: [addMachine]
     }]
 }
 

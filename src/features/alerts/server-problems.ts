@@ -1,7 +1,7 @@
 /** The checks for problems that affect an individual server. */
 import { formatBytes } from '../../base/encoding/format-number.ts'
 import type { LagCause } from '../../model/log-progress.ts'
-import { type Problem, type ProblemSource, sentences } from '../../model/problem.ts'
+import { addMachine, type Command, type Problem, type ProblemSource, sentences } from '../../model/problem.ts'
 import type { InventoryPeer } from '../repair/inventory/report.ts'
 import { lagAdvice } from '../repair/lag/lag-advice.ts'
 import { isFull, isLow, type MachineState, offlineText } from './machines.ts'
@@ -12,6 +12,8 @@ export interface ServerFacts extends MachineState {
   /** True for the server that provides the overview. The user can change that server's settings from there. */
   readonly isSelf?: boolean
   readonly isMember: boolean
+  /** The argument that selects the server in a command. Only `pinswarm status` sets it. */
+  readonly selector?: string | undefined
   readonly holdings?: InventoryPeer | undefined
   /** The error message, if a request to the server's storage has failed. */
   readonly storageError?: string
@@ -42,17 +44,32 @@ const eachServer = <const Name extends string>(
     })
 })
 
+const listFiles: Command = ['To see the state of each file', 'pinswarm ls']
+
+/**
+ * Returns the commands for an offline server. Removing it is not suggested while it has files that no reachable machine
+ * has. An alert cannot know that, so it refers to `pinswarm status`.
+ */
+function offlineCommands ({ isMember, selector }: ServerFacts, unavailable: number): readonly Command[] {
+  if (selector === undefined) return [['For the next steps', 'pinswarm status']]
+  if (!isMember || unavailable > 0) return [listFiles]
+  return [addMachine, ['To remove the lost one', `pinswarm peers rm ${selector}`]]
+}
+
 const offline = eachServer('offline', 'task', (server, files) => {
   if (server.state !== 'offline') return undefined
   const unavailable = server.holdings?.unavailable.files ?? 0
   return {
     title: offlineText(server),
     advice: unavailable > 0
-      ? `Start it again, because no reachable machine has a copy of ${files(unavailable)}.`
+      ? `Start it again, because ${files(unavailable)} ${
+        unavailable === 1 ? 'has' : 'have'
+      } no copy on any reachable machine.`
       : server.isMember
       ? 'Start it again, or replace it if it is gone for good.'
       : 'It is no longer in the cluster, but some of its copies have not been replaced yet.',
     action: server.isMember ? 'replace' : 'show-files',
+    commands: offlineCommands(server, unavailable),
     isUrgent: unavailable > 0
   }
 })
@@ -68,6 +85,7 @@ const storageFailed = eachServer('storage_failed', 'task', ({ name, state, stora
       'Check its disk and its IPFS daemon.'
     ),
     action: 'show-files',
+    commands: [listFiles],
     isUrgent: true
   }
 })
@@ -81,12 +99,13 @@ function spaceProblem ({ name, isSelf = false, space }: ServerFacts, predicate: 
     advice: sentences(
       space && (space.free === 0 ? 'It has no free space.' : `It can store only ${formatBytes(space.free)} more.`),
       `Raise its storage limit${isSelf ? '' : ' on that machine'}, free disk space, or remove files.`,
-      !hasBin && 'Removed files take up space until you run "pinswarm ipfs gc --local" on it.'
+      !hasBin && 'Removed files take up space until you run "pinswarm ipfs gc --local" on it.',
+      !hasBin && 'The limit of kubo is Datastore.StorageMax.'
     ),
     action: isSelf ? 'raise-limit' : 'show-files',
-    instruction: hasBin
-      ? 'To raise the limit, run "pinswarm settings set storage-limit=SIZE" on it.'
-      : 'The limit of kubo is Datastore.StorageMax.'
+    commands: hasBin
+      ? [[`To raise the limit${isSelf ? '' : ' there'}`, 'pinswarm settings set storage-limit=SIZE']]
+      : []
   }
 }
 
@@ -111,7 +130,12 @@ const failedFiles = eachServer('failed_files', 'task', (server, files) => {
   const count = (server.holdings?.failed ?? 0) - tooLarge(server)
   if (count <= 0 || !responds(server) || isFull(server) || server.behind !== undefined) return undefined
   const title = `${server.name} failed to store ${files(count)}`
-  return { title, advice: 'The status of each file shows the error.', action: 'retry' }
+  return {
+    title,
+    advice: 'The status of each file shows the error.',
+    action: 'retry',
+    commands: [['To see the errors', 'pinswarm status --filter error'], ['To retry', 'pinswarm recover']]
+  }
 })
 
 const behind = eachServer('behind', 'alert', ({ name, behind: lag }) => {

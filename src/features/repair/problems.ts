@@ -1,6 +1,6 @@
 /** Finds the problems to show for a replication report. Each source detects one kind of problem. */
 import { machineName } from '../../cluster/members/machine-name.ts'
-import { type ProblemSource, sentences } from '../../model/problem.ts'
+import { addMachine, type ProblemSource, sentences } from '../../model/problem.ts'
 import type { ReplicationReport } from './reconciler/report.ts'
 
 export interface RepairFacts {
@@ -15,6 +15,8 @@ export interface RepairFacts {
   /** True if some files are not on every server. Only such files need repair. */
   readonly hasAllocations?: boolean
 }
+
+export const enableRepairCommand = 'pinswarm service replication enable'
 
 type Source<Name extends string> = ProblemSource<RepairFacts, Name>
 
@@ -31,7 +33,10 @@ const unavailable: Source<'unavailable'> = {
     const waited = facts.hasFailedServer === true ? counts.unavailable : Math.min(counts.unavailable, overdue)
     const count = Math.max(states?.unavailable ?? 0, waited)
     const names = offline.slice(0, 3).map(({ id, name }) => machineName(id, name))
-    const advice = names.length === 0 ? '' : `Offline: ${names.join(', ')}.`
+    const advice = sentences(
+      names.length > 0 && `Offline: ${names.join(', ')}.`,
+      'Start a machine that has a copy, or add the content again.'
+    )
     return count === 0 ? [] : [{ title: `${have(facts, count)} no reachable copy`, advice }]
   }
 }
@@ -52,7 +57,7 @@ const underReplicated: Source<'under_replicated'> = {
         unverified > 0 && `The copies of ${files(unverified)} could not be checked.`,
         caveats.includes('isolated') && 'No other server is online, so this machine may be cut off.'
       ),
-      instruction: 'For details, run "pinswarm health replication".'
+      commands: [['For details', 'pinswarm health replication']]
     }]
   }
 }
@@ -89,7 +94,7 @@ export const repairOff: Source<'repair_off'> = {
         title: 'Automatic repair is off',
         advice: 'If a machine fails, its copies are not replaced.',
         action: 'enable-repair',
-        instruction: 'To turn it on, run "pinswarm service replication enable" on the trusted servers.'
+        commands: [['To turn it on for each trusted server', enableRepairCommand]]
       }]
 }
 
@@ -101,7 +106,8 @@ const noEligiblePeer: Source<'no_eligible_peer'> = {
     return count === 0 || hasOneServer === true ? [] : [{
       title: `${files(count)} cannot get another copy`,
       advice: 'No other machine is online with free space.',
-      action: 'add-machine'
+      action: 'add-machine',
+      commands: [addMachine]
     }]
   }
 }

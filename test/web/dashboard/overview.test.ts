@@ -201,6 +201,18 @@ describe('machines', () => {
     ])
   })
 
+  it.each([[0, true], [4, false]])(
+    'that are offline with %i unavailable files get the command that removes them: %s',
+    (files, isNamed) => {
+      const holder = { ...dead, unavailable: { files, bytes: 0 } }
+      const inventory = inventoryOf({ safe: 6, unavailable: files }, { peers: [peer('a'), holder] })
+      const members = [member('a'), member('b', { state: 'silent' })]
+      const machines = machinesOf({ self: 'a', members, inventory, spaces: new Map() })
+      const [task] = tasksOf({ machines, inventory, report: undefined, alerts: [], selectorOf: ({ name }) => name })
+      expect(task?.commands?.some(([, command]) => command === 'pinswarm peers rm b')).toBe(isNamed)
+    }
+  )
+
   it('offer to replace an offline holder that is still a member', () => {
     const inventory = inventoryOf({ safe: 6, unavailable: 4 }, { peers: [peer('a'), dead] })
     const members = [member('a'), member('b', { state: 'silent' })]

@@ -4,6 +4,7 @@ import { formatDuration } from '../../../../src/base/encoding/go/duration.ts'
 import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
 import { graceText } from '../../../../src/cluster/holders/timing.ts'
 import { lagAdvice, pinsetLossAdvice } from '../../../../src/features/repair/lag/lag-advice.ts'
+import { enableRepairCommand } from '../../../../src/features/repair/problems.ts'
 import { pinReplicationJson } from '../../../../src/features/repair/reconciler/report-json.ts'
 import type {
   BlockedReason,
@@ -34,7 +35,7 @@ const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
   'too many failed replicas':
     'For a file with too many failed copies, fix the errors that "status CID" shows, or add its content again.'
 }
-const enable = 'run "pinswarm service replication enable" on the trusted servers'
+const enable = `run "${enableRepairCommand}" on the trusted servers`
 
 const peerLine = ({ id, name }: NamedPeer, ...details: readonly string[]): string =>
   [id, ...name === '' ? [] : [name], ...details].join(' | ')

@@ -95,8 +95,8 @@ it('a dead server and its unreachable pin raise alerts, which end when it return
   const { cluster, a, b, receives, active } = await watching()
   cluster.network.partition([b.id])
   await receives(
-    'firing: 1 file has no reachable copy. Offline: peer-2',
-    'firing: peer-2 is offline. Start it again, or replace it if it is gone for good'
+    'firing: 1 file has no reachable copy. Offline: peer-2. Start a machine that has a copy, or add the content again',
+    'firing: peer-2 is offline. Start it again, or replace it if it is gone for good. For the next steps, run "pinswarm status"'
   )
   expect(active()).toEqual(['offline', 'unavailable'])
   cluster.network.heal()
@@ -148,7 +148,9 @@ it('a full disk and a dead disk raise alerts, and a disk that dies while full do
   const repoStat = vi.spyOn(b.connector, 'repoStat').mockResolvedValue({ repoSize: 10n ** 9n, storageMax: 10n ** 9n })
   await receives(expect.stringMatching(/^firing: peer-2 is full\. .*ipfs gc --local/))
   repoStat.mockRejectedValue(new Error('EIO'))
-  await receives('firing: The storage of peer-2 does not work: EIO. Check its disk and its IPFS daemon')
+  await receives(
+    'firing: The storage of peer-2 does not work: EIO. Check its disk and its IPFS daemon. To see the state of each file, run "pinswarm ls"'
+  )
   expect(active()).toEqual(['storage_failed', 'storage_full'])
   repoStat.mockRestore()
   await receives('resolved: The storage of peer-2 works again', 'resolved: peer-2 has free space again')
