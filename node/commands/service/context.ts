@@ -1,8 +1,10 @@
 /** Context shared by the commands of `ipfs-cluster-service`. */
+import { dirname } from 'node:path'
 import type { Environment } from '../../../src/config/config.ts'
 import type { Folder } from '../../folder/folder.ts'
+import { FolderLockedError } from '../../folder/lock.ts'
 import type { NodeLogger } from '../../observations/logger.ts'
-import { commandFactory } from '../cli/command.ts'
+import { commandFactory, isPinswarm } from '../cli/command.ts'
 import { errorLine } from '../cli/errors.ts'
 import { StepError } from '../cli/flags.ts'
 import type { Streams } from '../prompt.ts'
@@ -50,9 +52,15 @@ export class CommandError extends StepError {
   }
 }
 
+/** Explains a lock that a running server holds. Go's message would name another program. */
+export const runningText = ({ path }: FolderLockedError): string =>
+  `a server is running in ${dirname(path)}. Stop it first. If none is running, remove ${path}`
+
 /** Prints an error that ends the program, and returns the exit code. */
 export function reportError (program: string, error: unknown, { err }: Pick<Streams, 'err'>): number {
-  err(`${errorLine(program, error)}\n`)
+  const cause = error instanceof Error ? error.cause : undefined
+  const isRunning = isPinswarm(program) && cause instanceof FolderLockedError && cause.cause === undefined
+  err(`${errorLine(program, isRunning ? runningText(cause) : error)}\n`)
   return error instanceof CommandError ? error.exitCode : 1
 }
 

@@ -247,7 +247,7 @@ terminal for the commands.`,
   ],
   notes: `--config works before and after a command. So do --host and --enc, for the commands that contact a machine.
 
-The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\` and \`pinswarm follow\`.`,
+The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\` and \`pinswarm follow\`. They take these options only before their command.`,
   commands: {
     invite: inviteCommand,
     join: command({

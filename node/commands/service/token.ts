@@ -106,6 +106,6 @@ export async function listTokens (context: ServiceContext): Promise<void> {
 export async function revokeToken ({ folder, err }: ServiceContext, id: string): Promise<void> {
   const revoking = 'revoking a token'
   const removed = await doing(revoking, async () => await removeToken(folder, id))
-  if (removed === undefined) throw new CommandError(revoking, 'token not found. See `token ls`')
+  if (removed === undefined) throw new CommandError(revoking, 'token not found. See `pinswarm token ls`')
   err('Token revoked. This takes effect immediately.\n')
 }

@@ -224,7 +224,7 @@ export class DiskEditor {
   async #require (disks: readonly ListedDisk[], path: string): Promise<ListedDisk> {
     const found = await this.#find(disks, path)
     if (found === undefined) {
-      throw new Error(`${path} is not a disk of this store, or was already removed. See \`store disk ls\``)
+      throw new Error(`${path} is not a disk of this store, or was already removed. See \`pinswarm store disk ls\``)
     }
     return found
   }

@@ -12,7 +12,7 @@ import { handle } from './handle.ts'
 import type { RestRoute } from './route.ts'
 
 const notEnabled =
-  'rewards are not enabled on this machine. Set them up for the cluster with `pinswarm service rewards init`, or enroll a machine with `join --pay-to`'
+  'rewards are not enabled on this machine. Set them up for the cluster with `pinswarm service rewards init`, or enroll a machine with `pinswarm join --pay-to`'
 
 async function epochOf ({ reader }: Rewards, text: string): Promise<number> {
   if (text === 'last') return await reader.lastEpoch()

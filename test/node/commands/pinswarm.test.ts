@@ -107,6 +107,13 @@ describe('commands', () => {
   })
 })
 
+test('pinswarm says that a server is running if the folder is locked', async () => {
+  await init(quiet)
+  onTestFinished((await lockFolder(folder)).release)
+  const { status, stderr } = spawnSync(process.execPath, [programPath('pinswarm'), '-c', folder], { encoding: 'utf8' })
+  expect([status, stderr]).toEqual([1, expect.stringContaining(`error: a server is running in ${folder}. Stop it`)])
+})
+
 test('both daemon commands warn by default if the API is exposed without credentials', async () => {
   await init(quiet)
   // Hold the folder lock, so that startup aborts before any port is opened.

@@ -22,7 +22,7 @@ import { writeAtomic } from '../../../system/files.ts'
 import { invocation } from '../../invocation.ts'
 import { confirm, Input } from '../../prompt.ts'
 import type { ServiceContext } from '../context.ts'
-import { CommandError, doing } from '../context.ts'
+import { CommandError, doing, runningText } from '../context.ts'
 import { localDocument } from '../folder-access.ts'
 import { takeFreePorts } from '../free-ports.ts'
 import { promptSecret } from '../init.ts'
@@ -62,7 +62,7 @@ function choiceOf ({ keepPins, dropPins }: JoinFlags): FormerChoice | undefined 
 async function whileStopped<T> ({ folder }: ServiceContext, use: () => Promise<T>): Promise<T> {
   const lock = await lockFolder(folder.path).catch((error: unknown) => {
     if (error instanceof FolderLockedError && error.cause === undefined) {
-      fail(`a server is running in ${folder.path}. Stop it first. ${error.message}`)
+      fail(runningText(error))
     }
     throw new CommandError('obtaining execution lock', error)
   })

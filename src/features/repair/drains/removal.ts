@@ -6,6 +6,7 @@ import type { ErrorCode } from '../../../base/error-codes.ts'
 import { hasChangesOf } from '../../../cluster/members/known-changes.ts'
 import type { Members } from '../../../cluster/members/members.ts'
 import type { RemoveOptions } from '../../../cluster/types.ts'
+import { enableRepairCommand } from '../problems.ts'
 import type { DrainEvidence } from './evidence.ts'
 import type { DrainState } from './records.ts'
 import type { BlockedPin } from './status.ts'
@@ -36,7 +37,7 @@ const maxNamed = 3
  * round need another round.
  */
 const maxRounds = 5
-export const enableRepair = 'run "pinswarm service replication enable"'
+export const enableRepair = `run "${enableRepairCommand}"`
 
 export async function firstCids (
   pins: AsyncIterable<Pick<BlockedPin, 'cid'>> | readonly BlockedPin[]
@@ -108,10 +109,10 @@ async function refuseIfAny (
   if (last === '') return
   const id = peer.toString()
   const remedy = components.repairs()
-    ? `Run "peers drain --wait ${id}" first`
-    : `Replicate these files to other machines first: ${enableRepair}, and then run "peers drain --wait ${id}"`
+    ? `Run "pinswarm peers drain --wait ${id}" first`
+    : `Replicate these files to other machines first: ${enableRepair}, and then run "pinswarm peers drain --wait ${id}"`
   throw new DrainRefusedError(
-    `machine ${id} holds the last copy of ${last}. ${remedy}. To remove the machine and lose this content, use "peers rm --force"`
+    `machine ${id} holds the last copy of ${last}. ${remedy}. To remove the machine and lose this content, use "pinswarm peers rm --force ${id}"`
   )
 }
 
@@ -132,7 +133,7 @@ export async function removeSafely (
     const allocated = repairs ? await firstCids(survey.allocated()) : ''
     if (allocated !== '') {
       throw new DrainRefusedError(
-        `machine ${id} is running and still holds ${allocated}. Run "peers drain --wait ${id}" first. To remove the machine now, at the risk of losing content, use "peers rm --force"`
+        `machine ${id} is running and still holds ${allocated}. Run "pinswarm peers drain --wait ${id}" first. To remove the machine now, at the risk of losing content, use "pinswarm peers rm --force ${id}"`
       )
     }
     await refuseIfAny(components, peer, await lastAfterChecks(components, peer, options))

@@ -47,7 +47,7 @@ test('enable changes only the replication settings, reports them, and can be rep
   cluster.replication.repair: (none) -> true
   cluster.replication.scrub_interval: (none) -> "720h0m0s"
   cluster.disable_repinning: false -> true\n`)
-  expect(stderr).toMatch(/every server stores every file[^]*A running peer applies the changes/)
+  expect(stderr).toMatch(/every server stores every file[^]*A running server applies the changes/)
   expect((await peer.text()).replace(/,\s*"replication": \{[^}]*\}/, '').trimEnd())
     .toBe(before.replace('"disable_repinning": false', '"disable_repinning": true'))
   expect((await stat(peer.path)).mode & 0o777).toBe(0o600)

@@ -95,7 +95,7 @@ test('a token can be created, used, listed and revoked while the API runs', asyn
   await expect(as(token).version()).rejects.toMatchObject({ code: 401 })
   expect(await service('token', 'revoke', id)).toMatchObject({
     code: 1,
-    stderr: 'error revoking a token: token not found. See `token ls`\n'
+    stderr: 'error revoking a token: token not found. See `pinswarm token ls`\n'
   })
 })
 

@@ -160,7 +160,9 @@ describe('peers rm with CRDT', () => {
   it('refuses a running holder until it is drained, and forgets it once it has stopped', async () => {
     const { cluster, a, b, c } = await three()
     await a.peer.pin(cid, heldBy(c.id, b.id))
-    await expect(a.peer.peerRemove(c.id)).rejects.toThrow(`still holds ${cid.toString()}. Run "peers drain --wait`)
+    await expect(a.peer.peerRemove(c.id)).rejects.toThrow(
+      `still holds ${cid.toString()}. Run "pinswarm peers drain --wait`
+    )
     expect(drainingAt(a)).toEqual([])
     await drainsOf(a).drain(c.id)
     await cluster.until(async () => await a.peer.peerRemove(c.id))
