@@ -258,7 +258,7 @@ describe('the connection status printed by join', () => {
   }
 
   test('lists the tried addresses and troubleshooting hints once, and reports when a peer connects later', async () => {
-    const members = [member(1), member(2, 'the peer uses a different cluster secret')]
+    const members = [member(1), member(2, 'that machine uses a different cluster secret')]
     const { messages, clock, done } = report('203.0.113.1', members)
     await clock.advance(19_000)
     expect(messages).toEqual([])
