@@ -108,7 +108,10 @@ describe('Raft peer processes', { timeout: 300_000 }, () => {
     await peer.stop()
     await writeFile(join(peer.folder, 'raft/LOST-WRITES'), '')
     const { code, stderr } = await run('ipfs-cluster-service', ['daemon'], { env: peer.env })
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/is damaged.* 1 pin: .*`state export.*docs\/raft\.md\n$/)])
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringMatching(/is damaged.* 1 file: .*`state export.*docs\/raft\.md\n$/)
+    ])
     const cleanup = await run('ipfs-cluster-service', ['state', 'cleanup'], { env: peer.env })
     expect(cleanup.stderr).toContain('This server has 1 file. To keep a copy, run `state export')
   })
