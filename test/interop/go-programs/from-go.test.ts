@@ -171,7 +171,7 @@ test('docs/from-go.md contains the commands that these tests run', () => {
   expect(inspect?.join()).toContain('config check')
   for (
     const [block, last] of [
-      [resync, 'pinswarm service daemon --resync'],
+      [resync, 'ipfs-cluster-service daemon --resync'],
       [alone, 'ipfs-cluster-service daemon'],
       [runBack, '"$GO"/ipfs-cluster-service -c "$BACK" daemon']
     ] as const
