@@ -32,6 +32,8 @@ export interface MemberSettings {
   readonly datastore?: string
   /** Returns additional `CLUSTER_*` settings, given the IDs of all peers by name. */
   readonly env?: (ids: Readonly<Record<string, string>>) => NodeJS.ProcessEnv
+  /** Runs before this peer starts, with the peers that are already running. */
+  readonly beforeStart?: (running: readonly Member[]) => Promise<void>
 }
 
 export interface Member {
@@ -117,6 +119,7 @@ export async function startMixed (
         CLUSTER_PRIVATEKEY: base64pad.baseEncode(privateKeyToProtobuf(identity.privateKey)),
         ...each.env?.(ids)
       }
+      await each.beforeStart?.(members)
       const { member, address } = await createMember(each, { secret, env, transport, consensus, cleanups })
       members.push(member)
       await member.start(known.length === 0 ? [] : ['--bootstrap', known.join(','), ...trust ? [] : ['--no-trust']])

@@ -22,14 +22,19 @@ describe.runIf(has('go'))(
         CLUSTER_CRDT_BATCHING_MAXBATCHSIZE: String(size),
         CLUSTER_CRDT_BATCHING_MAXBATCHAGE: '1h'
       })
-      // Starts the batching Go peer last. When a pinswarm peer joins, it makes the running Go peers write a CRDT delta
-      // (see heads-requester.ts), and that write would count toward the batch size.
+      // A pinswarm peer that has received no heads makes a Go peer write a dummy pin (see heads-requester.ts), which
+      // would count toward a batch. Start the batching Go peer only once the others have received heads.
+      const beforeStart = async (running: readonly Member[]): Promise<void> => {
+        for (const member of running.slice(0, 1)) for (const cid of await pin(member, 1)) pinned.add(cid)
+        await agree(running)
+      }
       cluster = await startMixed([
         { name: 'go', side: 'go', ipfs: 'stand-in' },
         { name: 'ours', side: 'ours', ipfs: 'stand-in' },
         { name: 'our batching', side: 'ours', ipfs: 'stand-in', env: batching },
-        { name: 'go batching', side: 'go', ipfs: 'stand-in', env: batching }
+        { name: 'go batching', side: 'go', ipfs: 'stand-in', env: batching, beforeStart }
       ])
+      await agree()
       return async () => {
         await cluster.close()
       }
@@ -42,9 +47,9 @@ describe.runIf(has('go'))(
       }))
       return cids
     }
-    const agree = async (): Promise<void> => {
+    const agree = async (members = cluster.members): Promise<void> => {
       await vi.waitFor(async () => {
-        for (const member of cluster.members) {
+        for (const member of members) {
           expect(await pinnedAt(member), member.name).toEqual([...pinned].toSorted())
         }
       }, wait)
