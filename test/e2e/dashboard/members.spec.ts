@@ -21,6 +21,11 @@ interface Expected {
 }
 
 const name = 'shared.txt'
+/**
+ * After a scan that had to wait for a hung server, the inventory rests for up to 30 s. A page then polls it within
+ * 10 s, which together exceeds the default timeout.
+ */
+const nextInventory = { timeout: 60_000 }
 
 async function expectViews (
   page: Page,
@@ -28,7 +33,7 @@ async function expectViews (
   { row, holders, other, headline, short }: Expected
 ): Promise<void> {
   await goTo(page, 'Files')
-  for (const text of row) await expect(rowOf(page, name)).toContainText(text)
+  for (const text of row) await expect(rowOf(page, name)).toContainText(text, nextInventory)
   expect(
     await rowOf(page, name).locator('.c-status').evaluate((cell) => cell.scrollWidth - cell.clientWidth),
     'the status text is clipped'
