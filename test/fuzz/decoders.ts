@@ -8,6 +8,7 @@ import { CID } from 'multiformats/cid'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
+import { decodeFileCache } from '../../node/commands/ctl/publish/file-cache.ts'
 import { readInvitation } from '../../node/commands/service/join/invitation-text.ts'
 import { decodeIndex } from '../../node/features/backup/car-index.ts'
 import { decodeInvitations, encodeInvitations } from '../../node/invitations/invitations-file.ts'
@@ -713,6 +714,7 @@ const texts: readonly Decoder[] = [
   ofText('pin-list', [], pinLists, readPinList),
   ofText('pin-list-removal', [], pinLists, (text) => readPinList(text, { purpose: 'remove' })),
   ofText('bin-key', [], ['bin/removed/000000000000042/-1/bafkqaaa'], decodeBinKey),
+  ofText('file-cache', [], ['{}\nbafkqaaa 0 0 1 1 7 "a/b"'], (text) => decodeFileCache(text, '{}')),
   ofText('bin-time', [], ['42', '42 #2279835011'], decodeBinTime),
   ofText('counter-name', [], ['counter-0123456789abcdef-42'], decodeCounterName),
   {

@@ -1,6 +1,7 @@
 /** Types and helpers for defining the commands of `ipfs-cluster-ctl`. */
 import type { JsonClient } from '../../../src/api/client/json-client.ts'
 import type { Noun } from '../../../src/api/overview/phrases.ts'
+import type { Environment } from '../../../src/config/config.ts'
 import type { LocalApi } from '../../apis/local-api.ts'
 import type { Definition, Input } from '../cli/command.ts'
 import { isPinswarm } from '../cli/command.ts'
@@ -24,6 +25,7 @@ export interface CtlContext {
   readonly err: (text: string) => void
   /** The program name, for use in suggested commands. */
   readonly program: string
+  readonly environment: Environment
   /** The API of the peer in a local folder. Undefined if the peer was selected by its address. */
   readonly local?: LocalApi | undefined
   /** The backup that the command reads instead of the cluster. */

@@ -139,6 +139,7 @@ async function runCommand (
       signal: controller.signal,
       err: streams.err,
       program: caller.name,
+      environment: streams.environment,
       local
     })
   } catch (error) {

@@ -36,7 +36,7 @@ export async function importSingleFile (
  * Adds the entries to a folder, and returns its new root. File blocks go to `put`, and folder blocks to `putFolder`.
  */
 export async function importFolder (
-  folder: FolderEdit,
+  folder: Pick<FolderEdit, 'addFolder' | 'addFile' | 'finish'>,
   entries: AsyncIterable<AddEntry>,
   put: PutBlock,
   attributes: Attributes,

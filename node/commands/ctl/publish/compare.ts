@@ -8,7 +8,8 @@ import { type Change, changesBetween, storedTree } from '../../../../src/content
 import { type Attributes, importFolder, importSingleFile } from '../../../../src/features/publishing/import-content.ts'
 import type { PublishContext } from '../lookup/requests.ts'
 import { uploadBar } from '../progress.ts'
-import { streamedEntries } from '../upload/files.ts'
+import { type Found, streamedEntries, type Totals } from '../upload/files.ts'
+import type { FileCache } from './file-cache.ts'
 import type { LocalContent } from './local-content.ts'
 
 export interface HashedContent {
@@ -26,14 +27,20 @@ export interface Edit {
   readonly selection: ReadonlySet<string>
 }
 
-/** Hashes all of the content. `size` is its total in bytes, for the progress bar. */
+export interface Source {
+  readonly content: LocalContent
+  /** The file count and the size of the whole content, including any files that need not be read or uploaded. */
+  readonly totals: Totals
+  readonly options: Attributes
+  readonly cache: FileCache
+}
+
+/** Computes the CIDs of the content. Reads only the files that the cache does not know. */
 export async function hashContent (
   { err, signal, isQuiet }: PublishContext,
-  content: LocalContent,
-  attributes: Attributes,
-  size: number
+  { content, totals, options: attributes, cache }: Source
 ): Promise<HashedContent> {
-  const bar = uploadBar(size, err, isQuiet)
+  const bar = uploadBar(totals.bytes, err, isQuiet)
   if (bar !== undefined) err('Reading the files to find the changes.\n')
   let [bytes, blocks] = [0, 0]
   const put: PutBlock = (block) => {
@@ -45,11 +52,44 @@ export async function hashContent (
   }
   const folderBlocks = new Map<string, Uint8Array>()
   const putFolder: PutBlock = (block) => void folderBlocks.set(block.cid.toString(), block.bytes)
-  const entries = streamedEntries(content.entries({ isUpload: false }))
-  const importing = content.kind === 'file'
-    ? importSingleFile(entries, put, attributes)
-    : importFolder(new FolderEdit(), entries, put, attributes, putFolder)
-  return { root: await importing.finally(bar?.clear), folderBlocks }
+  const unchanged = new Map<string, Linked>()
+  const skips = (file: Found): boolean => {
+    const known = cache.lookUp(file)
+    if (known !== undefined) unchanged.set(file.relative, known)
+    bytes += known?.size ?? 0
+    return known !== undefined
+  }
+  const hashFile = async (): Promise<Linked> => {
+    const known = cache.lookUp({ path: content.path, relative: '', kind: 'file' })
+    const root = known ?? await importSingleFile(streamedEntries(content.entries({ isUpload: false })), put, attributes)
+    cache.set('', root)
+    return root
+  }
+  const edit = new FolderEdit()
+  const hashFolder = async (): Promise<Linked> =>
+    await importFolder(
+      {
+        addFolder: async (...args) => await edit.addFolder(...args),
+        addFile: async (path, file) => {
+          cache.set(path, file)
+          await edit.addFile(path, file)
+        },
+        finish: async (...args) => {
+          for (const [path, file] of unchanged) await edit.addFile(path, file)
+          return await edit.finish(...args)
+        }
+      },
+      streamedEntries(content.entries({ isUpload: false, skips })),
+      put,
+      attributes,
+      putFolder
+    )
+  try {
+    return { root: await (content.kind === 'file' ? hashFile() : hashFolder()), folderBlocks }
+  } finally {
+    bar?.clear()
+    await cache.save()
+  }
 }
 
 /** Yields the changes from the stored content to the local content. Reads only the stored folders that differ. */

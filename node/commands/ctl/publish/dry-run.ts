@@ -34,11 +34,12 @@ function conclude (
  */
 export async function previewLocal (
   context: PublishContext,
-  { name, content, totals, options }: Upload,
+  upload: Upload,
   state: NameState | undefined,
   isReadable: boolean
 ): Promise<void> {
-  const hashed = await hashContent(context, content, options, totals.bytes)
+  const { name, options } = upload
+  const hashed = await hashContent(context, upload)
   const base = isReadable ? state?.current : undefined
   const blockGet = blocksBelow(context, base === undefined ? hashed.root.cid : CID.parse(base.cid))
   await printChanges(context, name, changesFrom(base && CID.parse(base.content), hashed, blockGet))

@@ -8,6 +8,8 @@ import type { LocalSource, LocalWalk, ReadOptions } from '../upload/local-walk.t
 
 export class LocalContent {
   readonly kind: 'folder' | 'file'
+  /** The absolute path, without symbolic links. */
+  readonly path: string
   readonly #source: LocalSource
   readonly #hasAttributes: boolean
 
@@ -27,6 +29,7 @@ export class LocalContent {
     if (!stats.isDirectory() && !stats.isFile()) {
       throw new UsageError(`${path.toWellFormed()} is neither a file nor a folder`)
     }
+    this.path = path
     this.kind = stats.isDirectory() ? 'folder' : 'file'
     this.#source = walk.open(path, given)
     this.#hasAttributes = walk.hasAttributes
@@ -45,6 +48,7 @@ export class LocalContent {
     // The top folder needs its own entry only to set its mode and modification time, or to clear the ones that it has
     // in the version being edited.
     const hasRoot = this.kind === 'file' || (options.selection?.has('') ?? this.#hasAttributes)
+    if (this.kind === 'file' && options.skips?.({ path: this.path, relative: '', kind: 'file' }) === true) return
     for await (const entry of this.#source.entries('', options)) {
       // The root has an empty name, so each path below it starts with a slash, which is removed here.
       if (entry.path !== '' || hasRoot) yield { ...entry, path: entry.path.slice(1) }

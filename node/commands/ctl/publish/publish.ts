@@ -17,6 +17,7 @@ import { isForbidden } from '../lookup/upload-token.ts'
 import { listedPath, LocalWalk, walkFlags } from '../upload/local-walk.ts'
 import { releaseOf, requireAttributes } from '../upload/release.ts'
 import { previewLocal, previewPath } from './dry-run.ts'
+import { cacheFolder, FileCache } from './file-cache.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
 import { LocalContent } from './local-content.ts'
 import { reportVersion } from './outcome.ts'
@@ -32,7 +33,7 @@ const publishFlags = {
   quiet: toggle('print only the CID of the content, and warnings', 'q'),
   ...walkFlags,
   allowShrink: toggle('accept an empty folder, or less than half the size of the current version'),
-  full: toggle('upload everything, without comparing it with the current version'),
+  full: toggle('read and upload every file, even if it seems unchanged'),
   maxSize: optional('size', 'the most to fetch for a CID or path, such as 500MB; required for /ipns/')
 } as const
 type Context = CommandContext<typeof publishFlags> & PublishContext
@@ -155,6 +156,8 @@ async function publishLocal (context: Context, name: string, path: string): Prom
   }
   const before = await readBefore(context, name)
   if (storesAttributes(flags)) requireAttributes(context, await releaseOf(context), ['older', '0.4.0'])
+  // Create the cache folder before the walk, because it may be inside the source.
+  const folder = before.isReadable ? await cacheFolder(context.environment) : undefined
   const { walk, content, totals } = await inspect(context, name, path, before.state)
   const options = {
     ...publishOptionsOf(flags, before.state),
@@ -162,7 +165,10 @@ async function publishLocal (context: Context, name: string, path: string): Prom
     preserveMode: flags.preserveMode || undefined,
     preserveMtime: flags.preserveMtime || undefined
   }
-  const upload = { name, content, totals, options }
+  const { preserveMode, preserveMtime } = flags
+  const cache = new FileCache(folder, name, { path: content.path, preserveMode, preserveMtime })
+  if (!flags.full) await cache.load()
+  const upload = { name, content, totals, options, cache }
   if (flags.dryRun) return await previewLocal(context, upload, before.state, before.isReadable)
   const result = await uploadVersion(context, upload, flags.full || !before.isReadable ? undefined : before.state)
     .catch(explainUnsupported)
@@ -177,7 +183,7 @@ export const publish = command({
   usage: '<folder|file|CID|path>',
   minArguments: 1,
   description:
-    `Stores content as the new version of a name. The name stays the same when the content changes, and its last 10 versions are kept. Only changed files are uploaded, and unchanged content creates no version.
+    `Stores content as the new version of a name. The name stays the same when the content changes, and its last 10 versions are kept. Only changed files are read and uploaded, and unchanged content creates no version.
 
 A private version includes all dotfiles. With --share or --site, they are skipped, except for .well-known and those of --allow-hidden. The folders of pinswarm, its stores and its backups are always skipped.
 

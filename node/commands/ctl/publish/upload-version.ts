@@ -3,24 +3,24 @@
  */
 import { CID } from 'multiformats/cid'
 import { ApiError } from '../../../../src/api/errors.ts'
+import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
+import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { type ErrorCode, errorCodeOf } from '../../../../src/base/error-codes.ts'
+import { directoryLinks } from '../../../../src/content/ipfs/dag/content-reader.ts'
+import { unixFsNode } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
 import { type ChangeCounts, countChanges } from '../../../../src/content/versions/changes.ts'
 import { headsOf } from '../../../../src/content/versions/history.ts'
-import type { NameState, PublishOptions, PublishResult } from '../../../../src/content/versions/names.ts'
+import type { NameState, NameVersion, PublishOptions, PublishResult } from '../../../../src/content/versions/names.ts'
 import { findName, type PublishContext, sendVersion } from '../lookup/requests.ts'
-import type { Totals } from '../upload/files.ts'
-import { changesFrom, editOf, hashContent, type HashedContent } from './compare.ts'
-import type { LocalContent } from './local-content.ts'
+import type { Found, Totals } from '../upload/files.ts'
+import { changesFrom, editOf, hashContent, type HashedContent, type Source } from './compare.ts'
 import { blocksBelow } from './versions.ts'
 
-export interface Upload {
+export interface Upload extends Source {
   readonly name: string
-  readonly content: LocalContent
-  /** The file count and the size of the whole content, including any files that need not be uploaded. */
-  readonly totals: Totals
   readonly options: PublishOptions
 }
 
@@ -82,7 +82,7 @@ async function uploadChanges (
   base: NameState
 ): Promise<UploadResult | undefined> {
   const { err } = context
-  const hashed = await hashContent(context, upload.content, upload.options, upload.totals.bytes)
+  const hashed = await hashContent(context, upload)
   let state: NameState | undefined = base
   for (let attempt = 1; state !== undefined && attempt <= maxComparisons; attempt++) {
     if (upload.content.kind === 'file' && hashed.root.cid.toString() !== state.current.content) break
@@ -100,11 +100,51 @@ async function uploadChanges (
   return undefined
 }
 
+/** Fills the cache with the CIDs that the server gave to the uploaded files. Reads only the blocks of `folders`. */
+async function cacheUploaded (
+  context: PublishContext,
+  { content, cache }: Upload,
+  version: NameVersion,
+  folders: ReadonlySet<string>
+): Promise<void> {
+  const [root, blockGet] = [CID.parse(version.content), blocksBelow(context, CID.parse(version.cid))]
+  if (content.kind === 'file') return cache.set('', { cid: root, size: version.size })
+  for (const pending = [{ prefix: '', cid: root }]; pending.length > 0;) {
+    await forEachConcurrently(pending.splice(0), 8, async ({ prefix, cid }) => {
+      const node = unixFsNode(cid, await blockGet(cid, {}))
+      if (node.kind !== 'directory' && node.kind !== 'shard') return
+      for await (const link of directoryLinks(node, blockGet, {})) {
+        const path = prefix + link.name
+        if (folders.has(path)) pending.push({ prefix: `${path}/`, cid: link.cid })
+        else cache.set(path, { cid: link.cid, size: Number(link.size) })
+      }
+    })
+  }
+}
+
 /** Publishes the content. If `base` (the current state of the name) is given, tries to upload only the changes. */
 export async function uploadVersion (context: PublishContext, upload: Upload, base?: NameState): Promise<UploadResult> {
-  const { name, content, totals, options } = upload
+  const { name, content, totals, options, cache } = upload
   const edited = base && await uploadChanges(context, upload, base)
   if (edited !== undefined) return edited
-  const openSource = () => ({ kind: content.kind, entries: content.entries() })
-  return { ...await sendVersion(context, name, openSource, { ...options, size: totals.bytes }), uploaded: totals }
+  const folders = new Set<string>()
+  const skips = (file: Found): boolean => {
+    cache.lookUp(file)
+    return false
+  }
+  let attempts = 0
+  async function* entries (): AsyncGenerator<UploadEntry> {
+    attempts++
+    for await (const entry of content.entries({ skips })) {
+      if (entry.kind === 'directory') folders.add(entry.path)
+      yield entry
+    }
+  }
+  const openSource = () => ({ kind: content.kind, entries: entries() })
+  const result = await sendVersion(context, name, openSource, { ...options, size: totals.bytes })
+  // After a retry, the version may be that of an earlier attempt, when the files were different. Errors are ignored,
+  // because they only make the next publish read more files.
+  if (attempts === 1 && cache.hasUnknown) await cacheUploaded(context, upload, result.version, folders).catch(() => {})
+  await cache.save()
+  return { ...result, uploaded: totals }
 }

@@ -33,6 +33,8 @@ export interface ReadOptions {
   readonly selection?: ReadonlySet<string> | undefined
   /** Set this to false for a walk that uploads nothing. Such a walk does not report files that change. @default true */
   readonly isUpload?: boolean
+  /** Called for each file in a folder before it is opened. The file is left out if it returns true. */
+  readonly skips?: ((file: Found) => boolean) | undefined
 }
 
 /** A file or folder to upload. Each method call walks the file system again. */
@@ -83,9 +85,11 @@ export class LocalWalk {
    */
   open (path: string, given = path): LocalSource {
     const isExcluded = this.#exclusions.below(given)
-    const optionsOf = ({ selection }: ReadOptions = {}): WalkOptions => ({
+    const optionsOf = ({ selection, skips }: ReadOptions = {}): WalkOptions => ({
       ...this.#options,
-      includes: (found) => selection?.has(found.relative) !== false && this.#admits(found, isExcluded),
+      includes: (found) =>
+        selection?.has(found.relative) !== false && this.#admits(found, isExcluded)
+        && (found.kind !== 'file' || skips?.(found) !== true),
       onUnreadable: (reason) => void this.#notes.add(`skipped: ${reason}`),
       onOwnFolder: (found, folder) => this.#reportOwn(found, folder)
     })

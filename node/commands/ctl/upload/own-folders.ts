@@ -14,11 +14,15 @@ export interface OwnFolder {
   readonly pattern: RegExp
 }
 
+/** The file that identifies the cache folder of `publish`, which changes with each version. */
+export const cacheMarker = { name: 'pinswarm-cache', text: 'pinswarm cache. This folder can be deleted.\n' } as const
+
 const ownFolders: readonly OwnFolder[] = [
   { owner: 'a pinswarm server', hasKey: true, names: ['identity.json', 'service.json'], pattern: /"private_key"/ },
   { owner: 'a kubo node', hasKey: true, names: ['datastore_spec', 'config'], pattern: /"type":/ },
   { owner: 'a pinswarm store', hasKey: false, names: ['store-id'], pattern: /^[\da-f]{32}\b/ },
-  { owner: 'a pinswarm backup', hasKey: false, names: ['format'], pattern: /^pinswarm backup \d/ }
+  { owner: 'a pinswarm backup', hasKey: false, names: ['format'], pattern: /^pinswarm backup \d/ },
+  { owner: "pinswarm's cache", hasKey: false, names: [cacheMarker.name], pattern: /^pinswarm cache/ }
 ]
 
 /**

@@ -29,6 +29,7 @@ export const failure = (text: string, code = 1) => ({ code, stderr: expect.strin
 /** With `hasRealClock`, the timeouts of requests pass, although the server's clock does not run. */
 export async function publisher ({ hasRealClock = false } = {}) {
   const [cluster, folder] = [await EditingCluster.of({}), await temporaryFolder()]
+  const env = { XDG_CACHE_HOME: await temporaryFolder() }
   const { peer, peer: { names }, connector } = cluster.at(0)
   if (names === undefined) throw new Error('the peer has no names')
   const routes = [...nameRoutes, ...backupRoutes, ...editingRoutes, ...replicationRoutes(await watched(cluster.at(0)))]
@@ -38,7 +39,7 @@ export async function publisher ({ hasRealClock = false } = {}) {
 
   /** Runs a command, and waits until all current versions are pinned, because the server's clock does not run. */
   async function run (...args: string[]) {
-    const result = await runInProcess(runClient, ['--host', host, ...args])
+    const result = await runInProcess(runClient, ['--host', host, ...args], { env })
     for await (const { current } of names?.list() ?? []) await cluster.pinnedOn(1, CID.parse(current.cid))
     return result
   }
@@ -79,6 +80,7 @@ export async function publisher ({ hasRealClock = false } = {}) {
     host,
     port,
     folder,
+    env,
     run,
     succeed,
     write,

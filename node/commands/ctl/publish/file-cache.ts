@@ -1,0 +1,119 @@
+/**
+ * Remembers the CIDs of the files of a published folder, so that the next `publish` reads only the files that changed.
+ * Each name has one cache file. It can be deleted at any time, and no failure to read or write it is an error.
+ *
+ * The first line of the file names the source and the options. Each further line is `<CID> <DAG size> <key>`.
+ */
+import { CID } from 'multiformats/cid'
+import { createHash } from 'node:crypto'
+import { type BigIntStats, lstatSync } from 'node:fs'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Environment } from '../../../../src/config/config.ts'
+import type { Linked } from '../../../../src/content/adder/directory.ts'
+import { writeAtomic } from '../../../system/files.ts'
+import { type Found, onDisk } from '../upload/files.ts'
+import { cacheMarker } from '../upload/own-folders.ts'
+
+/**
+ * A file that changed less than this many ms ago is not cached. Timestamps can be as coarse as 2 s, so a second change
+ * might leave them the same.
+ */
+const settleTime = 3000
+
+/** Creates the cache folder and returns its path. Returns undefined if the user has no writable place for it. */
+export async function cacheFolder (environment: Environment): Promise<string | undefined> {
+  const home = environment['HOME'] && join(environment['HOME'], '.cache')
+  const parent = environment['XDG_CACHE_HOME'] || environment['LOCALAPPDATA'] || home
+  if (parent === undefined || parent === '') return undefined
+  const folder = join(parent, 'pinswarm', 'publish')
+  try {
+    await mkdir(folder, { recursive: true, mode: 0o700 })
+    await writeFile(join(folder, cacheMarker.name), cacheMarker.text)
+    return folder
+  } catch {
+    return undefined
+  }
+}
+
+/** Returns the entries of a cache file by their keys. Skips malformed lines. */
+export function decodeFileCache (text: string, header: string): Map<string, Linked> {
+  const [first, ...lines] = text.split('\n')
+  const entries = new Map<string, Linked>()
+  for (const line of first === header ? lines : []) {
+    const [, cid = '', size, key = ''] = /^(\w{1,200}) (\d{1,15}) (.+)$/s.exec(line) ?? []
+    try {
+      entries.set(key, { cid: CID.parse(cid), size: Number(size) })
+    } catch { /* The file is read again. */ }
+  }
+  return entries
+}
+
+function statsOf (path: string): BigIntStats | undefined {
+  try {
+    return lstatSync(onDisk(path), { bigint: true })
+  } catch {
+    return undefined
+  }
+}
+
+export class FileCache {
+  readonly #file: string | undefined
+  readonly #header: string
+  #known = new Map<string, Linked>()
+  /** The keys of the files that are being read, by their path below the source. */
+  readonly #reading = new Map<string, string>()
+  /** The entries to save. Files that no longer exist drop out, because they are not looked up. */
+  readonly #current = new Map<string, Linked>()
+  #isChanged = false
+
+  /** `source` stands for everything besides a file's content that decides its CID. */
+  constructor (folder: string | undefined, name: string, source: object) {
+    this.#file = folder && join(folder, createHash('sha256').update(name).digest('hex'))
+    this.#header = JSON.stringify({ format: 1, ...source })
+  }
+
+  /** True if files have been looked up whose CIDs `set` has not received yet. */
+  get hasUnknown (): boolean {
+    return this.#file !== undefined && this.#reading.size > 0
+  }
+
+  async load (): Promise<void> {
+    if (this.#file === undefined) return
+    this.#known = decodeFileCache(await readFile(this.#file, 'utf8').catch(() => ''), this.#header)
+  }
+
+  /**
+   * Returns the CID of a file that has not changed. Call it before the file is read, so that a change during the read
+   * invalidates the result that `set` stores.
+   */
+  lookUp ({ path, relative }: Found): Linked | undefined {
+    const settledBefore = Date.now() - settleTime
+    const stats = statsOf(path)
+    this.#reading.delete(relative)
+    if (stats === undefined || stats.mtimeMs >= settledBefore || stats.ctimeMs >= settledBefore) return undefined
+    const key = `${stats.size} ${stats.mtimeNs} ${stats.ctimeNs} ${stats.ino} ${JSON.stringify(relative)}`
+    const known = this.#current.get(key) ?? this.#known.get(key)
+    if (known === undefined) this.#reading.set(relative, key)
+    else this.#current.set(key, known)
+    return known
+  }
+
+  /** Stores the CID of a file that was looked up and then read. */
+  set (relative: string, linked: Linked): void {
+    const key = this.#reading.get(relative)
+    if (key === undefined) return
+    this.#reading.delete(relative)
+    this.#current.set(key, linked)
+    this.#isChanged = true
+  }
+
+  async save (): Promise<void> {
+    if (this.#file === undefined || !this.#isChanged) return
+    this.#isChanged = false
+    try {
+      const lines = Array.from(this.#current, ([key, { cid, size }]) => `${cid} ${size} ${key}`)
+      await writeAtomic(this.#file, [this.#header, ...lines].join('\n'), 0o600)
+    } catch { /* The next publish reads the files again. */ }
+  }
+}
