@@ -169,6 +169,11 @@ export class PackBlocks implements BlockStorage {
     return await this.#blocks.peek(cid, true)
   }
 
+  /** Returns true, because a block enters the index only after its pack has been synced. */
+  hasAtomicBlocks (): boolean {
+    return true
+  }
+
   isInDoubt (): boolean {
     const { index, reader, now } = this.#context
     const isRecent = (time = -Infinity): boolean => now() - time < damageWait

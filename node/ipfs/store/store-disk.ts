@@ -79,6 +79,7 @@ export class StoreDisk {
       has: async (cid) => await this.#readable.blocks.has(cid),
       peek: async (cid) => await this.#readable.blocks.peek(cid),
       peekDamaged: async (cid) => await this.#readable.blocks.peekDamaged(cid),
+      hasAtomicBlocks: () => this.#readable.blocks.hasAtomicBlocks?.() === true,
       isInDoubt: () => this.#readable.blocks.isInDoubt?.() === true,
       purgeOnly: async (erased) => {
         const { blocks } = this.#writable

@@ -46,6 +46,8 @@ export interface ConfirmOptions extends AbortOptions {
   readonly since?: number | undefined
   /** Accepts the status `pinned` as confirmation, even from a holder that could check its blocks. @default false */
   readonly byStatus?: boolean | undefined
+  /** If false, no holder has to hash its blocks. They only have to exist. @default true */
+  readonly hash?: boolean | undefined
 }
 
 /**
@@ -145,7 +147,7 @@ export class Holders {
     cid: CID,
     holders: readonly PeerId[],
     needed: number,
-    { since, byStatus, signal }: ConfirmOptions
+    { since, byStatus, hash = true, signal }: ConfirmOptions
   ): Promise<Confirmation> {
     const { clock } = this.#components
     const [key, last] = [cid.toString(), monotonicTime(clock)]
@@ -157,7 +159,7 @@ export class Holders {
     for (const peer of holders.toSorted((one, other) => Number(this.verifies(other)) - Number(this.verifies(one)))) {
       if (confirmed + checking >= needed) break
       const maxAge = Math.ceil(monotonicTime(clock) - (since ?? first) + confirmationLifetime)
-      const request = { cid, hash: hashedBy === undefined && checking === 0, maxAge }
+      const request = { cid, hash: hash && hashedBy === undefined && checking === 0, maxAge }
       const copy = await this.#query(peer, request, this.verifies(peer) && byStatus !== true, { signal })
       if ('unknown' in copy) problems.push(`${peer.toString()} ${copy.unknown}`)
       else if (copy.state === 'checking') {

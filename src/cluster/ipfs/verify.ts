@@ -10,7 +10,7 @@ import { forEachConcurrently } from '../../base/async/concurrently.ts'
 import { abortWith, within } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText, every } from '../../base/component.ts'
-import { checkDag, type Damage, hashingReader, isCorrupt } from '../../content/ipfs/dag/check-dag.ts'
+import { checkDag, type Damage, isCorrupt, readHashed } from '../../content/ipfs/dag/check-dag.ts'
 import { walkDag } from '../../content/ipfs/dag/dag-walk.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { isAllocatedTo } from '../../model/pin/pin.ts'
@@ -18,6 +18,7 @@ import type { TrackerStatus } from '../../model/pin/status.ts'
 import type { PeerContext } from '../components.ts'
 import { BlockRepair } from './block-repair.ts'
 import { reportDamage } from './report-damage.ts'
+import { SharedReader } from './shared-reader.ts'
 
 type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'tracker' | 'clock'>
 
@@ -56,7 +57,7 @@ export interface VerifyProgress {
   readonly checked: number
   readonly damaged: number
   readonly mended: number
-  /** Bytes of the blocks that were read. */
+  /** Bytes of the blocks that were read. A block that several pins share is read once. */
   readonly bytes: number
 }
 
@@ -128,16 +129,17 @@ class Verification {
   readonly #only: CID | undefined
   readonly #repairs: Repair[] = []
   readonly #blocks: BlockRepair
+  readonly #reader: SharedReader
   #checked = 0
   #damaged = 0
   #repaired = 0
-  #bytes = 0
 
   constructor (components: Components, wanted: VerifyOptions, signal: AbortSignal, only: CID | undefined) {
     this.#components = components
     this.#wanted = wanted
     this.#signal = signal
     this.#only = only
+    this.#reader = new SharedReader(components.connector, signal)
     this.#blocks = new BlockRepair(only === undefined ? components.connector : unattended, signal)
   }
 
@@ -184,7 +186,7 @@ class Verification {
         checked: this.#checked,
         damaged: this.#damaged,
         mended: this.#repaired,
-        bytes: this.#bytes
+        bytes: this.#reader.bytes
       }
     })
   }
@@ -201,11 +203,12 @@ class Verification {
       return
     }
     const isRecovering = repair && found.status !== 'pinned'
+    // Skip reading the blocks if the IPFS node will hash them while it repairs its incomplete pin.
+    const isRead = !isRecovering || !connector.properties.hashesOnRepair
+      || await connector.pinStatus(pin, { signal: this.#signal }) !== 'indirect'
     // Start repinning before the blocks are checked, because garbage collection could remove the remaining blocks while
     // the content is unpinned.
     if (isRecovering) await tracker.recover(pin.cid, { signal: this.#signal })
-    // Skip reading the blocks if the content is being repinned and the IPFS node checks blocks while it pins.
-    const isRead = !isRecovering || !connector.properties.hashesOnFetch
     const damage = isRead ? await this.#read(pin) : undefined
     if (isRead && damage === undefined) {
       if (found.status === 'pinned') return
@@ -278,10 +281,10 @@ class Verification {
 
   /** Reads every block of the pin. An unreadable block counts as missing. */
   async #read (pin: Pin): Promise<Damage | undefined> {
-    return await checkDag(pin, hashingReader(this.#components.connector), {
+    return await checkDag(pin, this.#reader, {
       signal: this.#signal,
       concurrency: blockConcurrency,
-      onBlock: (_, { length }) => void (this.#bytes += length),
+      onIntact: (nodes) => this.#reader.add(nodes),
       onDamage: () => true
     })
   }
@@ -293,8 +296,8 @@ class Verification {
   async #fetch ({ cid: root, maxDepth, external }: Pin): Promise<readonly CID[]> {
     const { connector, clock } = this.#components
     const replaced: CID[] = []
-    await walkDag(root, async (cid, options, _followsLinks, depth) => {
-      const local = await hashingReader(connector).get(cid, options, depth)
+    await walkDag(root, async (cid, options) => {
+      const local = await readHashed(connector, cid, options)
       if (local instanceof Uint8Array) return local
       // Give up if the block exists but cannot be read. It may be intact, and storing a fetched copy would not
       // overwrite it anyway.

@@ -5,11 +5,8 @@
 
 export interface StatedProperties {
   readonly kind: 'embedded' | 'kubo' | 'custom'
-  /**
-   * True if a pin operation that fetches blocks hashes all blocks of the pin, including those that were already stored.
-   * Other peers rely on this check when they delete their own copies.
-   */
-  readonly hashesOnFetch: boolean
+  /** Pinning an incomplete pin again hashes all of its blocks, including those that were already stored. */
+  readonly hashesOnRepair: boolean
   /** Other IPFS nodes can fetch content only if the peer allows it. */
   readonly restrictsReaders: boolean
   /** Every pin was made by the cluster, so a pin that is not in the pinset may be dropped. */
@@ -27,7 +24,7 @@ export const statedProperties = Symbol.for('pinswarm.connector.properties')
 /** The conservative defaults for a connector that declares no properties. */
 export const cautiousProperties: StatedProperties = {
   kind: 'custom',
-  hashesOnFetch: false,
+  hashesOnRepair: false,
   restrictsReaders: false,
   ownsPins: false,
   hasCheapReads: false
@@ -37,7 +34,7 @@ export const kuboProperties: StatedProperties = { ...cautiousProperties, kind: '
 
 export const embeddedProperties: StatedProperties = {
   kind: 'embedded',
-  hashesOnFetch: true,
+  hashesOnRepair: true,
   restrictsReaders: true,
   ownsPins: false,
   hasCheapReads: true

@@ -40,6 +40,11 @@ export interface ConnectorProperties extends StatedProperties {
  */
 interface BuiltInMethods {
   readonly onIncomplete: IncompletePinSource['onIncomplete']
+  /**
+   * Returns true if the last call of `pin` for this root has hashed all of its blocks, including those that were already
+   * stored. Other peers rely on this when they delete their own copies.
+   */
+  readonly wasHashed: (root: CID) => boolean
   /** Searches for blocks that have reappeared in the storage without the store noticing. */
   readonly findBlocks: (options: AbortOptions) => Promise<void>
   readonly unclaimedBytes: () => number
@@ -150,6 +155,7 @@ export function peerConnector (ipfs: Candidate): PeerConnector {
     clearDamage: (root) => ipfs.markDamaged?.(root, undefined),
 
     onIncomplete: (listener) => builtIn.onIncomplete?.(listener),
+    wasHashed: (root) => builtIn.wasHashed?.(root) ?? false,
     findBlocks: async (options) => await builtIn.findBlocks?.(options),
     unclaimedBytes: () => builtIn.unclaimedBytes?.() ?? 0,
     async *unclaimed (options) {

@@ -2,18 +2,20 @@
  * Unpins the versions that the retention settings no longer protect, once the holders have confirmed that they store
  * the versions that replace them.
  */
+import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { type AbortOptions, errorText, monotonicTime } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
 import type { PinEditorComponents } from '../../cluster/components.ts'
 import { awaitConfirmation, Holders } from '../../cluster/holders/holders.ts'
 import { clockLead } from '../../cluster/members/clock-skew.ts'
+import { onlineServers } from '../../cluster/members/peer-profile.ts'
 import { catchUp, requireSynced } from '../../cluster/pins/bulk.ts'
 import { headsOf } from '../../content/versions/history.ts'
 import type { NameState } from '../../content/versions/names.ts'
 import { readName, readNames } from '../../content/versions/reader.ts'
 import { type Expendable, expendableVersions } from '../../content/versions/retention.ts'
-import { isEverywhere } from '../../model/pin/pin.ts'
+import { isEverywhere, type Pin } from '../../model/pin/pin.ts'
 
 export class VersionPruner {
   readonly #components: PinEditorComponents
@@ -85,7 +87,8 @@ export class VersionPruner {
     const planned = await this.#plan(name, abort)
     const confirmed = new Set<string>()
     for (const cid of new Set(planned.flatMap(({ needs }) => needs))) {
-      if (await this.#isConfirmed(CID.parse(cid), abort)) confirmed.add(cid)
+      const replaced = planned.filter(({ needs }) => needs.includes(cid)).map((each) => CID.parse(each.cid))
+      if (await this.#isConfirmed(CID.parse(cid), replaced, abort)) confirmed.add(cid)
       // Stop if the first check fails: it is for the current version, on which every removal depends.
       else if (confirmed.size === 0) return
     }
@@ -99,10 +102,10 @@ export class VersionPruner {
   }
 
   /**
-   * Waits until the minimum number of holders have verified their copies of a version. Returns false if too few holders
-   * can do so.
+   * Waits until the minimum number of holders have verified their copies of a version, which permits the removal of the
+   * versions in `replaced`. Returns false if too few holders can do so.
    */
-  async #isConfirmed (cid: CID, { signal }: AbortOptions): Promise<boolean> {
+  async #isConfirmed (cid: CID, replaced: readonly CID[], { signal }: AbortOptions): Promise<boolean> {
     const { consensus: { log: { pinset } }, clock, log, minimumOfAll } = this.#components
     const pin = await pinset.get(cid, { signal })
     if (pin === undefined) return false
@@ -110,8 +113,36 @@ export class VersionPruner {
     const [candidates, needed] = isEverywhere(pin)
       ? [holders.servers(), minimumOfAll?.() ?? 2]
       : [pin.allocations, Math.max(1, pin.replicationFactorMin)]
-    const { isEnough, problems } = await awaitConfirmation({ holders, clock }, cid, candidates, { signal, needed })
+    const hash = !await this.#keepsAllCopies(pin, candidates, replaced, { signal })
+    const { isEnough, problems } = await awaitConfirmation({ holders, clock }, cid, candidates, {
+      signal,
+      needed,
+      hash
+    })
     if (!isEnough) log.debug('keeping old versions, because %s is not confirmed: %s', cid, problems.join('; '))
     return isEnough
+  }
+
+  /**
+   * Returns true if every holder of the versions in `replaced` confirms that it stores all blocks of `pin`. Their removal
+   * then gives up no copy of these blocks, so the blocks need not be hashed.
+   */
+  async #keepsAllCopies (
+    pin: Pin,
+    candidates: readonly PeerId[],
+    replaced: readonly CID[],
+    { signal }: AbortOptions
+  ): Promise<boolean> {
+    const { consensus: { log: { pinset } }, monitor, clock } = this.#components
+    const former = new Map<string, PeerId>()
+    for (const cid of replaced) {
+      const old = await pinset.get(cid, { signal })
+      if (old === undefined || (isEverywhere(old) && !isEverywhere(pin))) return false
+      for (const peer of isEverywhere(old) ? onlineServers(monitor) : old.allocations) former.set(peer.toString(), peer)
+    }
+    const peers = [...former.values()]
+    if (!peers.every((peer) => candidates.some((candidate) => candidate.equals(peer)))) return false
+    const options = { signal, needed: peers.length, hash: false }
+    return (await awaitConfirmation({ holders: this.#holders, clock }, pin.cid, peers, options)).isEnough
   }
 }

@@ -61,7 +61,6 @@ export class CopyChecker implements Startable {
 
   async start (): Promise<void> {
     const { connector, tracker } = this.#components
-    const { hashesOnFetch } = connector.properties
     this.#unsubscribe = tracker.onChange(({ cid, status }, progress) => {
       const key = cid.toString()
       if (progress !== undefined) this.#fetching.set(key, true)
@@ -69,7 +68,7 @@ export class CopyChecker implements Startable {
       // change, which affects no block.
       if (status === 'pinning' || status === 'pin_queued') return
       if (status !== 'pinned') this.#discard(key)
-      else if (this.#fetching.has(key)) this.#record(key, hashesOnFetch)
+      else if (this.#fetching.has(key)) this.#record(key, connector.wasHashed(cid))
       this.#fetching.delete(key)
     })
   }

@@ -105,6 +105,10 @@ export function isPbLeaf (start: Uint8Array, size = start.length): boolean {
   return false
 }
 
+/** Returns true if the block certainly has no links that `linksOf` would return. Does not decode the block. */
+export const isLeaf = ({ cid, bytes }: Block): boolean =>
+  !mayHaveLinks(cid) || (cid.code === dagPb.code && isPbLeaf(bytes))
+
 /**
  * Pushes the children of `value` onto the stack so that the first child is on top. Does not use spread syntax, because
  * the number of children may exceed the maximum number of function arguments.

@@ -1,6 +1,6 @@
 /** Publishes names through the REST API of simulated servers, and lets their retention run. */
 import { CID } from 'multiformats/cid'
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { createApi } from '../../../src/api/api.ts'
 import { scopedCluster } from '../../../src/api/auth/scoped-cluster.ts'
 import type { Grant } from '../../../src/api/auth/tokens.ts'
@@ -9,6 +9,7 @@ import { type NameCalls, nameCalls } from '../../../src/api/client/names.ts'
 import { nameRoutes } from '../../../src/api/routes/names.ts'
 import type { NameVersion, PublishOptions } from '../../../src/content/versions/names.ts'
 import { recordPinsetLoss } from '../../../src/features/repair/lag/pinset-loss.ts'
+import type { CopyRequest } from '../../../src/network/rpc/methods.ts'
 import { each } from '../../contract/ipfs-connector.ts'
 import { collect, testCid } from '../../contract/values.ts'
 import { added, edit, entriesOf, folder, versionPin } from '../../src/content/versions/versions.ts'
@@ -84,7 +85,7 @@ it('keeps the versions from both sides of a partition until a publish replaces t
   })
 })
 
-it.for(['current', 'duplicate'])('keeps a version while the %s version is damaged', async (damaged) => {
+it.for(['current', 'duplicate'])('keeps a version while the %s version lacks a block', async (damaged) => {
   await scripted({ peers: 2 }, async (script, a, b) => {
     const publish = publisher(script, a)
     const first = await publish(page(1))
@@ -92,9 +93,28 @@ it.for(['current', 'duplicate'])('keeps a version while the %s version is damage
     const current = await publish(page(2))
     await script.wait(gracePeriod - minute)
     const { blocks } = await versionFile(damaged === 'current' ? current : duplicate, {})
-    for (const { ipfs } of [a, b]) ipfs.blocks.corrupt(blocks.at(-2) ?? '')
+    for (const { ipfs } of [a, b]) {
+      ipfs.blocks.restore(new Map([...ipfs.blocks.snapshot()].filter(([key]) => key !== blocks.at(-2))))
+    }
     await script.wait(5 * minute)
     expect(await versionsOn(a)).toContainEqual(first)
+  })
+})
+
+it.for([
+  { title: 'hashes nothing if every holder keeps the current version', now: 2, isHashed: false },
+  { title: 'hashes the current version if a holder gives up its blocks', now: 1, isHashed: true }
+])('$title, before it removes an old one', async ({ now, isHashed }) => {
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    await publisher(script, a)(folder({ logo: 'logo', page: '1' }), { keep: 1, ...copies(2) })
+    await script.wait(minute)
+    await publisher(script, a)(edit({ page: '2' }), copies(now))
+    const calls = [a, b].map(({ ipfs }) => vi.spyOn(ipfs.peer.context.rpc, 'call'))
+    await script.wait(retention)
+    const checks = calls.flatMap(({ mock }) => mock.calls).filter(([, method]) => method === 'PinTracker.Check')
+    expect(new Set(checks.map(([peer]) => peer.toString())).size).toBe(now)
+    expect(checks.some(([, , request]) => (request as CopyRequest).hash)).toBe(isHashed)
+    expect(await versionsOn(a)).toHaveLength(1)
   })
 })
 

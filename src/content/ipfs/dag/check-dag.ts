@@ -8,9 +8,14 @@ import { BlockNotFoundError, UnsupportedCodecError } from '../../../model/blocks
 import type { Pin } from '../../../model/pin/pin.ts'
 import { walkDag, type WalkOptions } from './dag-walk.ts'
 
+export type BlockResult = Uint8Array | Error | undefined
+
 export interface BlockReader {
-  /** Returns the verified bytes, undefined for a missing block, or an error for a corrupt or unreadable one. */
-  readonly get: (cid: CID, options: AbortOptions, depth: number) => Promise<Uint8Array | Error | undefined>
+  /**
+   * Returns the verified bytes, undefined for a missing block, or an error for a corrupt or unreadable one. Returns true
+   * instead if the block and all of its descendants have been checked before.
+   */
+  readonly get: (cid: CID, options: AbortOptions, depth: number) => Promise<BlockResult | true>
   /**
    * Tests whether a block exists. If this function is set, a block is read and hashed only if its links are needed. All
    * other blocks only have to exist.
@@ -28,7 +33,11 @@ export interface Damage {
   readonly corrupt: number
 }
 
-export interface CheckOptions extends Pick<WalkOptions, 'signal' | 'concurrency' | 'onVisit' | 'onBlock' | 'stack'> {
+export interface CheckOptions
+  extends Pick<WalkOptions, 'signal' | 'concurrency' | 'onVisit' | 'onBlock' | 'skips' | 'stack'>
+{
+  /** Like `WalkOptions.onFinished`, but only called if no damage was found. */
+  readonly onIntact?: WalkOptions['onFinished']
   /**
    * Called after each bad block. The check continues only if it returns true.
    * @default the check stops at the first bad block
@@ -40,22 +49,30 @@ export interface CheckOptions extends Pick<WalkOptions, 'signal' | 'concurrency'
 
 export const isCorrupt = (error: unknown): boolean => error instanceof Error && error.name === 'CorruptBlockError'
 
-/** Returns a reader that hashes every block. It rejects only if the IPFS node does not respond. */
+/** Reads and hashes a local block. It rejects only if the IPFS node does not respond. */
+export const readHashed = async (
+  connector: Pick<IpfsConnector, 'blockGetLocal'>,
+  cid: CID,
+  options: AbortOptions
+): Promise<BlockResult> =>
+  await connector.blockGetLocal(cid, options).catch((error: unknown) => {
+    if (error instanceof Error && /^(CorruptBlock|Ipfs|Decode)Error$/.test(error.name)) return error
+    throw error
+  })
+
+/** Returns a reader that hashes every block. */
 export const hashingReader = (connector: Pick<IpfsConnector, 'blockGetLocal'>): BlockReader => ({
-  get: async (cid, options) =>
-    await connector.blockGetLocal(cid, options).catch((error: unknown) => {
-      if (error instanceof Error && /^(CorruptBlock|Ipfs|Decode)Error$/.test(error.name)) return error
-      throw error
-    })
+  get: async (cid, options) => await readHashed(connector, cid, options)
 })
 
 /** Checks the blocks of a DAG, and returns the damage found. Returns undefined if all blocks are present. */
 export async function checkDag (
   { cid: root, maxDepth }: Pick<Pin, 'cid' | 'maxDepth'>,
   reader: BlockReader,
-  { onDamage, isStrict = false, concurrency = 8, ...options }: CheckOptions
+  { onDamage, onIntact, isStrict = false, concurrency = 8, ...options }: CheckOptions
 ): Promise<Damage | undefined> {
   let damage = undefined as Damage | undefined
+  const onFinished = onIntact && ((nodes: readonly string[]) => damage === undefined ? onIntact(nodes) : undefined)
   await walkDag(root, async (cid, abort, followsLinks, depth) => {
     if (isStrict && followsLinks && !isSupportedCodec(cid)) throw new UnsupportedCodecError(cid)
     const isRead = reader.has === undefined || (followsLinks && mayHaveLinks(cid))
@@ -71,7 +88,7 @@ export async function checkDag (
     }
     if (await onDamage?.(damage) !== true) throw damage.error
     return undefined
-  }, { ...options, maxDepth, concurrency, ignoreBroken: !isStrict }).catch((error: unknown) => {
+  }, { ...options, maxDepth, concurrency, onFinished, ignoreBroken: !isStrict }).catch((error: unknown) => {
     options.signal?.throwIfAborted()
     if (error !== damage?.error) throw error
   })

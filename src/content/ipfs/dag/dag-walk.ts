@@ -15,6 +15,13 @@ export interface WalkOptions extends AbortOptions {
   readonly onVisit?: ((key: string) => void) | undefined
   /** Called after each block, with the number of blocks visited so far. */
   readonly onBlock?: ((blocks: number, bytes: Uint8Array) => void) | undefined
+  /** Returns true for a block that is not requested, so that its links are not followed either. Follows `onVisit`. */
+  readonly skips?: ((cid: CID, node: string) => boolean) | undefined
+  /**
+   * Called when a walk of unlimited depth has succeeded. It receives the nodes below the root whose links were followed,
+   * those nearest to the root first. Of a very large DAG, the deepest levels are left out.
+   */
+  readonly onFinished?: ((nodes: readonly string[]) => void) | undefined
   /**
    * The stack of blocks that have yet to be requested, which the walk updates in place. If it is not empty, the walk
    * continues from it instead of starting at the root.
@@ -29,6 +36,32 @@ export interface WalkStep {
 
 /** Number of blocks that a walk remembers before it starts to forget the blocks without links. */
 export const maxRemembered = 10_000
+
+/** The maximum number of nodes that a walk passes to `onFinished`. */
+const maxFinished = 100_000
+
+/** Collects nodes by their depth. When it is full, it drops the deepest level, whose nodes have the smallest DAGs. */
+class Levels {
+  readonly #levels = new Map<number, string[]>()
+  #count = 0
+  #maxDepth = Infinity
+
+  add (node: string, depth: number): void {
+    if (depth > this.#maxDepth) return
+    const level = this.#levels.get(depth) ?? []
+    this.#levels.set(depth, level)
+    level.push(node)
+    if (++this.#count <= maxFinished) return
+    const deepest = [...this.#levels.keys()].reduce((one, other) => Math.max(one, other))
+    this.#count -= this.#levels.get(deepest)?.length ?? 0
+    this.#levels.delete(deepest)
+    this.#maxDepth = deepest - 1
+  }
+
+  nodes (): readonly string[] {
+    return [...this.#levels].sort(([one], [other]) => one - other).flatMap(([, nodes]) => nodes)
+  }
+}
 
 /** Identifies a node of a DAG. Includes the codec, because the same bytes have different links under different codecs. */
 export const nodeOf = (cid: CID, key = blockKey(cid)): string => `${cid.code}/${key}`
@@ -45,7 +78,8 @@ export async function walkDag (
   get: (cid: CID, options: AbortOptions, followsLinks: boolean, depth: number) => Promise<Uint8Array | undefined>,
   options: WalkOptions
 ): Promise<void> {
-  const { maxDepth, concurrency = 32, onVisit, onBlock, stack = [] } = options
+  const { maxDepth, concurrency = 32, onVisit, onBlock, onFinished, skips, stack = [] } = options
+  const parents = onFinished !== undefined && maxDepth < 0 ? new Levels() : undefined
   const controller = new AbortController()
   const detach = abortWith(controller, options.signal)
   const depths = new Map<string, number>()
@@ -61,8 +95,9 @@ export async function walkDag (
     // Skip a block that was already visited, unless the walk has a depth limit and now reaches the block at a smaller
     // depth.
     if (known !== undefined && (maxDepth < 0 || known <= depth)) return
-    depths.set(node, depth)
     onVisit?.(key)
+    if (skips?.(cid, node) === true) return
+    depths.set(node, depth)
     stack.push({ cid, depth })
   }
   const links = (cid: CID, bytes: Uint8Array): readonly CID[] => {
@@ -80,6 +115,7 @@ export async function walkDag (
       if (bytes !== undefined) onBlock?.(++blocks, bytes)
       const children = bytes !== undefined && followsLinks ? links(cid, bytes) : []
       for (const link of children.toReversed()) add(link, depth + 1)
+      if (children.length > 0 && depth > 0) parents?.add(nodeOf(cid), depth)
       if (children.length === 0 && depths.size > maxRemembered) depths.delete(nodeOf(cid, blockKey(cid)))
     } catch (error) {
       failure ??= { error }
@@ -104,6 +140,7 @@ export async function walkDag (
     }
     if (failure !== undefined) throw failure.error
     options.signal?.throwIfAborted()
+    if (parents !== undefined) onFinished?.(parents.nodes())
   } finally {
     detach()
   }

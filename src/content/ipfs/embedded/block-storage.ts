@@ -78,6 +78,12 @@ export interface BlockStorage {
    */
   readonly peekDamaged?: ((cid: CID) => Promise<BlockInfo | undefined>) | undefined
   /**
+   * Returns true if a power loss cannot leave a block that is stored with only a part of its bytes. A new pin then uses
+   * the stored leaves without reading them.
+   * @internal
+   */
+  readonly hasAtomicBlocks?: (() => boolean) | undefined
+  /**
    * Returns true while a stored block may wrongly appear missing, because a part of the storage was recently
    * unreadable.
    * @internal

@@ -242,6 +242,11 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     await this.pinner.pin(pin, options)
   }
 
+  /** @internal */
+  wasHashed (root: CID): boolean {
+    return this.pinner.wasHashed(root)
+  }
+
   /** Called once a root has a pin record, which protects all of its blocks from garbage collection. @internal */
   protected pinned (cid: CID): void {
     this.pending.pinned(cid)
@@ -325,7 +330,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     { onBytes, signal }: Parameters<NonNullable<IpfsConnector['isWhole']>>[1]
   ): Promise<boolean> {
     const onBlock = (_: number, { length }: Uint8Array): void => onBytes(length)
-    return await checkDag(pin, existenceReader(this.#storage), { signal, onBlock }) === undefined
+    return await checkDag(pin, existenceReader(linksOnly(this.#storage)), { signal, onBlock }) === undefined
   }
 
   /** Removes the blocks that belong to no pin. Keeps the blocks of queued pins, pins in progress and uploads. */

@@ -23,7 +23,11 @@ export interface BinEntry extends Root {
 
 const prefix = 'bin/removed/'
 const timeKey = 'bin/time'
-const saveInterval = 600_000
+/**
+ * The limits of the time between two saves of the running time, in ms. It grows with the time since the start, so that
+ * an idle disk can sleep. A crash then loses less than half of that time, which only keeps removed content longer.
+ */
+const saveInterval = { min: 600_000, max: day } as const
 
 const keyAt = (time: number): string => prefix + String(Math.max(0, time)).padStart(15, '0')
 
@@ -62,7 +66,8 @@ export class Bin {
   readonly #store: Store
   readonly #clock: Clock
   #offset: number
-  #savedAt = 0
+  #startedAt = 0
+  #saveAt = 0
   #lastRemoval = 0
 
   constructor (store: Store, clock: Clock) {
@@ -74,6 +79,10 @@ export class Bin {
   /** The total time for which the store has run, in ms. It is always later than the time of every removal. */
   get now (): number {
     return Math.max(Math.floor(monotonicTime(this.#clock) + this.#offset), this.#lastRemoval + 1)
+  }
+
+  get isSaveDue (): boolean {
+    return this.now >= this.#saveAt
   }
 
   async load (): Promise<void> {
@@ -88,16 +97,18 @@ export class Bin {
       repairs.push({ type: 'del', key: entryKey(entry) }, putEntry({ ...entry, time: saved }))
     }
     if (repairs.length > 0) this.#lastRemoval = saved
-    this.#savedAt = Math.max(saved, this.#lastRemoval)
-    this.#offset = this.#savedAt - monotonicTime(this.#clock)
-    if (!isChecked && this.#savedAt > 0) repairs.push(putTime(this.#savedAt))
+    this.#startedAt = Math.max(saved, this.#lastRemoval)
+    this.#saveAt = this.#startedAt + saveInterval.min
+    this.#offset = this.#startedAt - monotonicTime(this.#clock)
+    if (!isChecked && this.#startedAt > 0) repairs.push(putTime(this.#startedAt))
     // Ignore a failed repair, because the store must also open on a full disk.
     await this.#store.batch(repairs).catch(() => {})
   }
 
-  /** Saves the running time if at least `saveInterval` has passed since the last save. */
-  async saveTime (): Promise<void> {
-    if (this.now - this.#savedAt >= saveInterval) await this.#store.batch([putTime(this.#savedAt = this.now)])
+  /** Saves the running time if a removal depends on it, or if the caller has stored a deadline (`hasDeadlines`). */
+  async saveTime (hasDeadlines: boolean): Promise<void> {
+    this.#saveAt = this.now + Math.min(Math.max(this.now - this.#startedAt, saveInterval.min), saveInterval.max)
+    if (hasDeadlines || (await this.entries().next()).done !== true) await this.#store.batch([putTime(this.now)])
   }
 
   async add ({ cid, maxDepth }: Root): Promise<void> {

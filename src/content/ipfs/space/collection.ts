@@ -9,6 +9,7 @@ import { replacing } from '../../../base/collections/override-methods.ts'
 import { type AbortOptions, errorText } from '../../../base/component.ts'
 import { blockKey, inlineBlock } from '../../../model/blocks/block.ts'
 import type { ErasedContent } from '../../../model/blocks/connector.ts'
+import { FinishedNodes } from '../dag/finished-nodes.ts'
 import { type BlockStorage, type ErasedBlock, storedSize } from '../embedded/block-storage.ts'
 import type { Sweep } from '../embedded/gc-guard.ts'
 import type { GcComponents, Root } from '../embedded/gc/gc-components.ts'
@@ -59,21 +60,30 @@ interface Removal {
 
 const concurrency = 8
 
+/** A collection in which the blocks that are in use have been marked. */
+interface Marked {
+  readonly sweep: Sweep
+  /** Nodes whose whole DAG is marked. */
+  readonly finished: FinishedNodes
+  /** Marks the stored blocks of another DAG. */
+  readonly keep: (root: Root) => Promise<void>
+}
+
 /** Runs `work` once the blocks that are in use have been marked. */
 async function withSweep<T> (
   components: CollectionComponents,
   options: AbortOptions,
-  work: (sweep: Sweep, keep: (root: Root) => Promise<void>) => Promise<T>
+  work: (marked: Marked) => Promise<T>
 ): Promise<T> {
   const { app, guard, inUse } = components
   const sweep = guard.beginSweep()
-  const keep = async (root: Root): Promise<void> =>
-    await visitKept(components, root, (cid) => sweep.keep(blockKey(cid)), options)
   try {
     for await (const key of app.protectedBlocks(options)) sweep.keep(key)
-    await mark(components, sweep, options)
+    const finished = await mark(components, sweep, options)
+    const keep = async (root: Root): Promise<void> =>
+      await visitKept(components, root, (cid) => sweep.keep(blockKey(cid)), { ...options, finished })
     await forEachConcurrently(inUse(options), concurrency, keep)
-    return await work(sweep, keep)
+    return await work({ sweep, finished, keep })
   } finally {
     sweep.end()
   }
@@ -90,7 +100,8 @@ export async function collect (
 ): Promise<Outcome> {
   const { storage, bin } = components
   if (goal !== undefined) await storage.audit?.(options)
-  return await withSweep(components, options, async (sweep, keep) => {
+  return await withSweep(components, options, async (marked) => {
+    const { sweep, keep } = marked
     let failure: Error | undefined
     /**
      * Records a failed deletion instead of throwing, so that the remaining blocks are still deleted. For example, the
@@ -116,7 +127,7 @@ export async function collect (
       return total
     }
     let since = bin.now - binLifetime
-    const { removals, blocks } = await measureBin(components, sweep, since, options)
+    const { removals, blocks } = await measureBin(components, marked, since, options)
     const garbage = await sweepAll(blocks)
     let freed = goal === undefined ? 0 : garbage
     const evicted = goal === undefined ? 0 : countEvictions(removals, goal, freed, bin.now)
@@ -140,13 +151,19 @@ const bytesOf = (removals: readonly Removal[]): number => removals.reduce((sum, 
  */
 async function measureBin (
   components: CollectionComponents,
-  sweep: Sweep,
+  { sweep, finished: marked }: Marked,
   since: number,
   options: AbortOptions
 ): Promise<{ readonly removals: readonly Removal[], readonly blocks: FingerprintSet }> {
   const { storage, bin } = components
   const removals: Removal[] = []
   const blocks = new FingerprintSet()
+  // The nodes of the bin have a set of their own, because their blocks are only measured, not marked.
+  const measured = new FinishedNodes()
+  const finished = {
+    has: (node: string) => marked.has(node) || measured.has(node),
+    add: (nodes: readonly string[]) => measured.add(nodes)
+  }
   for await (const entry of bin.entries(since)) {
     let bytes = 0
     await visitKept(components, entry, async (cid) => {
@@ -155,7 +172,7 @@ async function measureBin (
       blocks.add(key)
       const size = await storedSize(storage, cid)
       bytes += size
-    }, options)
+    }, { ...options, finished })
     if (bytes > 0) removals.push({ time: entry.time, bytes })
   }
   return { removals: removals.toReversed(), blocks }
@@ -183,7 +200,7 @@ export async function erase (
   const { storage, bin } = components
   const keys = new Set(roots.map(({ cid }) => blockKey(cid)))
   const isErased = ({ cid }: Root): boolean => keys.has(blockKey(cid))
-  return await withSweep(components, options, async (sweep, keep) => {
+  return await withSweep(components, options, async ({ sweep, keep }) => {
     for await (const entry of bin.entries()) if (!isErased(entry)) await keep(entry)
     const results: ErasedContent[] = []
     const dags: Erasable[] = []

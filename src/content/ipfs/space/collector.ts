@@ -269,7 +269,7 @@ export class Collector {
       const goal = excess > 0 || isScheduled ? { bytes: excess, minAge: isDiskFull ? 0 : day } : undefined
       await withAnySignal([paused, stopped], async (signal) => await this.#pass(goal, { signal }))
     }
-    await bin.saveTime()
+    if (bin.isSaveDue) await bin.saveTime(hasProtections())
   }
 
   /** Runs one pass. The caller must hold the mutex. After a failed pass, nothing counts as reclaimable. */

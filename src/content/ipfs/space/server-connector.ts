@@ -115,6 +115,7 @@ export class ServerConnector extends HeliaConnector {
   override async stop (): Promise<void> {
     this.tasks.abort(new Error('the IPFS node has stopped'))
     await this.#collector.idle()
+    await this.#bin.saveTime(this.#holds.size > 0).catch(() => {})
     await super.stop()
   }
 
@@ -247,6 +248,8 @@ export class ServerConnector extends HeliaConnector {
   }
 
   #hold (cid: CID, duration: number): void {
+    // The saved running time may be very old. After a crash, the hold would otherwise last that much longer.
+    this.#bin.saveTime(true).catch(() => {})
     this.#holds.set(cid, Math.max(this.#holds.get(cid) ?? 0, this.#bin.now + duration))
   }
 

@@ -22,6 +22,10 @@ const counters = [
 ] as const
 
 export type ScrubProgress = Record<typeof counters[number], number> & {
+  /** A random number that identifies the pass. */
+  id: number,
+  /** The number of completed rounds over the pinset. */
+  round: number,
   /** True from the end of a pass until the next one begins. */
   isComplete: boolean,
   /** The last pin that was visited. */
@@ -34,6 +38,8 @@ export type ScrubProgress = Record<typeof counters[number], number> & {
 
 /** Returns the progress at the beginning of a pass. */
 export const newPass = (now: number, last?: ScrubProgress): ScrubProgress => ({
+  id: Math.floor(Math.random() * 2 ** 48),
+  round: 0,
   elapsed: 0,
   updatedAt: now,
   visited: 0,
@@ -85,6 +91,8 @@ export function decodeScrubProgress (bytes: Uint8Array): ScrubProgress {
       stack: stack.map(([cid, depth]: readonly unknown[]) => ({ cid: cidOf(cid), depth: countOf(depth) }))
     }
     for (const name of counters) progress[name] = countOf(json[name])
+    // A record from 0.4.0 or earlier lacks these two fields.
+    for (const name of ['id', 'round'] as const) progress[name] = countOf(json[name] ?? progress[name])
     return progress
   } catch (cause) {
     throw new DecodeError('the stored scrub progress is damaged', { cause })

@@ -1,7 +1,8 @@
 /**
  * Hashes every block of this peer's pins once per interval, so that damage is found while other replicas still exist.
  * The connector handles the damage: the embedded store fetches the pin again, and with kubo the pin goes to
- * `pin_error`. The progress is stored, down to the position within a pin.
+ * `pin_error`. A pass reads in short stretches, so that the disks can sleep between them. The progress is stored, down
+ * to the position within a pin.
  */
 import { raceSignal } from '../../../base/async/signals.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
@@ -11,10 +12,12 @@ import type { Measures } from '../../../base/observations/measures.ts'
 import type { Store } from '../../../base/store/store.ts'
 import type { PeerContext } from '../../../cluster/components.ts'
 import { heldVersion, reportDamage } from '../../../cluster/ipfs/report-damage.ts'
-import { checkDag, type Damage, hashingReader, isCorrupt } from '../../../content/ipfs/dag/check-dag.ts'
-import type { WalkStep } from '../../../content/ipfs/dag/dag-walk.ts'
+import { type BlockResult, checkDag, type Damage, isCorrupt, readHashed } from '../../../content/ipfs/dag/check-dag.ts'
+import { nodeOf, type WalkStep } from '../../../content/ipfs/dag/dag-walk.ts'
+import { isLeaf } from '../../../model/blocks/block.ts'
 import type { Pin } from '../../../model/pin/pin.ts'
 import { isAllocatedTo } from '../../../model/pin/pin.ts'
+import { Marks } from './marks.ts'
 import { decodeScrubProgress, encodeScrubProgress, newPass, type ScrubProgress } from './progress.ts'
 
 export interface ScrubComponents
@@ -29,22 +32,36 @@ export interface ScrubComponents
 const progressKey = '/scrub'
 /** The part of the interval over which a pass is spread. The rest is a margin for delays. */
 const pacedFraction = 0.9
+/** The number of times per interval that the scrub may begin to read. */
+const stretches = 30
+/**
+ * The maximum number of rounds over the pinset in one pass. The first round takes most of the interval, so it misses
+ * content whose pin is replaced meanwhile by one that sorts earlier. The later rounds visit these pins without pausing.
+ */
+const maxRounds = 4
 /** Number of times that a request must fail, while IPFS responds to other requests, before the failure counts. */
 const maxAttempts = 3
 /** Maximum delay between these attempts, in ms. */
 const retryDelay = 5000
 
+const markOf = ({ cid }: Pin): string => `pin/${cid}`
+
 export class Scrub implements Startable {
   readonly #components: ScrubComponents
   readonly #interval: number
-  /** Time in ms between two rounds of reads, and between two saves of the progress. */
+  /** Time in ms between two looks at the clock while the scrub waits, and between two saves while it reads. */
   readonly #period: number
   readonly #tasks: TaskGroup
   #progress: ScrubProgress
+  #marks: Marks
   /** The block that is being checked. The walk has already removed it from the stack. */
   #step: WalkStep | undefined
   /** The value of `elapsed` at the last save. */
   #savedAt = 0
+  /** True if a block or a pin has been checked since the last save. */
+  #hasUnsavedWork = false
+  /** True if the wall clock has stopped or was set back. It then cannot show how long ago the last save was. */
+  #hasBadClock = false
   #expectedBytes = 0
 
   /** @param interval the time between the beginnings of two passes, in ms */
@@ -54,23 +71,29 @@ export class Scrub implements Startable {
     this.#interval = interval
     this.#period = Math.min(Math.max(interval / 100, 50), 60_000)
     this.#progress = newPass(components.clock.now())
+    this.#marks = new Marks(components.store, this.#progress.id)
   }
 
   async start (): Promise<void> {
     const { store, measures, log } = this.#components
     try {
       const stored = await store.get(progressKey)
-      if (stored !== undefined) this.#progress = decodeScrubProgress(stored)
+      if (stored !== undefined) this.#use(decodeScrubProgress(stored))
     } catch (error) {
       log.warn('the scrub starts a new pass: %s', errorText(error))
     }
     measures.scrubCompletedAt = this.#progress.completedAt
-    this.#savedAt = this.#progress.elapsed
     this.#tasks.spawn('the scrub', async () => await this.#run())
   }
 
   async stop (): Promise<void> {
     await this.#tasks.stop()
+  }
+
+  #use (progress: ScrubProgress): void {
+    this.#progress = progress
+    this.#marks = new Marks(this.#components.store, progress.id)
+    this.#savedAt = progress.elapsed
   }
 
   /** Runs passes until the peer stops. Never rejects. */
@@ -83,8 +106,7 @@ export class Scrub implements Startable {
         await raceSignal(ready(), signal)
         if (this.#progress.isComplete) {
           await this.#waitUntil(this.#interval)
-          this.#progress = newPass(clock.now(), this.#progress)
-          this.#savedAt = 0
+          this.#use(newPass(clock.now(), this.#progress))
         }
         await this.#pass()
         hasFailed = false
@@ -97,35 +119,58 @@ export class Scrub implements Startable {
   }
 
   async #pass (): Promise<void> {
-    const { self, connector, consensus: { log: { pinset } }, clock, measures, log } = this.#components
+    const { connector, consensus: { log: { pinset } }, clock, measures, log } = this.#components
     const progress = this.#progress
     // The size only affects the pace, so the pass also runs without it.
     const stat = await this.#retrying(async () => await connector.repoStat(this.#tasks)).catch(() => undefined)
     this.#expectedBytes = Math.max(Number(stat?.repoSize ?? 0), progress.lastBytes, 1)
     const unfinished = progress.pin && progress.stack.length > 0 ? await pinset.get(progress.pin) : undefined
     if (unfinished !== undefined) await this.#scrub(unfinished)
-    for await (const pin of pinset.pins({ signal: this.#tasks.signal, after: progress.pin })) {
-      await this.#pace()
-      progress.visited++
-      progress.pin = pin.cid
-      progress.isPinDamaged = false
-      progress.stack = pin.type !== 'meta-pin' && isAllocatedTo(pin, self) ? [{ cid: pin.cid, depth: 0 }] : []
-      if (progress.stack.length > 0) await this.#scrub(pin)
+    for (let isRepeated = true; isRepeated && progress.round < maxRounds; progress.round++) {
+      // A round that continues after a restart may have visited pins before that restart.
+      const isFirstOrResumed = progress.round === 0 || progress.pin !== undefined
+      // Without its marks, a further round would read everything again.
+      isRepeated = (await this.#round() > 0 || isFirstOrResumed) && this.#marks.isComplete
     }
-    this.#tasks.signal.throwIfAborted()
     progress.isComplete = true
     measures.scrubCompletedAt = progress.completedAt = Math.max(0, clock.now())
     await this.#save()
+    await this.#marks.clear(this.#tasks)
     const { pins, bytes, damaged, skipped } = progress
     log.info('scrub completed: %d pins and %d bytes checked, %d damaged, %d skipped', pins, bytes, damaged, skipped)
   }
 
-  /** Checks the blocks of a pin that are left on the stack, and their descendants. */
-  async #scrub (pin: Pin): Promise<void> {
+  /** Checks this peer's pins that the pass has not visited yet, and returns their number. */
+  async #round (): Promise<number> {
+    const { self, consensus: { log: { pinset } } } = this.#components
     const progress = this.#progress
+    let count = 0
+    for await (const pin of pinset.pins({ signal: this.#tasks.signal, after: progress.pin })) {
+      await this.#pace()
+      const isDue = pin.type !== 'meta-pin' && isAllocatedTo(pin, self)
+        && (progress.round === 0 || !await this.#marks.has(markOf(pin)))
+      progress.visited++
+      progress.pin = pin.cid
+      progress.isPinDamaged = false
+      progress.stack = isDue ? [{ cid: pin.cid, depth: 0 }] : []
+      if (isDue && await this.#scrub(pin)) count++
+    }
+    this.#tasks.signal.throwIfAborted()
+    progress.pin = undefined
+    return count
+  }
+
+  /**
+   * Checks the blocks of a pin that are left on the stack, and their descendants. Returns false if IPFS does not hold the
+   * pin. Fetching it is the tracker's job, and a later round may then check it.
+   */
+  async #scrub (pin: Pin): Promise<boolean> {
+    const progress = this.#progress
+    let intact: readonly string[] = []
+    let isHeld = true
     try {
-      // A pin that IPFS does not hold is the tracker's job.
-      if (await this.#retrying(async () => await heldVersion(this.#components, pin, this.#tasks)) !== undefined) {
+      isHeld = await this.#retrying(async () => await heldVersion(this.#components, pin, this.#tasks)) !== undefined
+      if (isHeld) {
         // The pin may have been replaced by one with a smaller depth since the stack was saved.
         progress.stack = progress.stack.filter(({ depth }) => pin.maxDepth < 0 || depth <= pin.maxDepth)
         await checkDag(
@@ -135,6 +180,7 @@ export class Scrub implements Startable {
             signal: this.#tasks.signal,
             stack: progress.stack,
             concurrency: 1,
+            onIntact: (nodes) => void (intact = nodes),
             onDamage: async (damage) => await this.#retrying(async () => await this.#report(pin, damage))
           }
         )
@@ -147,22 +193,29 @@ export class Scrub implements Startable {
     }
     this.#step = undefined
     progress.stack = []
+    this.#hasUnsavedWork = true
+    if (isHeld) await this.#marks.add([...intact, markOf(pin)])
+    return isHeld
   }
 
-  async #read (step: WalkStep): Promise<Uint8Array | Error | undefined> {
+  /** Reads a block, or returns true if this pass has already found it and its descendants intact. */
+  async #read (step: WalkStep): Promise<BlockResult | true> {
+    const { cid, depth } = this.#step = step
     const progress = this.#progress
-    this.#step = step
-    await this.#pace()
-    const found = await this.#retrying(async (isLastAttempt) => {
-      const read = await hashingReader(this.#components.connector).get(step.cid, this.#tasks, step.depth)
+    const isKnown = depth > 0 && await this.#marks.has(nodeOf(cid))
+    if (!isKnown) await this.#pace()
+    const found = isKnown || await this.#retrying(async (isLastAttempt) => {
+      const read = await readHashed(this.#components.connector, cid, this.#tasks)
       // A read error in kubo may be temporary, so it counts only if it persists.
       if (read instanceof Error && !(isCorrupt(read) || isLastAttempt || progress.isPinDamaged)) throw read
       return read
     })
     if (found instanceof Uint8Array) {
       progress.bytes += found.length
-      this.#step = undefined
+      this.#hasUnsavedWork = true
+      if (depth > 0 && isLeaf({ cid, bytes: found })) await this.#marks.add([nodeOf(cid)])
     }
+    if (found === true || found instanceof Uint8Array) this.#step = undefined
     return found
   }
 
@@ -210,11 +263,12 @@ export class Scrub implements Startable {
    * both many small pins and a few large ones. Each half is capped, so a wrong estimate cannot delay the pass.
    */
   async #pace (): Promise<void> {
-    const { visited, bytes, stack } = this.#progress
+    const { round, visited, bytes, stack } = this.#progress
     const finished = stack.length > 0 || this.#step !== undefined ? visited - 1 : visited
     const ofPins = Math.min(1, finished / Math.max(1, this.#components.consensus.log.pinset.count()))
     const ofBytes = Math.min(1, bytes / this.#expectedBytes)
-    await this.#waitUntil(this.#interval * pacedFraction * (ofPins + ofBytes) / 2)
+    const stretch = round === 0 ? Math.floor(stretches * pacedFraction * (ofPins + ofBytes) / 2) : 0
+    await this.#waitUntil(this.#interval * stretch / stretches)
   }
 
   /** Waits until the pass is `elapsed` ms old. */
@@ -230,15 +284,19 @@ export class Scrub implements Startable {
   }
 
   /**
-   * Updates the elapsed time, and saves the progress once per period. The wall clock accounts for downtime. Time spent
-   * on a timer counts even if the wall clock has stopped or was set back.
+   * Updates the elapsed time. The wall clock accounts for downtime. Time spent on a timer counts even if the wall clock
+   * has stopped or was set back. Saves the progress once per period while the scrub reads, and once per stretch otherwise.
    */
   async #advance (slept: number): Promise<void> {
     const progress = this.#progress
     const now = Math.max(0, this.#components.clock.now())
+    this.#hasBadClock ||= now - progress.updatedAt < slept / 2
     progress.elapsed += Math.max(slept, now - progress.updatedAt)
     progress.updatedAt = now
-    if (progress.elapsed - this.#savedAt >= this.#period) await this.#save()
+    const saveInterval = this.#hasUnsavedWork || this.#hasBadClock
+      ? this.#period
+      : Math.max(this.#period, this.#interval / stretches)
+    if (progress.elapsed - this.#savedAt >= saveInterval) await this.#save()
   }
 
   /** Saves the progress. Never rejects, because the scrub must also run on a full disk. */
@@ -246,6 +304,8 @@ export class Scrub implements Startable {
     const { store, log } = this.#components
     const { stack, elapsed } = this.#progress
     this.#savedAt = elapsed
+    this.#hasUnsavedWork = false
+    await this.#marks.save()
     try {
       const value = encodeScrubProgress({ ...this.#progress, stack: this.#step ? [...stack, this.#step] : stack })
       await store.batch([{ type: 'put', key: progressKey, value }])

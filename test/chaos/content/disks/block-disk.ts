@@ -170,6 +170,7 @@ export class BlockDisk {
         return this.state !== 'failed' && !unreadable.has(blockKey(cid)) && blocks.has(blockKey(cid))
       },
       peek: async (cid) => await storage.has(cid) ? infoOf(cid) : undefined,
+      hasAtomicBlocks: () => true,
       peekDamaged: async (cid) => await storage.has(cid) ? undefined : infoOf(cid),
       put: async ({ cid, bytes }) => {
         await requireWorking()

@@ -193,6 +193,7 @@ export class PackDisks extends BlockDisk {
       },
       get: (cid) => find(cid, (store) => store.get(cid)),
       peek: (cid) => find(cid, (store) => store.peek(cid)),
+      hasAtomicBlocks: () => true,
       peekDamaged: async (cid) => await (await opened()).peekDamaged(cid),
       isInDoubt: () => this.store?.isInDoubt() ?? false,
       reuse: async (cid) => await (await opened()).reuse(cid),

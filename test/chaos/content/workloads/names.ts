@@ -17,6 +17,8 @@ import type { SimFile } from './files.ts'
 
 const name = 'folder'
 const keep = 2
+/** All versions share these files, and the folders above them. */
+const shared = { index: 'same', 'lib/one': 'first', 'lib/deep/two': 'second' }
 
 export function namesOf ({ names }: Pick<Peer, 'names'>): Names {
   if (names === undefined) throw new Error('the peer has no pin editor')
@@ -74,7 +76,7 @@ export class NameActions {
       const isUpload = base === undefined || style === 'upload'
       const before = this.#contents.get(base?.content ?? '')
       const [files, source]: [Files, NameSource] = isUpload
-        ? [{ index: 'same', ...change }, folder({ index: 'same', ...change })]
+        ? [{ ...shared, ...change }, folder({ ...shared, ...change })]
         : style === 'edit'
         ? [{ ...before, ...change }, edit(change)]
         : [{ ...before }, { kind: 'path', path: base.content }]

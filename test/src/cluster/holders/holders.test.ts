@@ -29,13 +29,15 @@ it('does not count a fetch as a hash if the IPFS node, like kubo, does not hash 
 })
 
 it.each([
-  { name: 'a connector that states `hashesOnFetch`', stated: embeddedProperties, isEnough: true },
-  { name: 'a custom connector, even with `markLost` and `properties`', stated: undefined, isEnough: false }
-])('counts a fetch by $name as a hash: $isEnough', async ({ stated, isEnough }) => {
+  { name: 'a built-in connector that read all blocks', stated: embeddedProperties, wasHashed: true, isEnough: true },
+  { name: 'a built-in connector that skipped blocks', stated: embeddedProperties, wasHashed: false, isEnough: false },
+  { name: 'a custom connector, even with `wasHashed`', stated: undefined, wasHashed: true, isEnough: false }
+])('counts a fetch by $name as a hash: $isEnough', async ({ stated, wasHashed, isEnough }) => {
   const connector = Object.assign(new MemoryConnector({ id: testPeer(1002) }), {
     [statedProperties]: stated,
     properties: embeddedProperties,
     markLost: async () => {},
+    wasHashed: () => wasHashed,
     blockGetLocal: async () => {
       throw Object.assign(new Error('the block does not match its hash'), { name: 'CorruptBlockError' })
     }

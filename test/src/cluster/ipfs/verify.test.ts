@@ -18,9 +18,9 @@ import { testTracker } from '../tracker/test-tracker.ts'
 const self = testPeer(1)
 const everywhere = { replicationFactorMin: -1, replicationFactorMax: -1 }
 
-/** Builds a DAG of one root and two unique leaves. */
+/** Builds a DAG of one root and two leaves. Names that differ only after an `@` share their first leaf. */
 async function tree (name: string): Promise<readonly [root: Block, ...leaves: Block[]]> {
-  const leaves = [await rawBlock(`${name} one`), await rawBlock(`${name} two`)]
+  const leaves = [await rawBlock(`${name.replace(/@.*/, '')} one`), await rawBlock(`${name} two`)]
   const bytes = dagCbor.encode(leaves.map(({ cid }) => cid))
   return [{ cid: CID.createV1(dagCbor.code, await sha256.digest(bytes)), bytes }, ...leaves]
 }
@@ -100,6 +100,17 @@ async function damaged (isFetchable?: (name: string) => boolean): Promise<Opened
 }
 const callCount = ({ connector }: Opened, operation: string): number =>
   connector.calls.filter((call) => call.startsWith(`${operation} `)).length
+
+it('reads a block that many pins share once, and reports its damage for each of them', async () => {
+  const names = Array.from({ length: 20 }, (_, at) => `name@${String(at).padStart(2, '0')}`)
+  const peer = await open(names)
+  const distinct = new Map(names.flatMap(peer.blocksOf).map(({ cid, bytes }) => [cid.toString(), bytes.length]))
+  expect(await peer.verify({ full: true }))
+    .toMatchObject({ found: [], last: { bytes: [...distinct.values()].reduce((sum, size) => sum + size) } })
+  expect(callCount(peer, 'blockGet')).toBe(distinct.size)
+  peer.connector.loseBlock(peer.blocksOf('name@00')[1]?.cid ?? expect.unreachable())
+  expect((await peer.verify({ full: true })).found).toMatchObject(names.map((name) => ({ name, missing: 1 })))
+})
 
 it('reports no damage if all content is present', async () => {
   const peer = await open(['a', 'b'])

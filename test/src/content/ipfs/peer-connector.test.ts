@@ -48,5 +48,5 @@ it('keeps the properties of kubo through its wrappers', () => {
   const connector = new KuboConnector(multiaddr('/ip4/127.0.0.1/tcp/1'), { logger: silentLogger })
   const fed = withMembers({ connector, members: {} as MemberBlocks, logger: silentLogger })
   expect(peerConnector(peerTracing({} as Tracer).connector(fed)).properties)
-    .toMatchObject({ kind: 'kubo', hashesOnFetch: false, batchMethod: 'pinLocal', damageEffect: 'reject' })
+    .toMatchObject({ kind: 'kubo', hashesOnRepair: false, batchMethod: 'pinLocal', damageEffect: 'reject' })
 })

@@ -1,8 +1,9 @@
 /** Fetches the blocks that the embedded IPFS node lacks, for pins and for reads. */
+import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { abortWith, TimeoutError, withTimeout } from '../../../../base/async/signals.ts'
 import type { Clock } from '../../../../base/component.ts'
-import { blockKey, inlineBlock } from '../../../../model/blocks/block.ts'
+import { blockKey, inlineBlock, mayHaveLinks } from '../../../../model/blocks/block.ts'
 import type { Block, ResolveOptions } from '../../../../model/blocks/connector.ts'
 import { BlockNotFoundError, StorageFullError } from '../../../../model/blocks/errors.ts'
 import type { Pin } from '../../../../model/pin/pin.ts'
@@ -35,6 +36,20 @@ export class BlockFetcher {
   async isStored (cid: CID): Promise<boolean> {
     await this.#components.guard.deleted(blockKey(cid))
     return await this.#components.storage.has(cid)
+  }
+
+  /**
+   * Lets a pin use a stored block without links, and returns its size. The block is not read. Returns undefined if the
+   * block is missing, is known to be damaged, or must be read.
+   */
+  async reuseLeaf (cid: CID): Promise<number | undefined> {
+    const { storage, guard } = this.#components
+    if (storage.hasAtomicBlocks?.() !== true || (mayHaveLinks(cid) && cid.code !== dagPb.code)) return undefined
+    await guard.deleted(blockKey(cid))
+    const stored = await storage.peek?.(cid)
+    if (stored === undefined || (mayHaveLinks(cid) && !stored.isLeaf)) return undefined
+    await storage.reuse?.(cid)
+    return stored.size
   }
 
   /** Returns a block that is needed for `pin`. If the block is not stored yet, it is fetched and stored. */

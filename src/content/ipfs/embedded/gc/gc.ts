@@ -7,6 +7,7 @@ import { errorCodeOf } from '../../../../base/error-codes.ts'
 import { blockKey } from '../../../../model/blocks/block.ts'
 import type { RepoGcKey } from '../../../../model/blocks/connector.ts'
 import type { UnreadablePinError } from '../../../../model/blocks/errors.ts'
+import { FinishedNodes } from '../../dag/finished-nodes.ts'
 import { linksOnly } from '../block-storage.ts'
 import type { Sweep } from '../gc-guard.ts'
 import type { GcComponents, Root } from './gc-components.ts'
@@ -67,8 +68,11 @@ export async function deleteUnpinned (
   }
 }
 
-/** Marks the blocks of all uploads, of the cluster's pins, and of the application's pins and MFS. */
-export async function mark (components: GcComponents, sweep: Sweep, options: AbortOptions): Promise<void> {
+/**
+ * Marks the blocks of all uploads, of the cluster's pins, and of the application's pins and MFS. Returns nodes whose
+ * whole DAG is marked.
+ */
+export async function mark (components: GcComponents, sweep: Sweep, options: AbortOptions): Promise<FinishedNodes> {
   const { records, app, uploads, awaited, depthOf, markIncomplete, recovery } = components
   const markStored = async (cid: CID): Promise<void> =>
     await visitKept(components, { cid, maxDepth: -1 }, (block) => sweep.keep(blockKey(block)), options)
@@ -84,9 +88,10 @@ export async function mark (components: GcComponents, sweep: Sweep, options: Abo
     sweep.keep(key)
     claimed?.add(key)
   }
+  const finished = new FinishedNodes()
   let refusal: UnreadablePinError | undefined
   const markOne = async (owner: PinOwner, pin: Root): Promise<void> => {
-    const error = await markPin(components, owner, pin, { ...options, isRefused: refusal !== undefined })
+    const error = await markPin(components, owner, pin, { ...options, finished, isRefused: refusal !== undefined })
     refusal ??= error
     // If the store has unclaimed blocks, throw only after all pins have been marked. Otherwise, the blocks of the
     // remaining pins would be missing from `claimed`, and would be reported as unclaimed.
@@ -107,4 +112,5 @@ export async function mark (components: GcComponents, sweep: Sweep, options: Abo
   await records.syncDeletions().catch((error: unknown) => {
     if (errorCodeOf(error) !== 'out_of_space') throw error
   })
+  return finished
 }

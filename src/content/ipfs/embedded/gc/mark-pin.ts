@@ -4,6 +4,7 @@ import { type AbortOptions, errorText } from '../../../../base/component.ts'
 import { mayHaveLinks } from '../../../../model/blocks/block.ts'
 import { BlockNotFoundError, UnreadablePinError } from '../../../../model/blocks/errors.ts'
 import { walkDag } from '../../dag/dag-walk.ts'
+import type { FinishedNodes } from '../../dag/finished-nodes.ts'
 import { localBlock } from '../block-storage.ts'
 import type { GcComponents, Root } from './gc-components.ts'
 import { findLosses, type LostBlock, pathsText } from './lost-blocks.ts'
@@ -18,6 +19,8 @@ export interface PinOwner extends Partial<Pick<GcComponents, 'markIncomplete'>> 
 interface MarkOptions extends AbortOptions {
   /** True if another damaged pin has already made the collection fail. Lost blocks are then not fetched. */
   readonly isRefused: boolean
+  /** The nodes whose DAGs this collection has already marked. The pin's nodes are added if it is intact. */
+  readonly finished: FinishedNodes
 }
 
 /**
@@ -30,17 +33,24 @@ export async function markPin (
   pin: Root,
   options: MarkOptions
 ): Promise<UnreadablePinError | undefined> {
-  const { signal } = options
+  const { signal, finished } = options
   const { storage, recovery } = components
   const { cid: root, maxDepth } = pin
   const get = async (cid: CID, _: AbortOptions, followsLinks: boolean): Promise<Uint8Array | undefined> => {
-    if (!followsLinks || !mayHaveLinks(cid)) return undefined
+    if (!followsLinks) return undefined
     const stored = await localBlock(storage, cid)
     if (stored === undefined) throw new BlockNotFoundError(cid)
     return stored
   }
   try {
-    await walkDag(root, get, { maxDepth, signal, onVisit: owner.keep, concurrency: 8 })
+    await walkDag(root, get, {
+      maxDepth,
+      signal,
+      concurrency: 8,
+      onVisit: owner.keep,
+      skips: (cid, node) => !mayHaveLinks(cid) || finished.has(node),
+      onFinished: (nodes) => finished.add(nodes)
+    })
     return undefined
   } catch (error) {
     signal?.throwIfAborted()

@@ -8,6 +8,7 @@ import { blockKey, inlineBlock, mayHaveLinks } from '../../../../model/blocks/bl
 import { UnreadablePinError } from '../../../../model/blocks/errors.ts'
 import { checkDag } from '../../dag/check-dag.ts'
 import { walkDag } from '../../dag/dag-walk.ts'
+import type { FinishedNodes } from '../../dag/finished-nodes.ts'
 import { type BlockStorage, existenceReader, localBlock, storedSize } from '../block-storage.ts'
 import type { Sweep } from '../gc-guard.ts'
 import type { GcComponents, Root } from './gc-components.ts'
@@ -15,17 +16,36 @@ import { findLosses, pathsText } from './lost-blocks.ts'
 
 const waitRemedy = 'try again in ten minutes, if the block is not readable before'
 
+export interface VisitOptions extends AbortOptions {
+  /**
+   * The nodes to skip, because the caller has already visited their DAGs. The walk adds its nodes to this set if it could
+   * follow all links.
+   */
+  readonly finished?: Pick<FinishedNodes, 'has' | 'add'> | undefined
+}
+
 /** Calls `visit` for each block of a DAG that can be reached through stored blocks. Fetches nothing. */
 export async function visitStored (
   storage: BlockStorage,
   { cid: root, maxDepth }: Root,
   visit: (cid: CID) => unknown,
-  { signal }: AbortOptions
+  { signal, finished }: VisitOptions
 ): Promise<void> {
+  let isWhole = true
   await walkDag(root, async (cid, _, followsLinks) => {
     await visit(cid)
-    return followsLinks && mayHaveLinks(cid) ? await localBlock(storage, cid) : undefined
-  }, { maxDepth, signal, concurrency: 8, ignoreBroken: true })
+    if (!followsLinks || !mayHaveLinks(cid)) return undefined
+    const bytes = await localBlock(storage, cid)
+    isWhole &&= bytes !== undefined
+    return bytes
+  }, {
+    maxDepth,
+    signal,
+    concurrency: 8,
+    ignoreBroken: true,
+    skips: finished && ((_, node) => finished.has(node)),
+    onFinished: finished && ((nodes) => isWhole ? finished.add(nodes) : undefined)
+  })
 }
 
 /**
@@ -84,9 +104,14 @@ export async function visitKept (
   components: GcComponents,
   root: Root & { readonly isPin?: boolean },
   visit: (cid: CID) => unknown,
-  options: AbortOptions
+  options: VisitOptions
 ): Promise<void> {
-  await visitStored(withDamaged(components, root.cid, root.isPin === true, options), root, visit, options)
+  await visitStored(
+    withDamaged(components, root.cid, root.isPin === true, { signal: options.signal }),
+    root,
+    visit,
+    options
+  )
 }
 
 /**

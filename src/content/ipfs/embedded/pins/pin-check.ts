@@ -8,6 +8,7 @@ import type { CID } from 'multiformats/cid'
 import { errorText } from '../../../../base/component.ts'
 import type { Store } from '../../../../base/store/store.ts'
 import { checkDag } from '../../dag/check-dag.ts'
+import { FinishedNodes } from '../../dag/finished-nodes.ts'
 import { type BlockStorage, existenceReader } from '../block-storage.ts'
 import { type PinPass, pinPass, type PinPassComponents } from './pin-pass.ts'
 import type { PinRecord } from './pin-records.ts'
@@ -106,16 +107,24 @@ export class PinCheck {
   }
 
   async #checkAll (after: string): Promise<void> {
-    for await (const position of this.#pass.run(after, groupSize, async (record) => await this.#check(record))) {
+    const intact = new FinishedNodes()
+    const check = async (record: PinRecord): Promise<void> => await this.#check(record, intact)
+    for await (const position of this.#pass.run(after, groupSize, check)) {
       if (!this.#isOutdated) await this.#pass.save(position)
     }
     if (!this.#isOutdated) await this.#pass.save(done)
   }
 
-  async #check (record: PinRecord): Promise<void> {
+  async #check (record: PinRecord, intact: FinishedNodes): Promise<void> {
     const { storage, markIncomplete, signal } = this.#components
     if (record.isIncomplete) return
-    const error = await checkDag(record, existenceReader(storage), { signal, concurrency: 2, isStrict: true })
+    const error = await checkDag(record, existenceReader(storage), {
+      signal,
+      concurrency: 2,
+      isStrict: true,
+      skips: (_, node) => intact.has(node),
+      onIntact: (nodes) => intact.add(nodes)
+    })
       .then((damage) => damage?.error, (failure: unknown) => failure)
     if (error !== undefined && !signal.aborted) await markIncomplete(record.cid, errorText(error))
   }

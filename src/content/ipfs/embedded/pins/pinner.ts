@@ -1,5 +1,6 @@
 /** Fetches the blocks of a pin into the embedded store, and then records the pin. */
 import type { CID } from 'multiformats/cid'
+import { LruMap } from '../../../../base/collections/bounded-map.ts'
 import type { Measures } from '../../../../base/observations/measures.ts'
 import { blockKey, isSupportedCodec } from '../../../../model/blocks/block.ts'
 import type { Block, PinProgressOptions } from '../../../../model/blocks/connector.ts'
@@ -39,16 +40,26 @@ export interface FetchHooks {
   readonly onFetched?: (bytes: number) => void
 }
 
+interface Fetched {
+  /** Set if the DAG has a block whose links cannot be followed. */
+  readonly unsupported: UnsupportedCodecError | undefined
+  /** False if a stored block was used without being read. */
+  readonly isHashed: boolean
+}
+
 export class Pinner {
   readonly #components: PinnerComponents
   readonly #shared = new SharedFetches()
+  /** The recently pinned roots whose fetch has hashed all blocks. */
+  readonly #hashed = new LruMap<string, true>(1024)
 
   constructor (components: PinnerComponents) {
     this.#components = components
   }
 
   async pin (pin: Pin, options: PinProgressOptions & FetchHooks): Promise<void> {
-    const { storage, records, measures, onPinned } = this.#components
+    const { storage, records, check, measures, onPinned } = this.#components
+    this.#hashed.delete(pin.cid.toString())
     const { maxDepth: recorded, fault, isDamaged } = await records.get(pin.cid)
     const held = isDamaged === true ? undefined : recorded
     if (held !== undefined && held < 0 && pin.maxDepth === 0) {
@@ -59,12 +70,18 @@ export class Pinner {
     measures.pinRequests++
     try {
       const unsupported = await this.#protected(async (protection) => {
-        const wanted = fault === undefined ? options : { ...options, onUnavailable: undefined }
-        const sync = beginWrites(storage)
-        const unsupported = await this.#fetchDag({ ...pin, maxDepth }, protection, wanted)
+        const isRepair = fault !== undefined
+        const wanted = isRepair ? { ...options, onUnavailable: undefined } : options
+        const [sync, checks] = [beginWrites(storage), check.requests]
+        const fetchDag = async (): Promise<Fetched> =>
+          await this.#fetchDag({ ...pin, maxDepth }, protection, wanted, isRepair)
+        const first = await fetchDag()
+        // If damage was found in the meantime, it may be in a block that was not read. Look the blocks up again.
+        const { unsupported, isHashed } = first.isHashed || check.requests === checks ? first : await fetchDag()
         await sync()
         // Write the record even if an unsupported codec makes the pin fail, so that the fetched blocks are protected.
-        await records.put(pin.cid, maxDepth, unsupported?.message ?? (fault === undefined ? undefined : null))
+        await records.put(pin.cid, maxDepth, unsupported?.message ?? (isRepair ? null : undefined))
+        if (isHashed) this.#hashed.set(pin.cid.toString(), true)
         if (recorded === undefined) measures.ipfsPins++
         return unsupported
       })
@@ -79,6 +96,11 @@ export class Pinner {
       }
       throw error
     }
+  }
+
+  /** Returns true if the last call of `pin` for this root has hashed all of its blocks. */
+  wasHashed (root: CID): boolean {
+    return this.#hashed.has(root.toString())
   }
 
   async isRecorded (cid: CID): Promise<boolean> {
@@ -116,17 +138,19 @@ export class Pinner {
     }
   }
 
-  /** Returns an error if the DAG has a block whose links cannot be followed. */
+  /** Fetches the missing blocks of a DAG. Only a repair reads the stored leaves, because one of them may be corrupt. */
   async #fetchDag (
     pin: Pin,
     protection: Protection,
-    options: PinProgressOptions & FetchHooks
-  ): Promise<UnsupportedCodecError | undefined> {
+    options: PinProgressOptions & FetchHooks,
+    isRepair: boolean
+  ): Promise<Fetched> {
     const { fetcher, uploads, pinTimeout, concurrency } = this.#components
     const progress = new ProgressWatch(pin.cid, pinTimeout, options.signal)
     const { pace } = options
     let [blocks, bytes] = [0, 0]
     let unsupported: UnsupportedCodecError | undefined
+    let isHashed = true
     const onBytes = (isQueued?: boolean): void => {
       progress.moved(isQueued)
       options.onBytes?.()
@@ -136,9 +160,17 @@ export class Pinner {
       progress.grew(++blocks)
       options.onProgress?.(blocks, bytes)
     }
+    /** Returns the size of a stored leaf that need not be read. */
+    const sizeOfLeaf = async (cid: CID): Promise<number | undefined> => {
+      const uploaded = uploads.takeLeaf(cid)
+      if (uploaded !== undefined && await fetcher.isStored(cid)) return uploaded
+      const stored = isRepair || cid.equals(pin.cid) ? undefined : await fetcher.reuseLeaf(cid)
+      isHashed &&= stored === undefined
+      return stored
+    }
     const get = async (cid: CID, signal: AbortSignal | undefined): Promise<Uint8Array | undefined> => {
-      const size = uploads.takeLeaf(cid)
-      if (size !== undefined && await fetcher.isStored(cid)) {
+      const size = await sizeOfLeaf(cid)
+      if (size !== undefined) {
         count(size)
         return undefined
       }
@@ -167,7 +199,7 @@ export class Pinner {
         onBlock: (_, block) => count(block.length)
       })
       progress.signal.throwIfAborted()
-      return unsupported
+      return { unsupported, isHashed }
     } finally {
       progress.clear()
     }

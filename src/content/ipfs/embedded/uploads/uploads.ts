@@ -2,13 +2,12 @@
  * Tracks uploaded blocks that are not pinned yet. Garbage collection keeps them, and pinning does not read their leaves
  * again.
  */
-import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../../../base/collections/bounded-map.ts'
 import { FingerprintSet } from '../../../../base/collections/fingerprint-set.ts'
 import type { Clock } from '../../../../base/component.ts'
 import { timeSince } from '../../../../base/component.ts'
-import { isPbLeaf, mayHaveLinks } from '../../../../model/blocks/block.ts'
+import { isLeaf } from '../../../../model/blocks/block.ts'
 import type { Block } from '../../../../model/blocks/connector.ts'
 import { nodeOf } from '../../dag/dag-walk.ts'
 
@@ -16,8 +15,6 @@ import { nodeOf } from '../../dag/dag-walk.ts'
 const putGrace = 60_000
 /** Limits for the cache of recently uploaded leaf blocks: the number of entries, and their age in ms. */
 const leafLimits = { count: 32_768, age: 600_000 }
-
-const isLeaf = ({ cid, bytes }: Block): boolean => !mayHaveLinks(cid) || (cid.code === dagPb.code && isPbLeaf(bytes))
 
 export class Uploads {
   readonly #clock: Clock

@@ -51,10 +51,16 @@ export const file = async (name: string, kilobytes: number): Promise<Content> =>
 /** A storage whose reads of chosen blocks fail. As on a disk, it keeps those blocks. */
 class FragileStorage extends MemoryBlockStorage {
   readonly damaged = new Set<string>()
+  /** The bytes that `get` has returned, and the number of lookups of any kind. */
+  readonly counts = { bytes: 0, lookups: 0 }
   isInDoubt = (): boolean => false
+  hasAtomicBlocks = (): boolean => true
 
   override async get (cid: CID): Promise<Uint8Array | undefined> {
-    return this.damaged.has(blockKey(cid)) ? undefined : await super.get(cid)
+    const bytes = this.damaged.has(blockKey(cid)) ? undefined : await super.get(cid)
+    this.counts.bytes += bytes?.length ?? 0
+    this.counts.lookups++
+    return bytes
   }
 
   override async has (cid: CID): Promise<boolean> {
@@ -63,6 +69,7 @@ class FragileStorage extends MemoryBlockStorage {
 
   async peek (cid: CID, isDamaged = false): Promise<BlockInfo | undefined> {
     const bytes = this.damaged.has(blockKey(cid)) === isDamaged ? await super.get(cid) : undefined
+    this.counts.lookups++
     return bytes && { size: bytes.length, isLeaf: isPbLeaf(bytes) }
   }
 

@@ -1,5 +1,5 @@
 /** Tests the pace, the resumption and the error handling of the scrub, on a manual clock. */
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { newMeasures } from '../../../../../src/base/observations/measures.ts'
 import { MemoryStore } from '../../../../../src/base/store/memory.ts'
 import { IpfsError, IpfsTimeoutError, IpfsUnreachableError } from '../../../../../src/content/ipfs/kubo/errors.ts'
@@ -12,12 +12,15 @@ import type { Pin } from '../../../../../src/model/pin/pin.ts'
 import { pinWith } from '../../../../../src/model/pin/pin.ts'
 import type { PinsFilter } from '../../../../../src/pinset/reader/pinset.ts'
 import { nodeBlock, rawBlock } from '../../../../contract/ipfs-connector.ts'
-import { ManualClock, testPeer } from '../../../../contract/values.ts'
+import { collect, ManualClock, testPeer } from '../../../../contract/values.ts'
 import { MemoryConnector } from '../../../../doubles/memory-connector.ts'
 
 const minute = 60_000
 const interval = 100 * minute
 const self = testPeer(1)
+
+const leavesOf = async (name: string, count: number): Promise<readonly Block[]> =>
+  await Promise.all(Array.from({ length: count }, (_, at) => rawBlock(`${name} ${at}`.padEnd(1000))))
 
 /** Creates `count` pins, each with a root and `width` leaves. */
 async function open (count: number, width: number) {
@@ -31,14 +34,18 @@ async function open (count: number, width: number) {
     markDamaged: (root: unknown) => marked.push(String(root))
   })
   const dags: Array<{ readonly pin: Pin, readonly root: Block, readonly leaves: readonly Block[] }> = []
-  for (let index = 0; index < count; index++) {
-    const leaves = await Promise.all(Array.from({ length: width }, (_, at) => rawBlock(`${index} ${at}`.padEnd(1000))))
-    const root = await nodeBlock(leaves)
-    for (const block of [root, ...leaves]) connector.addBlock(block)
+  /** Pins a new root that links to `children`. */
+  const add = async (children: readonly Block[]): Promise<{ readonly pin: Pin, readonly root: Block }> => {
+    const root = await nodeBlock(children)
+    for (const block of [root, ...children]) connector.addBlock(block)
     const pin = { ...pinWith(root.cid, { replicationFactorMin: 1, replicationFactorMax: 1 }), allocations: [self] }
     pins.set(cidKey(pin.cid), pin)
     await connector.pin(pin)
-    dags.push({ pin, root, leaves })
+    return { pin, root }
+  }
+  for (let index = 0; index < count; index++) {
+    const leaves = await leavesOf(String(index), width)
+    dags.push({ ...await add(leaves), leaves })
   }
   const pinset = {
     count: () => pins.size,
@@ -63,6 +70,7 @@ async function open (count: number, width: number) {
     marked,
     logged,
     dags,
+    add,
     reads,
     passes: () => logged.filter((line) => line.startsWith('scrub completed')),
     /** Starts a scrub. Returns a function that stops it like `kill -9`, without a final write. */
@@ -73,7 +81,9 @@ async function open (count: number, width: number) {
         connector: peerConnector(connector),
         measures,
         store: {
-          get: async (key: string) => await store.get(key),
+          get: store.get.bind(store),
+          has: store.has.bind(store),
+          keys: store.keys.bind(store),
           batch: async (...args: Parameters<typeof store.batch>) => isKilled || await store.batch(...args)
         },
         clock: { now: () => wall.now(), sleep: clock.sleep },
@@ -99,7 +109,7 @@ it.each(shapes)('reads each block once per interval, spread over time: %s', asyn
   await start()
   await clock.advance(interval / 5)
   expect(reads().length).toBeGreaterThan(30)
-  expect(reads().length).toBeLessThan(100)
+  expect(reads().length).toBeLessThan(110)
   await clock.advance(interval * 0.79)
   expect([reads().length, new Set(reads()).size]).toEqual([200, 200])
   expect(passes()).toEqual([expect.stringMatching(`: ${count} pins and \\d+ bytes checked, 0 damaged, 0 skipped`)])
@@ -143,6 +153,78 @@ it.each(shapes.flatMap((shape) => Object.keys(clocks).map((name) => [name, ...sh
     expect(reads().length).toBeLessThan(260)
   }
 )
+
+/** Creates four versions that share a subfolder and 50 files, and have one file of their own. */
+async function openVersions () {
+  const opened = await open(0, 0)
+  const [files, nested] = [await leavesOf('file', 50), await leavesOf('nested', 50)]
+  for (const block of nested) opened.connector.addBlock(block)
+  const shared = [await nodeBlock(nested), ...files]
+  for (const version of [1, 2, 3, 4]) await opened.add([...shared, await rawBlock(`version ${version}`)])
+  return { ...opened, files, nested }
+}
+
+it.each([1, 10])('reads a block that versions share once per interval, with %i starts', async (starts) => {
+  const { clock, store, start, reads, passes } = await openVersions()
+  for (let run = 0; run < starts; run++) {
+    const kill = await start()
+    await clock.advance(interval / starts - 1)
+    await kill()
+  }
+  expect([new Set(reads()).size, passes().length]).toEqual([109, 1])
+  // A kill loses the marks of the last stretch, and the knowledge that the subfolder was finished.
+  expect(reads().length).toBeLessThanOrEqual(starts === 1 ? 109 : 140)
+  expect((await collect(store.keys({}))).flat()).toEqual(['/scrub'])
+})
+
+it('reports damage for every version that has the block', async () => {
+  const { clock, start, connector, files, nested, marked, pins } = await openVersions()
+  await start()
+  for (const block of [files[7], nested[7]]) {
+    connector.loseBlock(block?.cid ?? expect.unreachable())
+    await clock.advance(interval - 1)
+    expect(new Set(marked.splice(0))).toEqual(new Set([...pins.values()].map(({ cid }) => cid.toString())))
+    connector.addBlock(block ?? expect.unreachable())
+    await clock.advance(1)
+  }
+})
+
+it('hashes the live blocks in each interval, although their only version is replaced daily', async () => {
+  const { clock, start, pins, dags, add, reads } = await open(100, 1)
+  const files = await leavesOf('file', 20)
+  let [version, count] = [undefined as Pin | undefined, 0]
+  /** Replaces the version with one that the first round does not reach, because it sorts before most other pins. */
+  const replace = async (): Promise<void> => {
+    const first = dags.map(({ pin }) => cidKey(pin.cid)).sort()[10] ?? ''
+    do {
+      if (version !== undefined) pins.delete(cidKey(version.cid))
+      version = (await add([...files, await rawBlock(`version ${count++}`)])).pin
+    } while (cidKey(version.cid) > first)
+  }
+  await start()
+  await clock.advance(interval / 5)
+  for (let day = 6; day < 29; day++) {
+    await replace()
+    await clock.advance(interval / 30)
+  }
+  expect(files.map(({ cid }) => reads().filter((call) => call.includes(cid.toString())).length))
+    .toEqual(files.map(() => 1))
+})
+
+it('neither reads nor writes between its stretches', async () => {
+  const { clock, store, start, reads } = await open(300, 1)
+  const batch = vi.spyOn(store, 'batch')
+  await start()
+  let busyMinutes = 0
+  for (let time = minute; time < interval; time += minute) {
+    const before = reads().length + batch.mock.calls.length
+    await clock.advance(minute)
+    if (reads().length + batch.mock.calls.length > before) busyMinutes++
+  }
+  expect(reads()).toHaveLength(600)
+  // The save that follows a stretch can fall into the next minute.
+  expect(busyMinutes).toBeLessThanOrEqual(60)
+})
 
 it('catches up after downtime, and remembers the last completed pass', async () => {
   const { clock, start, passes, measures } = await open(20, 1)
