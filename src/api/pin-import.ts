@@ -5,17 +5,19 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { asInteger, asObject, encodeJson, parseJson } from '../base/encoding/go/json.ts'
+import { asInteger, asList, asObject, encodeJson, parseJson } from '../base/encoding/go/json.ts'
 import { DecodeError } from '../base/errors.ts'
 import { readCar } from '../content/adder/car.ts'
 import { carStream } from '../content/ipfs/dag/car-writer.ts'
 import { matchesCid } from '../model/blocks/block.ts'
 import type { Block } from '../model/blocks/connector.ts'
-import type { PinImport } from '../model/pin/editing.ts'
+import { importBatch, type PinImport } from '../model/pin/editing.ts'
 import { pinFromJson, pinToJson } from '../model/pin/pin-json.ts'
+import type { Pin } from '../model/pin/pin.ts'
 
-export async function* encodeImport ({ pin, size, blocks }: PinImport): AsyncGenerator<Uint8Array> {
-  const bytes = new TextEncoder().encode(encodeJson({ pin: { ...pinToJson(pin) }, size }))
+export async function* encodeImport ({ pin, size, blocks, others }: PinImport): AsyncGenerator<Uint8Array> {
+  const jsonOf = (each: Pin) => ({ ...pinToJson(each) })
+  const bytes = new TextEncoder().encode(encodeJson({ pin: jsonOf(pin), size, others: others?.map(jsonOf) }))
   const cid = CID.createV1(raw.code, await sha256.digest(bytes))
   yield* carStream([cid], [{ cid, bytes }], blocks, [{ cid, bytes }])
 }
@@ -35,6 +37,13 @@ export async function decodeImport (body: AsyncIterable<Uint8Array>): Promise<Pi
     for (let block = await next(); !block.cid.equals(first.cid); block = await next()) yield block
     if ((await sections.next()).done !== true) throw new DecodeError('the CAR file continues after the pin')
   }
-  const { pin, size } = asObject(parseJson(new TextDecoder().decode(first.bytes)), 'import')
-  return { pin: pinFromJson(pin), size: Math.max(0, asInteger(size, 'size')), blocks: blocks() }
+  const { pin, size, others } = asObject(parseJson(new TextDecoder().decode(first.bytes)), 'import')
+  const list = asList(others, 'others')
+  if (list.length >= importBatch.pins) throw new DecodeError(`an import can have at most ${importBatch.pins} pins`)
+  return {
+    pin: pinFromJson(pin),
+    size: Math.max(0, asInteger(size, 'size')),
+    blocks: blocks(),
+    others: list.length === 0 ? undefined : list.map((each) => pinFromJson(each))
+  }
 }

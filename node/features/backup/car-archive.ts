@@ -3,6 +3,7 @@
  * synced and has its index `N.index`. After that, it never changes.
  */
 import type { CID } from 'multiformats/cid'
+import { appendFileSync } from 'node:fs'
 import { type FileHandle, open, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Mutex } from '../../../src/base/async/mutex.ts'
@@ -19,6 +20,9 @@ import { decodeIndex, encodeIndex, endOf, type Entry, entryAfter, header, scanCa
 
 /** A CAR file is finished when it reaches either limit. This bounds memory use and the recovery work after a crash. */
 const [maxBytes, maxBlocks] = [256 * 2 ** 20, 10_000]
+
+/** A block of up to this many bytes is written synchronously, because the thread pool costs more than the write. */
+const smallBlock = 65_536
 
 interface OpenFile {
   readonly file: number
@@ -104,7 +108,8 @@ export class CarArchive implements BlockArchive {
       try {
         const { file, handle, entries } = this.#writing ?? await this.#begin()
         const entry = entryAfter(entries.at(-1), block)
-        await handle.appendFile(carBlock(block))
+        if (entry.size <= smallBlock) appendFileSync(handle.fd, carBlock(block))
+        else await handle.appendFile(carBlock(block))
         this.#record(file, entry)
         this.bytes.written += entry.size
         if (entries.push(entry) >= maxBlocks || endOf(entry) >= maxBytes) await this.#finishCurrent()

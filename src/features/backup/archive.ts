@@ -5,7 +5,7 @@ import { asList, asObject, encodeJson, parseJson } from '../../base/encoding/go/
 import { DecodeError } from '../../base/errors.ts'
 import { walkDag } from '../../content/ipfs/dag/dag-walk.ts'
 import type { BlockGet } from '../../content/ipfs/dag/resolve.ts'
-import { inlineBlock, isSupportedCodec } from '../../model/blocks/block.ts'
+import { inlineBlock, isSupportedCodec, linksOf } from '../../model/blocks/block.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import { UnsupportedCodecError } from '../../model/blocks/errors.ts'
 import { pinFromJson, pinToJson } from '../../model/pin/pin-json.ts'
@@ -62,6 +62,11 @@ export function contentPins ({ pin, parts }: BackupFile): readonly Pin[] {
   return parts
 }
 
+export interface ArchiveWalkOptions extends AbortOptions {
+  /** Receives the links of each block before they are followed. */
+  readonly onLinks?: ((cids: readonly CID[]) => Promise<void>) | undefined
+}
+
 /**
  * Walks the DAG of a pin in the archive, and returns the total size of the archived blocks. Only blocks with links are
  * read. `onMissing` is called for each block that the archive lacks, and returns its bytes, or undefined to skip it.
@@ -69,7 +74,7 @@ export function contentPins ({ pin, parts }: BackupFile): readonly Pin[] {
 export async function walkArchived (
   { cid: root, maxDepth }: Pin,
   archive: BlockArchive,
-  { signal }: AbortOptions,
+  { signal, onLinks }: ArchiveWalkOptions,
   onMissing = async (cid: CID): Promise<Uint8Array | undefined> => await Promise.reject(missingFromBackup(cid))
 ): Promise<number> {
   let size = 0
@@ -78,7 +83,9 @@ export async function walkArchived (
     const known = archive.stat(cid)
     size += known?.size ?? 0
     if (known !== undefined && !(known.hasLinks && followsLinks)) return undefined
-    return inlineBlock(cid) ?? await archive.get(cid) ?? await onMissing(cid)
+    const bytes = inlineBlock(cid) ?? await archive.get(cid) ?? await onMissing(cid)
+    if (bytes !== undefined && followsLinks) await onLinks?.(linksOf(cid, bytes))
+    return bytes
   }, { maxDepth, concurrency: 8, signal }).catch((cause: unknown) => {
     throw cause instanceof DecodeError ? new IncompleteFileError(cause.message, { cause }) : cause
   })

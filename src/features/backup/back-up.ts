@@ -3,14 +3,23 @@ import type { CID } from 'multiformats/cid'
 import { mapInOrder } from '../../base/async/concurrently.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { shardsOf } from '../../cluster/pins/shards.ts'
-import { matchesCid } from '../../model/blocks/block.ts'
+import { inlineBlock, matchesCid } from '../../model/blocks/block.ts'
+import type { Block } from '../../model/blocks/connector.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { type BackupFile, type BlockArchive, contentPins, IncompleteFileError, walkArchived } from './archive.ts'
+
+export interface WantedBlock {
+  readonly cid: CID
+  /** The pin that contains the block. */
+  readonly root: CID
+}
 
 export interface BackupSource {
   readonly pinGet: (cid: CID) => Promise<Pin | undefined>
   /** Returns a block of the pin `root`. Rejects with IncompleteFileError if the cluster cannot supply it. */
   readonly block: (root: CID, cid: CID) => Promise<Uint8Array>
+  /** Yields those of the blocks that the cluster can supply at once. They are not verified yet. */
+  readonly blocks: (wanted: readonly WantedBlock[]) => AsyncIterable<Block>
 }
 
 /** The number of missing blocks after which the backup of a file is abandoned. Each missing block costs a timeout. */
@@ -20,6 +29,32 @@ async function verifiedBlock (source: BackupSource, root: CID, cid: CID): Promis
   const bytes = await source.block(root, cid)
   if (await matchesCid(cid, bytes)) return bytes
   throw new IncompleteFileError(`the cluster's copy of block ${cid.toString()} is damaged`)
+}
+
+/**
+ * Copies the blocks that the archive lacks with few requests. It leaves out any block that causes a problem. The walk
+ * of its file then requests that block alone, and reports the error.
+ */
+async function copyAvailable (
+  wanted: readonly WantedBlock[],
+  source: BackupSource,
+  archive: BlockArchive
+): Promise<void> {
+  const missing = wanted.filter(({ cid }) => inlineBlock(cid) === undefined && archive.stat(cid) === undefined)
+  if (missing.length < 2) return
+  for await (const block of source.blocks(missing)) {
+    if (await matchesCid(block.cid, block.bytes).catch(() => false)) await archive.put(block)
+  }
+}
+
+/** Copies the root blocks of several files. For a small file, `backUpFile` then has nothing left to request. */
+export async function backUpRoots (
+  files: readonly BackupFile[],
+  source: BackupSource,
+  archive: BlockArchive
+): Promise<void> {
+  const pins = files.flatMap(({ pin, parts }) => pin.type === 'meta-pin' ? parts : [pin])
+  await copyAvailable(pins.map(({ cid }) => ({ cid, root: cid })), source, archive)
 }
 
 /** Returns a pin with its parts, which are the shards and the cluster DAG of sharded content. */
@@ -52,7 +87,9 @@ export async function backUpFile (
 ): Promise<void> {
   const failures: IncompleteFileError[] = []
   for (const pin of contentPins(file)) {
-    await walkArchived(pin, archive, options, async (cid) => {
+    const onLinks = async (cids: readonly CID[]): Promise<void> =>
+      await copyAvailable(cids.map((cid) => ({ cid, root: pin.cid })), source, archive)
+    await walkArchived(pin, archive, { ...options, onLinks }, async (cid) => {
       try {
         const bytes = await verifiedBlock(source, pin.cid, cid)
         await archive.put({ cid, bytes })

@@ -11,7 +11,7 @@ import type { AdderComponents, ChoosePeers } from '../../content/adder/component
 import { streamTo } from '../../content/adder/sinks/sink.ts'
 import { hasPbLinks } from '../../model/blocks/block.ts'
 import type { Block } from '../../model/blocks/connector.ts'
-import type { ImportResult, PinImport } from '../../model/pin/editing.ts'
+import { type ImportResult, type PinImport, placementOf } from '../../model/pin/editing.ts'
 import { withoutExternalEntry } from '../../model/pin/external.ts'
 import { isEverywhere, type Pin } from '../../model/pin/pin.ts'
 import { unshared } from '../../model/pin/sharing.ts'
@@ -25,15 +25,12 @@ export async function importPin (
   request: PinImport,
   abort: AbortOptions = {}
 ): Promise<ImportResult> {
-  const { consensus, options, clock, requireTrust } = components
+  const { consensus, options, requireTrust } = components
   if (options.followerMode) throw new FollowerModeError()
   await requireTrust?.(abort)
   // Require a synced pinset, so that the import cannot overwrite a pin that this peer has not received yet.
   await requireSynced(components, abort)
-  const given = withoutExternalEntry(request.pin)
-  const wanted: Pin = { ...given, external: false, metadata: unshared(given.metadata), allocations: [] }
-  // `preparePin` validates the type-specific fields only if there is an existing pin, so pass `wanted` as that too.
-  const pin = preparePin(wanted, wanted, options, clock.now())
+  const pin = prepared(components, request.pin)
   const existing = await consensus.log.pinset.get(pin.cid, abort)
   if (pin.type === 'meta-pin') {
     for await (const _ of request.blocks) {
@@ -42,15 +39,38 @@ export async function importPin (
     await requireParts(components, pin, abort)
   }
   const holders = pin.type === 'meta-pin' ? [] : await deliver(components, { ...request, pin }, existing, abort)
+  const add = async (each: Pin): Promise<void> => {
+    await consensus.log.put(
+      { ...each, allocations: isEverywhere(each) ? [] : holders },
+      { ...abort, unlessExists: true }
+    )
+  }
+  const addOther = async (other: Pin): Promise<boolean> => {
+    const isFit = existing === undefined && other.type === 'pin' && placementOf(other) === placementOf(request.pin)
+    if (!isFit || await consensus.log.pinset.has(other.cid, abort)) return false
+    await add(prepared(components, other))
+    return true
+  }
+  // Add `pin` last. The holders take it for the root of the upload, and protect all blocks only until it arrives.
+  const added = request.others
+    && await Promise.all(request.others.map(async (other) => await addOther(other).catch(() => false)))
   if (existing === undefined) {
-    await consensus.log.put({ ...pin, allocations: isEverywhere(pin) ? [] : holders }, { ...abort, unlessExists: true })
+    await add(pin)
   } else {
     // Ask the holders to retry the pin now. Ignore failures, because a holder also retries by itself later.
     await Promise.allSettled(
       holders.map(async (peer) => await timedCall(components, peer, 'PinTracker.Recover', pin.cid, abort))
     )
   }
-  return { copies: holders.length }
+  return { copies: holders.length, ...added && { added } }
+}
+
+/** Returns the pin as it is added: not shared, without holders, and with the cluster's defaults. Throws if it is invalid. */
+function prepared ({ options, clock }: Components, pin: Pin): Pin {
+  const given = withoutExternalEntry(pin)
+  const wanted: Pin = { ...given, external: false, metadata: unshared(given.metadata), allocations: [] }
+  // `preparePin` validates the type-specific fields only if there is an existing pin, so pass `wanted` as that too.
+  return preparePin(wanted, wanted, options, clock.now())
 }
 
 async function requireParts (components: Components, root: Pin, abort: AbortOptions): Promise<void> {
@@ -96,7 +116,7 @@ async function deliver (
       let [root, count] = [undefined as Block | undefined, 0]
       for await (const block of blocks) {
         if (count++ === 0) root = block
-        await streamer.put({ ...block, uploadSize: size || undefined })
+        await streamer.put(block === root ? { ...block, uploadSize: size || undefined } : block)
       }
       // A holder must guess the root of an upload until the pin arrives. It picks the first block if that is a DAG-PB
       // node with links, and otherwise the last block. The root was sent first, so if it is not such a node, send it

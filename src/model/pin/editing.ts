@@ -116,11 +116,30 @@ export interface PinImport {
   readonly size: number
   /** All blocks of the pin, root first. A `meta-pin` has none, and must be imported after its parts. */
   readonly blocks: AsyncIterable<{ readonly cid: CID, readonly bytes: Uint8Array }>
+  /**
+   * Further pins that share the transfer and the holders of `pin`, and have the same `placementOf`. Each of them, and
+   * `pin` too, consists of one block. `blocks` and `size` include their blocks.
+   * @internal
+   */
+  readonly others?: readonly Pin[] | undefined
 }
+
+/** The limits of an import of several pins. @internal */
+export const importBatch = { pins: 256, bytes: 4 * 2 ** 20 } as const
+
+/** Returns the same text for pins that can have the same holders. @internal */
+export const placementOf = ({ type, replicationFactorMin, replicationFactorMax, userAllocations }: Pin): string =>
+  [type, replicationFactorMin, replicationFactorMax, ...userAllocations].join(' ')
 
 export interface ImportResult {
   /** The number of peers that have stored the blocks. It is below the pin's minimum if too few peers qualify. */
   readonly copies: number
+  /**
+   * For each of `PinImport.others`, whether it was added. A pin that was not added must be imported alone, which reports
+   * the reason. A server with 0.4.0 or earlier adds none of them, and omits this list.
+   * @internal
+   */
+  readonly added?: readonly boolean[] | undefined
 }
 
 export interface BackupAccess {

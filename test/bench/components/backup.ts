@@ -44,7 +44,7 @@ async function measure (peer: PeerProcess, title: string, ...args: string[]): Pr
 try {
   await source.start()
   for (let at = 0; at < megabytes; at++) await appendFile(large, randomBytes(1e6))
-  await measure(source, 'add the large file', 'add', '--wait', large)
+  if (megabytes > 0) await measure(source, 'add the large file', 'add', '--wait', large)
   const client = new ClusterClient({ url: source.base })
   for (let batch = 0; batch < pins / batchSize; batch++) {
     const files = Array.from(
@@ -58,7 +58,7 @@ try {
   await measure(source, 'second backup', 'backup', folder)
   await measure(source, 'verify', 'backup', '--verify', folder)
   await target.start()
-  await measure(target, `restore the large file and ${batchSize} small ones`, 'restore', folder, 'large', 'batch 0')
+  await measure(target, 'restore', 'restore', folder)
 } finally {
   for (const peer of [source, target]) {
     await peer.stop()

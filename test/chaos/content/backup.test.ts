@@ -40,3 +40,21 @@ it.for(kinds)('repairs a %s file whose copies are all damaged, without changing 
     expect(await script.run(collect(a.peer.pins()))).toEqual(before)
   })
 })
+
+it('keeps the blocks of small files that are restored together through collections that precede their pins', async () => {
+  const [backup, files] = [new SimBackup(), await Promise.all([1, 2, 3, 4, 5].map((at) => createFile(at, 'direct')))]
+  await scripted({ peers: 2 }, async (script, a) => {
+    for (const file of files) {
+      await script.add(a, file, factor(2))
+      await script.run(backup.save(a.peer, file))
+    }
+  })
+  await scripted({ peers: 2, crdt: { batching: { maxBatchSize: 2, maxBatchAge: 3 * minute } } }, async (script, a) => {
+    const restoring = backup.restoreSmall(a.peer)
+    for (let round = 0; round < 5; round++) {
+      await script.wait(2 * minute)
+      await script.collectGarbage()
+    }
+    expect([await restoring, files.map((file) => script.copies(file))]).toEqual([files, files.map(() => 2)])
+  })
+})

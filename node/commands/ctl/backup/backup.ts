@@ -6,7 +6,7 @@ import { plural } from '../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import type { BackupFile } from '../../../../src/features/backup/archive.ts'
-import { backUpFile, backupFileOf } from '../../../../src/features/backup/back-up.ts'
+import { backUpFile, backupFileOf, backUpRoots } from '../../../../src/features/backup/back-up.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
 import { listFolderOf, withArchive } from '../../../features/backup/backup-folder.ts'
 import { type FileList, listsIn, saveList, snapshotAt } from '../../../features/backup/file-lists.ts'
@@ -100,7 +100,10 @@ async function write (context: Context, folder: string, names: readonly string[]
       progress: () => `${humanBytes(archive.bytes.written)} new`,
       createJob: (signal) => {
         const source = connect(signal)
-        return async (file) => await backUpFile(file, source, archive, { signal })
+        return {
+          prepare: async (batch) => await backUpRoots(batch, source, archive),
+          run: async (file) => await backUpFile(file, source, archive, { signal })
+        }
       }
     })
     await archive.flush()

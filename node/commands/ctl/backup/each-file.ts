@@ -11,6 +11,8 @@ import { isInteractive, statusLine } from '../progress.ts'
 import { labelOf } from './snapshots.ts'
 
 const concurrency = 16
+/** The number of files that `FileJob.prepare` receives at a time. */
+const batchSize = 256
 
 /**
  * Runs `work`, and shows the result of `describe()` as a status line on a terminal. `work` can call `report` to print a
@@ -46,16 +48,32 @@ export interface Tally {
 /** Files that are processed one after another. */
 export type FileGroup = readonly BackupFile[]
 
+export interface FileJob {
+  /** Receives the files in batches, before `run` does. It can do the work on many small files with one request. */
+  readonly prepare: (files: readonly BackupFile[]) => Promise<void>
+  readonly run: (file: BackupFile, group: FileGroup) => Promise<void>
+}
+
 export interface FileWork {
   readonly progress: () => string
-  /** Creates the function that processes each file. `signal` is aborted when the run ends. */
-  readonly createJob: (signal: AbortSignal) => (file: BackupFile, group: FileGroup) => Promise<void>
+  /** Creates the job that processes the files. `signal` is aborted when the run ends. */
+  readonly createJob: (signal: AbortSignal) => FileJob
   /** Groups the files that must not be processed concurrently. @default a group for each file */
   readonly groupsOf?: (files: AsyncIterable<BackupFile>) => AsyncIterable<FileGroup>
 }
 
 async function* singleFiles (files: AsyncIterable<BackupFile>): AsyncGenerator<FileGroup> {
   for await (const file of files) yield [file]
+}
+
+async function* prepared (files: AsyncIterable<BackupFile>, job: FileJob): AsyncGenerator<BackupFile> {
+  const batch: BackupFile[] = []
+  async function* flush (): AsyncGenerator<BackupFile> {
+    await job.prepare(batch)
+    yield* batch.splice(0)
+  }
+  for await (const file of files) if (batch.push(file) === batchSize) yield* flush()
+  yield* flush()
 }
 
 /** Runs a job on every file, and reports the files that fail. */
@@ -80,7 +98,7 @@ export async function forEachFile (
         const run = async (group: FileGroup): Promise<void> => {
           for (const file of group) {
             try {
-              await job(file, group)
+              await job.run(file, group)
               tally.done++
             } catch (error) {
               tasks.signal.throwIfAborted()
@@ -91,7 +109,9 @@ export async function forEachFile (
           }
         }
         const tracked = async (group: FileGroup): Promise<void> => await tasks.track(run(group))
-        for await (const outcome of mapConcurrently(groupsOf(files), concurrency, tracked, 'completion')) {
+        for await (
+          const outcome of mapConcurrently(groupsOf(prepared(files, job)), concurrency, tracked, 'completion')
+        ) {
           tasks.signal.throwIfAborted()
           if ('error' in outcome) throw outcome.error
         }

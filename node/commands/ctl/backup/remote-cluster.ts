@@ -3,7 +3,7 @@ import { clientOf } from '../../../../src/api/client/client-of.ts'
 import type { JsonClient } from '../../../../src/api/client/json-client.ts'
 import { valueOf } from '../../../../src/api/client/responses.ts'
 import { decoded, requestOf } from '../../../../src/api/client/route-call.ts'
-import { backupApi } from '../../../../src/api/definitions/backup.ts'
+import { backupApi, maxBlocks } from '../../../../src/api/definitions/backup.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
 import { ApiError } from '../../../../src/api/errors.ts'
 import { carType } from '../../../../src/api/http/media-types.ts'
@@ -14,6 +14,7 @@ import { systemClock } from '../../../../src/base/component.ts'
 import { concat } from '../../../../src/base/encoding/bytes.ts'
 import { asObject } from '../../../../src/base/encoding/go/json.ts'
 import { type ErrorCode, errorCodeOf } from '../../../../src/base/error-codes.ts'
+import { readCar } from '../../../../src/content/adder/car.ts'
 import { IncompleteFileError } from '../../../../src/features/backup/archive.ts'
 import type { NameTarget } from '../../../../src/features/backup/restore-name.ts'
 import { catchesUp } from '../../../../src/model/log-progress.ts'
@@ -59,6 +60,8 @@ export function remoteCluster (
   timeout?: number
 ): NameTarget {
   const downloads = new Semaphore(16)
+  const batchDownloads = new Semaphore(2)
+  let hasBatches = true
   let catchingUp: Promise<boolean> | undefined
   return {
     pinsNamed: async (name) => {
@@ -91,6 +94,28 @@ export function remoteCluster (
         )
       } finally {
         downloads.release()
+      }
+    },
+    async *blocks (wanted) {
+      await batchDownloads.acquire()
+      try {
+        for (let at = 0; hasBatches && at < wanted.length; at += maxBlocks) {
+          const blocks = wanted.slice(at, at + maxBlocks).map(({ cid, root }) => ({ cid: `${cid}`, root: `${root}` }))
+          let count = 0
+          const { body } = await client.requestBytes(...requestOf(backupApi.pinBlocks), { signal, json: { blocks } })
+          for await (const block of (await readCar(body)).blocks) {
+            count++
+            yield block
+          }
+          // Each further request for blocks that are lost would wait for its timeout.
+          if (count === 0) return
+        }
+      } catch (error) {
+        signal.throwIfAborted()
+        // The caller requests each remaining block alone, which reports any error. Servers up to 0.4.0 lack this route.
+        if (error instanceof ApiError && [404, 405].includes(error.code)) hasBatches = false
+      } finally {
+        batchDownloads.release()
       }
     },
     pinImport: async (request) => {

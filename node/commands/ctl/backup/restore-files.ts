@@ -10,7 +10,8 @@ import {
   NameRestore,
   type RestoredName
 } from '../../../../src/features/backup/restore-name.ts'
-import { restoreFile } from '../../../../src/features/backup/restore.ts'
+import { SmallFileRestore } from '../../../../src/features/backup/restore-small.ts'
+import { restoreFile, type RestoreOutcome } from '../../../../src/features/backup/restore.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { isShared } from '../../../../src/model/pin/sharing.ts'
 import { withArchive } from '../../../features/backup/backup-folder.ts'
@@ -28,6 +29,9 @@ export interface Selection {
   /** Returns true if an argument selects this pin by its CID or as NAME@TAG, instead of by its name alone. */
   readonly isRequested: (pin: Pin) => boolean
 }
+
+const hasExpired = ({ expireAt = Infinity }: Pin): boolean => expireAt <= Date.now()
+const renewed = (pin: Pin): Pin => hasExpired(pin) ? { ...pin, expireAt: undefined } : pin
 
 /** Yields a separate group for each ordinary file, and then one group with all versions of each published name. */
 async function* groupsOf (files: AsyncIterable<BackupFile>): AsyncGenerator<FileGroup> {
@@ -96,21 +100,26 @@ export async function restoreFiles (
         groupsOf,
         createJob: (signal) => {
           const target = remoteCluster(client, signal)
-          return async ({ pin, parts }, group) => {
+          const small = new SmallFileRestore(archive, target)
+          const outcomes = new WeakMap<Pin, RestoreOutcome>()
+          const prepare = async (files: readonly BackupFile[]): Promise<void> => {
+            const pins = files.map(({ pin }) => pin).filter((pin) => selects(pin) && !hasExpired(pin))
+            for (const [pin, outcome] of await small.restore(pins)) outcomes.set(pin, outcome)
+          }
+          const run = async ({ pin, parts }: BackupFile, group: FileGroup): Promise<void> => {
             if (!selects(pin)) return
-            const hasExpired = ({ expireAt = Infinity }: Pin): boolean => expireAt <= Date.now()
-            const renewed = (each: Pin): Pin => hasExpired(each) ? { ...each, expireAt: undefined } : each
             const file = { pin: renewed(pin), parts: parts.map(renewed) }
             if (isNameVersion(pin) && !names.has(group)) names.set(group, new NameRestore(group, archive, target))
-            const outcome = hasExpired(pin) && !includeExpired
+            const outcome = outcomes.get(pin) ?? (hasExpired(pin) && !includeExpired
               ? 'expired'
               : await (names.get(group)?.restore(file, isRequested(pin), { signal })
-                ?? restoreFile(file, archive, target, { signal }))
+                ?? restoreFile(file, archive, target, { signal })))
             counts[outcome]++
             if (isShared(pin) && !names.has(group) && (outcome === 'restored' || outcome === 'too_few_copies')) {
               sharedFiles++
             }
           }
+          return { prepare, run }
         }
       })
   )

@@ -142,7 +142,19 @@ export class Actions {
 
   /** A file that comes back from a backup is promised like one that is added. */
   restoreBackup (member: Member): void {
-    for (const file of this.#backup.files.keys()) {
+    const files = [...this.#backup.files.keys()]
+    const small = files.filter(({ kind }) => kind === 'direct')
+    const isBatched = small.length > 1 && this.#cluster.dice.chance(0.7)
+    if (isBatched) {
+      this.run(member, 'restore the small files from the backup together', async ({ peer, life }) => {
+        const acknowledgements = new Map(small.map((file) => [file, this.#oracle.beginAdd(file)]))
+        const restored = await this.#backup.restoreSmall(peer)
+        await peer.settled()
+        life.check()
+        for (const file of restored) acknowledgements.get(file)?.()
+      })
+    }
+    for (const file of files.filter((each) => !isBatched || !small.includes(each))) {
       this.run(member, `restore ${file.name} from the backup`, async ({ peer, life }) => {
         const acknowledge = this.#oracle.beginAdd(file)
         const outcome = await this.#backup.restore(peer, file)

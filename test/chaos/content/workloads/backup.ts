@@ -4,6 +4,7 @@ import type { Peer } from '../../../../src/cluster/peer.ts'
 import { type BackupFile, type BlockArchive } from '../../../../src/features/backup/archive.ts'
 import { backUpFile, backupFileOf } from '../../../../src/features/backup/back-up.ts'
 import { inRestoreOrder, NameRestore, type NameTarget } from '../../../../src/features/backup/restore-name.ts'
+import { SmallFileRestore } from '../../../../src/features/backup/restore-small.ts'
 import { restoreFile, type RestoreOutcome } from '../../../../src/features/backup/restore.ts'
 import { blockKey, linksOf } from '../../../../src/model/blocks/block.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
@@ -12,8 +13,13 @@ import type { SimFile } from './files.ts'
 
 function targetOf (peer: Peer): NameTarget {
   if (peer.backup === undefined) throw new Error('the peer has no pin editor')
+  const { block } = peer.backup
   return {
     ...peer.backup,
+    // Like a request that times out, this supplies only some of the blocks.
+    async *blocks (wanted) {
+      for (const { root, cid } of wanted.slice(0, 2)) yield { cid, bytes: await block(root, cid) }
+    },
     pinGet: async (cid) =>
       await peer.pinGet(cid).catch((error: unknown) => {
         if (error instanceof PinNotFoundError) return undefined
@@ -65,6 +71,13 @@ export class SimBackup {
       const outcome = await restore.restore(file, false)
       if (outcome === 'restored' || outcome === 'too_few_copies') onRestored(file.pin, before)
     }
+  }
+
+  /** Restores the files of one block that can share a request. Returns the files that came back. */
+  async restoreSmall (peer: Peer): Promise<readonly SimFile[]> {
+    const saved = [...this.files]
+    const outcomes = await new SmallFileRestore(this.#archive, targetOf(peer)).restore(saved.map(([, { pin }]) => pin))
+    return saved.flatMap(([file, { pin }]) => outcomes.has(pin) ? file : [])
   }
 
   async restore (peer: Peer, file: SimFile): Promise<RestoreOutcome> {

@@ -157,6 +157,8 @@ export const restTable: readonly Row[] = [
   `
   ),
   row([...open, 'open: local page', ...users], 'GET /store/unclaimed'),
+  // This route only reads, but local pages may send no POST request.
+  row([...open, ...users, 'read', 'prefix'], 'POST /pinset/blocks'),
   // Only a password gives a JWT.
   row(['password', 'password from an allowed page'], 'POST /token'),
   // Settings, tokens and roles.
