@@ -12,7 +12,7 @@ import type { Store } from '../../../src/base/store/store.ts'
 import type { BlockInfo, BlockStorage, DamageHandler } from '../../../src/content/ipfs/embedded/block-storage.ts'
 import { LimitReachedError } from '../../../src/content/ipfs/space/errors.ts'
 import { cidOfKey } from '../../../src/model/blocks/block-key.ts'
-import { blockKey, isPbLeaf, matchesCid } from '../../../src/model/blocks/block.ts'
+import { blockKey, isPbLeaf, matchesCid, matchesCidInBackground } from '../../../src/model/blocks/block.ts'
 import type { Block } from '../../../src/model/blocks/connector.ts'
 import { diskFree } from '../../system/disk-free.ts'
 import { codeOf, lacksDescriptors } from '../../system/files.ts'
@@ -152,7 +152,9 @@ export class FileBlocks implements BlockStorage {
         if (lacksDescriptors(error)) throw error
         return isMissing(error) ? undefined : errorText(error)
       })
-    return !(bytes instanceof Uint8Array) || await matchesCid(cid, bytes) ? bytes : 'the bytes do not match the CID'
+    return !(bytes instanceof Uint8Array) || await matchesCidInBackground(cid, bytes)
+      ? bytes
+      : 'the bytes do not match the CID'
   }
 
   async has (cid: CID): Promise<boolean> {

@@ -4,7 +4,7 @@ import { KeyedLock } from '../../../src/base/async/keyed-lock.ts'
 import { errorText } from '../../../src/base/component.ts'
 import type { BlockInfo } from '../../../src/content/ipfs/embedded/block-storage.ts'
 import { cidOfKey } from '../../../src/model/blocks/block-key.ts'
-import { blockKey, inlineBlock, matchesCid } from '../../../src/model/blocks/block.ts'
+import { blockKey, inlineBlock, matchesCidInBackground } from '../../../src/model/blocks/block.ts'
 import type { Block } from '../../../src/model/blocks/connector.ts'
 import { lacksDescriptors } from '../../system/files.ts'
 import { isDiskFull } from '../disk-full.ts'
@@ -91,7 +91,7 @@ export class StoredBlocks {
   async #read (cid: CID, entry: Entry): Promise<Uint8Array | string> {
     try {
       const bytes = await this.#context.reader.read(entry)
-      return await matchesCid(cid, bytes) ? bytes : 'the bytes do not match the CID'
+      return await matchesCidInBackground(cid, bytes) ? bytes : 'the bytes do not match the CID'
     } catch (error) {
       if (lacksDescriptors(error) || this.#context.signal.aborted) throw error
       return errorText(error)

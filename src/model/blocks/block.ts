@@ -24,6 +24,19 @@ export async function matchesCid (cid: CID, bytes: Uint8Array): Promise<boolean>
   return actual !== undefined && equals(actual, digest)
 }
 
+/** The size in bytes from which hashing on another thread costs the calling thread much less than hashing itself. */
+const minBackgroundSize = 65_536
+
+/**
+ * Like `matchesCid`, but hashes a large block on the thread pool. It costs slightly more CPU time, so it pays off only if
+ * the caller has other blocks to read or send in the meantime.
+ */
+export async function matchesCidInBackground (cid: CID, bytes: Uint8Array): Promise<boolean> {
+  const { code, size, digest } = cid.multihash
+  if (code !== sha256.code || size !== 32 || bytes.length < minBackgroundSize) return await matchesCid(cid, bytes)
+  return equals(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes as Uint8Array<ArrayBuffer>)), digest)
+}
+
 /** Returns the data embedded in an identity CID, or undefined for other CIDs. */
 export const inlineBlock = (cid: CID): Uint8Array | undefined =>
   cid.multihash.code === 0 ? cid.multihash.digest : undefined
