@@ -109,6 +109,18 @@ export class Internet {
     await host.shell(`tc qdisc replace dev eth0 root tbf rate ${megabits}mbit burst 32kb latency 1s`)
   }
 
+  /**
+   * Limits a site's download rate in the same way. Unlike with `limitUplink`, the queue is not on the sending host, whose
+   * kernel would keep it short. Returns a function that reads the length of the queue in bytes.
+   */
+  async limitDownlink ({ port }: Site, megabits: number): Promise<() => Promise<number>> {
+    await this.#backbone.shell(`tc qdisc replace dev ${port} root tbf rate ${megabits}mbit burst 32kb latency 1s`)
+    return async () => {
+      const queues = await this.#backbone.shell(`tc -json -statistics qdisc show dev ${port}`)
+      return (JSON.parse(queues) as ReadonlyArray<{ readonly backlog: number }>)[0]?.backlog ?? Infinity
+    }
+  }
+
   /** Silently drops all packets from and to these sites. */
   async partition (...sites: readonly Site[]): Promise<void> {
     const ports = `{ ${sites.map(({ port }) => port).join(', ')} }`

@@ -27,6 +27,31 @@ describe.runIf(has('network'))(`links under load${needs('network')}`, () => {
     }, 0)
   )
 
+  it(
+    'keeps the queue of a slow link short, although content for a nearby peer moves to a data connection',
+    scenario('crdt', async (cluster, internet) => {
+      const [site, other] = [await internet.server('first'), await internet.server('second')]
+      // Like Linux's default, and unlike BBR, this algorithm fills any queue. Every network namespace may select it.
+      await site.host.shell('echo reno > /proc/sys/net/ipv4/tcp_congestion_control')
+      const first = await cluster.startFirst(site.host)
+      await cluster.join(other.host, first)
+      await cluster.formed()
+      const queueLength = await internet.limitDownlink(other, 32)
+      const [backlogs, connections] = [[] as number[], new Set<string>()]
+      const state = { isDone: false }
+      const adding = cluster.add(first, 60).finally(() => state.isDone = true)
+      for (; !state.isDone; await sleep(100)) {
+        backlogs.push(await queueLength())
+        const sockets = await site.host.shell('ss --tcp --numeric --no-header state established ! dst 127.0.0.0/8')
+        for (const [address] of sockets.matchAll(/\S+ +\S+(?= *$)/gm)) connections.add(address)
+      }
+      await cluster.verify(await adding)
+      expect(connections.size).toBeGreaterThan(1)
+      // The send window aims for 0.4 MB. Without it, the queue holds over 2 MB for most of the time.
+      expect(backlogs.filter((bytes) => bytes > 1e6).length).toBeLessThan(backlogs.length / 10)
+    }, 0)
+  )
+
   describe.for(['crdt', 'raft'] as const)('%s', (consensus) => {
     it(
       'adding 15 MB over 10 Mbit/s uplinks causes neither a Raft election nor an expired ping metric',

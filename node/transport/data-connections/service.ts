@@ -13,6 +13,7 @@ import { DecodeError } from '../../../src/base/errors.ts'
 import type { ByteCounter } from '../../../src/network/transport/bandwidth.ts'
 import type { StreamWrapper } from '../../../src/network/transport/libp2p/stream.ts'
 import { Libp2pByteStream } from '../../../src/network/transport/libp2p/stream.ts'
+import { schedulerOf } from '../../../src/network/transport/stream-scheduler.ts'
 import type { ByteStream } from '../../../src/network/transport/transport.ts'
 import type { Proposal } from './proposal.ts'
 import { decodeProposal, encodeProposal, keyLength, maxProposalLength } from './proposal.ts'
@@ -88,7 +89,13 @@ export class DataConnections implements Startable, StreamWrapper {
         reason
       )
     }
-    const wrapped = new DivertibleStream(inner, { counter, propose, onBroken, rates: this.#rates })
+    const wrapped = new DivertibleStream(inner, {
+      counter,
+      propose,
+      onBroken,
+      rates: this.#rates,
+      scheduler: schedulerOf(stream)
+    })
     this.#streams.set(stream, wrapped)
     return wrapped
   }

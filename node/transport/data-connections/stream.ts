@@ -4,7 +4,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Duplex } from 'node:stream'
-import type { Uint8ArrayList } from 'uint8arraylist'
+import { Uint8ArrayList } from 'uint8arraylist'
 import { Mutex } from '../../../src/base/async/mutex.ts'
 import { onAbort, raceSignal } from '../../../src/base/async/signals.ts'
 import type { AbortOptions } from '../../../src/base/component.ts'
@@ -12,6 +12,7 @@ import { asError, errorText, systemClock } from '../../../src/base/component.ts'
 import { DecodeError } from '../../../src/base/errors.ts'
 import type { ByteCounter } from '../../../src/network/transport/bandwidth.ts'
 import { StreamResetError } from '../../../src/network/transport/errors.ts'
+import type { StreamScheduler } from '../../../src/network/transport/stream-scheduler.ts'
 import type { ByteStream } from '../../../src/network/transport/transport.ts'
 import { largeChunks } from '../../system/large-chunks.ts'
 
@@ -28,16 +29,32 @@ interface Rate {
   readonly time: number
 }
 
-/**
- * The rates at which a stream moves to a data connection, and back. A data connection has no send window, so on a slow
- * link it would fill the router's queue and delay heartbeats.
- */
+/** The rates at which a stream moves to a data connection, and back. */
 export interface Rates {
+  /** Between these two rates, the link is so fast that the data connection needs no send window. */
   readonly leave: Rate
   readonly return: Rate
+  /**
+   * Lower rates, for a peer whose round-trip time is at most `rtt` ms. The limit is then probably a slow or busy CPU. It
+   * may also be a slow link, so the data connection keeps to the send window, which protects heartbeats. `leaveTime`
+   * replaces `leave.time`, and `returnBytes` replaces `return.bytes`.
+   */
+  readonly nearby?: { readonly rtt: number, readonly leaveTime: number, readonly returnBytes: number }
 }
 
-export const defaultRates: Rates = { leave: { bytes: 4 << 20, time: 250 }, return: { bytes: 8 << 20, time: 2000 } }
+export const defaultRates: Rates = {
+  leave: { bytes: 4 << 20, time: 250 },
+  return: { bytes: 8 << 20, time: 2000 },
+  nearby: { rtt: 30, leaveTime: 2000, returnBytes: 2 << 20 }
+}
+
+interface Outgoing {
+  readonly socket: Duplex
+  readonly timer: NodeJS.Timeout
+  sent: number
+  /** True while the writes keep to the send window of the libp2p connection. */
+  isPaced: boolean
+}
 
 export interface StreamComponents {
   readonly counter: ByteCounter
@@ -46,6 +63,7 @@ export interface StreamComponents {
   /** Reports that an open data connection has failed, for a reason other than a reset of its stream. */
   readonly onBroken: (reason: string) => void
   readonly rates: Rates
+  readonly scheduler: StreamScheduler | undefined
 }
 
 const markers = { stay: 0, leave: 1 } as const
@@ -69,7 +87,7 @@ export class DivertibleStream implements ByteStream {
   #read = 0
   #sample = { written: 0, at: performance.now() }
   #incoming: Detour | undefined
-  #outgoing: { readonly socket: Duplex, readonly timer: NodeJS.Timeout, sent: number } | undefined
+  #outgoing: Outgoing | undefined
   /** Orders the writes. It is created with the first proposal, so that other streams do not pay for it. */
   #writes: Mutex | undefined
 
@@ -89,10 +107,11 @@ export class DivertibleStream implements ByteStream {
   }
 
   async write (bytes: Uint8Array | Uint8ArrayList, options: AbortOptions = {}): Promise<void> {
-    if (this.#writes === undefined && !this.#isFast()) return await this.#writeInner(bytes, options)
-    const isFirst = this.#writes === undefined
+    const first = this.#writes === undefined ? this.#speed() : undefined
+    if (first === 'slow') return await this.#writeInner(bytes, options)
     await this.#inOrder(options, async () => {
-      if (isFirst || this.#isFast()) await this.#leave()
+      const speed = first ?? this.#speed()
+      if (speed !== 'slow') await this.#leave(speed === 'paced')
       await (this.#outgoing === undefined ? this.#writeInner(bytes) : this.#writeSocket(this.#outgoing, bytes))
     })
   }
@@ -135,12 +154,20 @@ export class DivertibleStream implements ByteStream {
     throw new StreamResetError(undefined, { cause })
   }
 
-  #isFast (): boolean {
+  /** The lower rates, if they apply to this peer. */
+  get #nearby (): Rates['nearby'] {
+    const { rates: { nearby }, scheduler } = this.#components
+    return nearby !== undefined && scheduler !== undefined && scheduler.minRtt <= nearby.rtt ? nearby : undefined
+  }
+
+  /** Rates the latest writes to the libp2p stream. The result is `slow` until there have been enough of them. */
+  #speed (): 'slow' | 'paced' | 'fast' {
     const { bytes, time } = this.#components.rates.leave
     const { written, at } = this.#sample
-    if (this.#written - written < bytes) return false
+    if (this.#written - written < bytes) return 'slow'
     this.#sample = { written: this.#written, at: performance.now() }
-    return this.#sample.at - at <= time
+    const taken = this.#sample.at - at
+    return taken <= time ? 'fast' : taken <= (this.#nearby?.leaveTime ?? 0) ? 'paced' : 'slow'
   }
 
   async #writeInner (bytes: Uint8Array | Uint8ArrayList, options?: AbortOptions): Promise<void> {
@@ -154,39 +181,46 @@ export class DivertibleStream implements ByteStream {
     }
   }
 
-  async #leave (): Promise<void> {
+  async #leave (isPaced: boolean): Promise<void> {
     const detour = await this.#components.propose(this.#written)
     if (detour === undefined) return
     const socket = await this.#own(detour.socket)
     await this.#writeInner(Uint8Array.of(socket === undefined ? markers.stay : markers.leave))
     if (socket === undefined) return
-    const { bytes, time } = this.#components.rates.return
+    const { leave, return: { bytes, time } } = this.#components.rates
     let before = 0
     const timer = setInterval(() => {
-      if (outgoing.sent - before < bytes) {
+      const sent = outgoing.sent - before
+      outgoing.isPaced = outgoing.isPaced ? sent / time < leave.bytes / leave.time : sent < bytes
+      if (sent < (this.#nearby?.returnBytes ?? bytes)) {
         clearInterval(timer)
         // A failure has reset the stream, which its next read or write reports.
         this.#inOrder({}, async () => await this.#return()).catch(() => {})
       }
       before = outgoing.sent
     }, time).unref()
-    const outgoing = this.#outgoing = { socket, timer, sent: 0 }
+    const outgoing = this.#outgoing = { socket, timer, sent: 0, isPaced }
   }
 
-  async #writeSocket (
-    outgoing: { readonly socket: Duplex, sent: number },
-    bytes: Uint8Array | Uint8ArrayList
-  ): Promise<void> {
-    const { socket } = outgoing
-    const parts = bytes instanceof Uint8Array ? [bytes] : [...bytes]
-    outgoing.sent += bytes.byteLength
-    this.#components.counter.out(bytes.byteLength)
-    await new Promise<void>((resolve, reject) => {
+  async #writeSocket (outgoing: Outgoing, bytes: Uint8Array | Uint8ArrayList): Promise<void> {
+    const { counter, scheduler } = this.#components
+    const [{ socket, isPaced }, data] = [outgoing, new Uint8ArrayList(bytes)]
+    const written = Promise.withResolvers<Error | null | undefined>()
+    let left = data.byteLength
+    const write = (part: Uint8ArrayList): void => {
+      const buffers = [...part]
+      outgoing.sent += part.byteLength
+      left -= part.byteLength
+      counter.out(part.byteLength)
       socket.cork()
-      for (const part of parts.slice(0, -1)) socket.write(part)
-      socket.write(parts.at(-1) ?? '', (error) => error == null ? resolve() : reject(error))
+      for (const buffer of buffers.slice(0, -1)) socket.write(buffer)
+      socket.write(buffers.at(-1) ?? '', left === 0 ? written.resolve : undefined)
       socket.uncork()
-    })
+    }
+    if (isPaced && scheduler !== undefined && left > 0) await scheduler.sendBeside(data, write, this.closed)
+    else write(data)
+    const error = await written.promise
+    if (error != null) throw error
   }
 
   /** Ends the data connection, and checks that all bytes have arrived. TLS in Node does not detect truncation. */

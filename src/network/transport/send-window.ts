@@ -43,6 +43,11 @@ export class SendWindow {
     this.#sendPing = sendPing
   }
 
+  /** The shortest round-trip time so far, in ms, or Infinity if there is none. */
+  get minRtt (): number {
+    return this.#minRtt
+  }
+
   get isFull (): boolean {
     return this.#sent - this.#acknowledged >= this.#size
   }

@@ -5,6 +5,7 @@
 import type { MessageStream } from '@libp2p/interface'
 import type { SendResult } from '@libp2p/utils'
 import type { Uint8ArrayList } from 'uint8arraylist'
+import { raceSignal } from '../../base/async/signals.ts'
 import { needMembers } from './private-members.ts'
 import { SendWindow } from './send-window.ts'
 
@@ -33,6 +34,11 @@ export interface ScheduledStream {
 
 /** The private members of the library's muxer that must exist. */
 const scheduledMembers = ['handlePingResponse', 'sendPing'] as const
+
+const schedulers = new WeakMap<object, StreamScheduler>()
+
+/** Returns the scheduler of a libp2p stream, or undefined if its connection does not use yamux. */
+export const schedulerOf = (stream: object): StreamScheduler | undefined => schedulers.get(stream)
 
 export class StreamScheduler {
   readonly #connection: MessageStream
@@ -67,8 +73,43 @@ export class StreamScheduler {
     })
   }
 
+  /** See `SendWindow.minRtt`. */
+  get minRtt (): number {
+    return this.#window.minRtt
+  }
+
+  /**
+   * Passes `data` to `write` in the parts that the send window allows. It is meant for another socket to the same peer,
+   * whose bytes wait in the same router queue as this connection's pings.
+   */
+  async sendBeside (data: Uint8ArrayList, write: (part: Uint8ArrayList) => void, signal: AbortSignal): Promise<void> {
+    const sent = Promise.withResolvers<void>()
+    let rest = data
+    const stream: ScheduledStream = {
+      writeBufferLength: data.byteLength,
+      sendData: (part) => {
+        write(part)
+        return { sentBytes: part.byteLength, canSendMore: true }
+      },
+      onMuxerDrain: () => {},
+      processSendQueue: () => {
+        while (rest.byteLength > 0) {
+          const { sentBytes } = stream.sendData(rest)
+          if (sentBytes === 0) return false
+          rest = rest.sublist(sentBytes)
+        }
+        sent.resolve()
+        return true
+      }
+    }
+    this.add(stream)
+    stream.processSendQueue()
+    await raceSignal(sent.promise, signal).finally(() => this.#waiting.delete(stream))
+  }
+
   /** Puts a new stream under the control of this scheduler. */
   add (stream: ScheduledStream): void {
+    schedulers.set(stream, this)
     const sendData = stream.sendData.bind(stream)
     stream.sendData = (data) => {
       const turn = this.#turn?.stream === stream ? this.#turn : undefined

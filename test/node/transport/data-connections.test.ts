@@ -174,6 +174,13 @@ it('a slow stream stays on libp2p, whose send window protects heartbeats', async
   expect(sockets).toHaveLength(1)
 })
 
+it.each([[Infinity, 2], [0, 1]])('a slow stream to a peer within %d ms uses %i connections', async (rtt, count) => {
+  const nearby = { rtt, leaveTime: Infinity, returnBytes: 0 }
+  const { sockets, open } = await pair({ ...always, leave: { bytes: part, time: 0 }, nearby })
+  await expectTransfer(...await open())
+  expect(sockets).toHaveLength(count)
+})
+
 describe('TlsSockets', () => {
   const { signal } = new AbortController()
 
