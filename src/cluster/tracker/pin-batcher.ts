@@ -34,6 +34,7 @@ export interface PinBatcherComponents {
   readonly operations: Operations
   /** Returns for each pin whether it is now pinned. */
   readonly pinAll: PinAll
+  readonly maxSize: number
   /** Returns the current version of the operation's pin, or undefined if this peer should no longer pin it. */
   readonly wanted: (operation: Operation) => Promise<Pin | undefined>
   /**
@@ -54,10 +55,11 @@ const batchDelay = 3
 
 export class PinBatcher {
   readonly #components: PinBatcherComponents
-  readonly #size = new BatchSize()
+  readonly #size: BatchSize
 
   constructor (components: PinBatcherComponents) {
     this.#components = components
+    this.#size = new BatchSize(components.maxSize)
   }
 
   /** Waits briefly for more pins to batch. */
@@ -136,8 +138,11 @@ const fits = ({ alone, after }: Operation): boolean => !alone && after === undef
 const isPlain = ({ maxDepth, pinUpdate, origins }: Pin): boolean =>
   maxDepth < 0 && pinUpdate === undefined && origins.length === 0
 
-/** Maximum number of pins per call. */
-const maxBatchSize = 32
+/**
+ * Maximum number of pins per call, by the connector's method. A batch that fetches content waits for a round trip and a
+ * sync, so it takes many small pins to fill a link.
+ */
+export const maxBatchSizes = { none: 1, pinLocal: 32, pinSingleBlocks: 128 } as const
 /** Minimum queue length for batching. */
 const minQueued = 4
 /**
@@ -149,9 +154,14 @@ const mostAlone = 4096
 
 /** An adaptive batch size. It grows while batches succeed, and drops to one for a while after a failure. */
 class BatchSize {
+  readonly #max: number
   #size = 2
   #alone = 0
   #penalty = firstAlone
+
+  constructor (max: number) {
+    this.#max = max
+  }
 
   next (waiting: number): number {
     if (this.#alone > 0) {
@@ -162,7 +172,7 @@ class BatchSize {
   }
 
   succeeded (): void {
-    this.#size = Math.min(maxBatchSize, this.#size * 2)
+    this.#size = Math.min(this.#max, this.#size * 2)
     this.#penalty = firstAlone
   }
 

@@ -16,7 +16,7 @@ import type { Keeper } from './keeper.ts'
 import { Leftovers } from './leftovers.ts'
 import type { Operation, OperationState, OperationType } from './operation.ts'
 import type { Operations } from './operations.ts'
-import { pinAllOf, PinBatcher } from './pin-batcher.ts'
+import { maxBatchSizes, pinAllOf, PinBatcher } from './pin-batcher.ts'
 import type { Reports } from './reports.ts'
 import { RetainedError, type Retention } from './retention.ts'
 import type { SpaceReclaimer } from './space-reclaimer.ts'
@@ -78,6 +78,7 @@ export class Workers {
     this.#batcher = pinAll && new PinBatcher({
       ...components,
       pinAll,
+      maxSize: maxBatchSizes[components.connector.properties.batchMethod],
       wanted: async (operation) => await this.#wanted(operation),
       keeps: (pin) => components.keeper.has(pin.cid.toString()),
       pinned: (operation) => {

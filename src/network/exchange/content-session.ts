@@ -26,7 +26,7 @@ interface PendingRequest {
  * The number of outstanding requests is chosen so that their blocks probably add up to `bytes`. Small blocks need many
  * requests to fill a link with a long round-trip time.
  */
-const outstanding = { min: 32, max: 512, bytes: 4_194_304 }
+const outstanding = { min: 32, max: 1024, bytes: 4_194_304 }
 const minRequest = 8
 /**
  * While responses are outstanding, new requests wait for others to share their frame: for `min` ms, or for `max` ms if
@@ -192,7 +192,9 @@ export class ContentSession {
       this.#watch()
       // A shorter chunk may carry no block data.
       if (chunk.length > presenceBytes * this.#outstanding.length) {
-        for (const { onBytes } of this.#outstanding) onBytes?.()
+        // The requests of one batch of pins share their callback, and there can be a thousand of them.
+        let last: PendingRequest['onBytes']
+        for (const { onBytes } of this.#outstanding) if (onBytes !== last) (last = onBytes)?.()
         if (timeSince(this.#clock, this.#reportedAt) >= reportInterval) {
           for (const { onBytes } of [...this.#outstanding, ...this.#queue]) {
             onBytes?.(this.#waitingSince >= this.#reportedAt)

@@ -24,7 +24,7 @@ import { linksOnly } from '../embedded/block-storage.ts'
 import type { GcComponents, Root } from '../embedded/gc/gc-components.ts'
 import { visitStored } from '../embedded/gc/visit-stored.ts'
 import { type HeliaComponents, HeliaConnector, type HeliaOptions } from '../embedded/helia.ts'
-import { pinSingleBlocks } from '../embedded/pins/single-block-pins.ts'
+import { SingleBlockPins } from '../embedded/pins/single-block-pins.ts'
 import { Bin, day } from './bin.ts'
 import { type CollectionComponents, erase } from './collection.ts'
 import { Collector } from './collector.ts'
@@ -65,6 +65,7 @@ export class ServerConnector extends HeliaConnector {
   readonly #fit: FitCheck
   readonly #unclaimed: UnclaimedBlocks
   readonly #losses: Losses
+  readonly #singleBlocks = new SingleBlockPins()
   readonly #spaceListeners: Array<(cids: readonly CID[]) => void> = []
   /** The blocks that belong to an upload that exceeds the store's capacity. Each block is identified by its `bytes`. */
   readonly #oversized = new WeakSet<Uint8Array>()
@@ -204,7 +205,7 @@ export class ServerConnector extends HeliaConnector {
     const { pinner, members, backend, clock } = this
     const getLocal = async (cid: CID): Promise<Uint8Array | undefined> => await this.blockGetLocal(cid)
     const isRefused = (cid: CID): boolean => this.#fit.isRefused(cid)
-    return await pinSingleBlocks({ pinner, members, backend, clock, getLocal, isRefused }, pins, options)
+    return await this.#singleBlocks.pin({ pinner, members, backend, clock, getLocal, isRefused }, pins, options)
   }
 
   protected override pinned (cid: CID): void {

@@ -2,7 +2,7 @@
  * Pins many small files at once. Pinned one by one, each would occupy a worker of the tracker for a network round trip.
  */
 import type { CID } from 'multiformats/cid'
-import { withTimeout } from '../../../../base/async/signals.ts'
+import { abortWith, withTimeout } from '../../../../base/async/signals.ts'
 import type { AbortOptions, Clock } from '../../../../base/component.ts'
 import type { FetchOptions } from '../../../../model/blocks/block-exchange.ts'
 import type { MemberBlocks } from '../../../../model/blocks/block-sources.ts'
@@ -30,28 +30,62 @@ export interface SingleBlockComponents {
 const timeLimit = 10_000
 
 /**
- * Fetches and pins the pins that consist of a single block, and returns for each pin whether it was pinned. Implements
- * `IpfsConnector.pinSingleBlocks`.
+ * Limits for the root blocks that one batch holds in memory, in bytes. The number of pins in a batch is chosen so that
+ * their roots probably add up to `target`. If they exceed `max`, the remaining pins are left to their own attempts.
  */
-export async function pinSingleBlocks (
-  components: SingleBlockComponents,
-  pins: readonly Pin[],
-  outer: AbortOptions
-): Promise<readonly boolean[]> {
-  const leaves = await withTimeout(components.clock, timeLimit, outer, async (options, onBytes) => {
-    const results = await Promise.allSettled(
-      pins.map(async (pin) => await leafOf(components, pin, { ...options, onBytes }))
-    )
-    options.signal.throwIfAborted()
-    return results.map((result) => result.status === 'fulfilled' ? result.value : undefined)
-  })
-  try {
-    await components.pinner.pinLeaves(leaves.filter((leaf) => leaf !== undefined))
-  } catch (error) {
-    if (isStorageFull(error)) return pins.map(() => false)
-    throw error
+const batchBytes = { target: 4 * 2 ** 20, max: 16 * 2 ** 20 } as const
+
+export class SingleBlockPins {
+  /** The mean size of the roots in the last batch. */
+  #rootSize = 131_072
+
+  /**
+   * Fetches and pins the pins that consist of a single block, and returns for each pin whether it was pinned. Implements
+   * `IpfsConnector.pinSingleBlocks`.
+   */
+  async pin (
+    components: SingleBlockComponents,
+    pins: readonly Pin[],
+    options: AbortOptions
+  ): Promise<readonly boolean[]> {
+    const results: boolean[] = []
+    while (results.length < pins.length) {
+      const batch = pins.slice(results.length, results.length + Math.ceil(batchBytes.target / this.#rootSize))
+      const leaves = await this.#fetch(components, batch, options)
+      try {
+        await components.pinner.pinLeaves(leaves.filter((leaf) => leaf !== undefined))
+      } catch (error) {
+        if (isStorageFull(error)) return pins.map((_, at) => results[at] === true)
+        throw error
+      }
+      results.push(...leaves.map((leaf) => leaf !== undefined))
+    }
+    return results
   }
-  return leaves.map((leaf) => leaf !== undefined)
+
+  async #fetch (
+    components: SingleBlockComponents,
+    pins: readonly Pin[],
+    outer: AbortOptions
+  ): Promise<ReadonlyArray<Block | undefined>> {
+    let [count, bytes] = [0, 0]
+    const leaves = await withTimeout(components.clock, timeLimit, outer, async (options, onBytes) => {
+      const full = new AbortController()
+      const unlink = abortWith(full, options.signal)
+      const results = await Promise.allSettled(pins.map(async (pin) => {
+        const leaf = await leafOf(components, pin, { signal: full.signal, onBytes })
+        if (leaf === undefined || full.signal.aborted) return undefined
+        count++
+        if ((bytes += leaf.bytes.length) >= batchBytes.max) full.abort(new Error('the batch is full'))
+        return leaf
+      }))
+      unlink()
+      options.signal.throwIfAborted()
+      return results.map((result) => result.status === 'fulfilled' ? result.value : undefined)
+    })
+    if (count > 0) this.#rootSize = Math.max(1, bytes / count)
+    return leaves
+  }
 }
 
 /** Returns the root block of a new pin, if it has no links and is available now. */

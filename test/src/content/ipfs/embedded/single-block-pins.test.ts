@@ -41,6 +41,29 @@ it('pins only the single blocks that a peer has', async () => {
   expect(await connector.blockGetLocal(single.cid)).toEqual(single.bytes)
 })
 
+it('fetches many small roots at once, but limits the bytes of large ones', async () => {
+  const blocksOf = async (size: number): Promise<readonly Block[]> =>
+    await Promise.all(Array.from({ length: 128 }, (_, at) => rawBlock(`${at}`.padEnd(size))))
+  const [first, small, large, more] = await Promise.all([10, 20, 2 ** 18, 2 ** 18 + 1].map(blocksOf))
+  const fetchNow = from([first, small, large, more].flatMap((blocks) => blocks ?? []))
+  let [running, most] = [0, 0]
+  const { connector } = setup(async (cid) => {
+    most = Math.max(most, ++running)
+    await new Promise((resolve) => setTimeout(resolve))
+    running--
+    return await fetchNow(cid)
+  })
+  const pin = async (blocks: readonly Block[] = []): Promise<readonly [pinned: number, atOnce: number]> => {
+    most = 0
+    return [(await connector.pinSingleBlocks(blocks.map(({ cid }) => pinWith(cid)))).filter(Boolean).length, most]
+  }
+  await pin(first)
+  expect(await pin(small)).toEqual([128, 128])
+  // The batch cannot foresee the larger roots, so it keeps only 16 MiB of them.
+  expect(await pin(large)).toEqual([64, 128])
+  expect(await pin(more)).toEqual([128, 16])
+})
+
 it('does not pin a block that does not fit in the store', async () => {
   const block = await rawBlock('too large')
   const { connector, clock } = setup(from([block]), new MemoryBlockStorage(1n))
