@@ -68,7 +68,11 @@ export async function inspectStart (components: StartComponents, { resync = fals
   }
   const openToPages = webPageWarning(config)
   if (openToPages !== undefined) findings.warn('cluster.allowed_api_hosts', ` is not set. ${openToPages}`)
-  for (const file of tokenFiles) {
+  const files = await tokenFiles(folder).catch((error: unknown) => {
+    findings.warn('upload-tokens', ` cannot be read, so all tokens in it are rejected: ${errorText(error)}`)
+    return []
+  })
+  for (const file of files) {
     await readTokenFile(folder, file).catch((error: unknown) => {
       findings.warn(file, ` cannot be read, so all tokens in it are rejected: ${errorText(error)}`)
     })

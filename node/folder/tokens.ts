@@ -1,25 +1,52 @@
 /** Stores a folder's scoped API tokens in files that only its owner can read. */
+import { readdir } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isUploadToken } from '../../src/api/auth/scopes.ts'
 import type { TokenRecord, TokenSource } from '../../src/api/auth/tokens.ts'
 import { decodeTokens, encodeTokens, maxTokens } from '../../src/api/auth/tokens.ts'
+import { mapInOrder } from '../../src/base/async/concurrently.ts'
 import { KeyedLock } from '../../src/base/async/keyed-lock.ts'
+import { toArray } from '../../src/base/async/to-array.ts'
 import { errorText, type Logger } from '../../src/base/component.ts'
 import { CodedError } from '../../src/base/error-codes.ts'
 import { DecodeError } from '../../src/base/errors.ts'
 import { decodeText, parseJsonText } from '../../src/base/input/text.ts'
+import { makeFolder } from '../system/chown.ts'
 import { writeDurable } from '../system/durable-write.ts'
 import { bytesIfExists, codeOf, fileVersion } from '../system/files.ts'
+import { syncFolder } from '../system/fsync-directory.ts'
 import type { Folder } from './folder.ts'
 import type { FolderLock } from './lock.ts'
 import { FolderLockedError, lockFile } from './lock.ts'
 
-/** Upload tokens have a file of their own, because releases up to 0.3.0 reject a file with an unknown scope. */
-export const tokenFiles = ['tokens.json', 'upload-tokens.json'] as const
-type TokenFile = typeof tokenFiles[number]
+/**
+ * Upload tokens are spread over up to 256 files in this folder, by the first two digits of their IDs. A web app creates
+ * one at every login, and each change rewrites a whole file.
+ */
+const uploadFolder = 'upload-tokens'
+/** The maximum number of tokens in each of those files. */
+const maxUploadTokens = 400
+/** The file of the scoped tokens, and the file in which 0.4.0 stored all upload tokens. Nothing is added to the second. */
+const mainFiles = ['tokens.json', 'upload-tokens.json'] as const
+
+/** Returns the files that can hold the token with this ID. The last one is for a new upload token. */
+const filesOf = (id: string): readonly string[] =>
+  /^[\da-f]{2}/.test(id) ? [...mainFiles, `${uploadFolder}/${id.slice(0, 2)}.json`] : mainFiles
+
+/** Returns the names of all files that may hold tokens, relative to the folder. */
+export async function tokenFiles (folder: Folder): Promise<readonly string[]> {
+  const names = await readdir(folder.at(uploadFolder)).catch((error: unknown) => {
+    if (codeOf(error) === 'ENOENT') return []
+    throw error
+  })
+  return [
+    ...mainFiles,
+    ...names.filter((name) => /^[\da-f]{2}\.json$/.test(name)).map((name) => `${uploadFolder}/${name}`)
+  ]
+}
 
 /** Reads the tokens of one file, except for expired upload tokens. Throws if the file is unreadable. */
-export async function readTokenFile (folder: Folder, file: TokenFile): Promise<readonly TokenRecord[]> {
+export async function readTokenFile (folder: Folder, file: string): Promise<readonly TokenRecord[]> {
   const bytes = await bytesIfExists(folder.at(file))
   if (bytes === undefined) return []
   const text = decodeText(bytes, file)
@@ -34,8 +61,11 @@ export async function readTokenFile (folder: Folder, file: TokenFile): Promise<r
   }
 }
 
-export const readTokens = async (folder: Folder): Promise<readonly TokenRecord[]> =>
-  (await Promise.all(tokenFiles.map(async (file) => await readTokenFile(folder, file)))).flat()
+/** Returns all tokens, oldest first. */
+export async function readTokens (folder: Folder): Promise<readonly TokenRecord[]> {
+  const files = await toArray(mapInOrder(await tokenFiles(folder), async (file) => await readTokenFile(folder, file)))
+  return files.flat().sort((one, other) => one.createdAt - other.createdAt)
+}
 
 /** Number of attempts to take the lock, and the delay between them in ms. An update takes only a few ms. */
 const maxAttempts = 200
@@ -62,7 +92,8 @@ const updates = new KeyedLock()
 export async function changeTokens (
   folder: Folder,
   change: (tokens: readonly TokenRecord[]) => readonly TokenRecord[],
-  file: TokenFile = 'tokens.json'
+  file = 'tokens.json',
+  limit = maxTokens
 ): Promise<void> {
   const lockPath = folder.at('tokens.lock')
   const endTurn = await updates.acquire(lockPath)
@@ -70,8 +101,8 @@ export async function changeTokens (
   try {
     lock = await waitForLock(lockPath)
     const tokens = change(await readTokenFile(folder, file))
-    if (tokens.length > maxTokens) {
-      const message = `${file} is limited to ${maxTokens} tokens. Revoke some, and give new ones a short lifetime`
+    if (tokens.length > limit) {
+      const message = `${file} is limited to ${limit} tokens. Revoke some, and give new ones a short lifetime`
       throw new CodedError(message, { errorCode: 'conflict' })
     }
     const text = encodeTokens(tokens)
@@ -84,16 +115,16 @@ export async function changeTokens (
 }
 
 export async function addToken (folder: Folder, record: TokenRecord): Promise<void> {
-  await changeTokens(
-    folder,
-    (tokens) => [...tokens, record],
-    isUploadToken(record) ? 'upload-tokens.json' : 'tokens.json'
-  )
+  const add = (tokens: readonly TokenRecord[]): readonly TokenRecord[] => [...tokens, record]
+  if (!isUploadToken(record)) return await changeTokens(folder, add)
+  await makeFolder(folder.at(uploadFolder), 0o700)
+  await syncFolder(folder.path)
+  await changeTokens(folder, add, filesOf(record.id).at(-1), maxUploadTokens)
 }
 
 /** Returns the removed token, or undefined if none has this ID. */
 export async function removeToken (folder: Folder, id: string): Promise<TokenRecord | undefined> {
-  for (const file of tokenFiles) {
+  for (const file of filesOf(id).toReversed()) {
     const record = (await readTokenFile(folder, file)).find((token) => token.id === id)
     if (record === undefined) continue
     await changeTokens(folder, (tokens) => tokens.filter((token) => token.id !== id), file)
@@ -107,11 +138,21 @@ export async function removeToken (folder: Folder, id: string): Promise<TokenRec
  * unreadable, its tokens are rejected.
  */
 export function tokensOf (folder: Folder, log: Logger): TokenSource {
-  const [scoped, upload] = [tokensIn(folder, 'tokens.json', log), tokensIn(folder, 'upload-tokens.json', log)]
-  return { find: async (id) => await scoped.find(id) ?? await upload.find(id) }
+  const sources = new Map<string, TokenSource>()
+  return {
+    find: async (id) => {
+      for (const file of filesOf(id)) {
+        const source = sources.get(file) ?? tokensIn(folder, file, log)
+        sources.set(file, source)
+        const record = await source.find(id)
+        if (record !== undefined) return record
+      }
+      return undefined
+    }
+  }
 }
 
-function tokensIn (folder: Folder, file: TokenFile, log: Logger): TokenSource {
+function tokensIn (folder: Folder, file: string, log: Logger): TokenSource {
   let version: string | undefined
   let loading: Promise<ReadonlyMap<string, TokenRecord>> = Promise.resolve(new Map())
   const load = async (): Promise<ReadonlyMap<string, TokenRecord>> => {

@@ -6,7 +6,7 @@ import { runClient } from '../../node/commands/client.ts'
 import { runService } from '../../node/commands/service/program.ts'
 import { folderAt } from '../../node/folder/folder.ts'
 import { readLocalToken } from '../../node/folder/local-tokens.ts'
-import { addToken } from '../../node/folder/tokens.ts'
+import { addToken, changeTokens } from '../../node/folder/tokens.ts'
 import { createNodePeer } from '../../node/peer.ts'
 import { newToken } from '../../src/api/auth/tokens.ts'
 import { ClusterClient } from '../../src/api/client.ts'
@@ -45,12 +45,12 @@ async function start (more: Record<string, string> = withLogin) {
 
 it('keeps upload tokens out of the file that earlier releases read, and drops expired ones', async () => {
   const { folder, admin, as, user, service } = await start()
-  await addToken(folderAt(folder), (await newToken({ ...grant, owner: 'expired' }, 1000, 2000)).record)
+  const { record: expired } = await newToken({ ...grant, owner: 'expired' }, 1000, 2000)
+  await addToken(folderAt(folder), expired)
   await admin.tokens.create({ owner: 'backup', scopes: ['read'] })
   const token = (await service('token create ana --scope publish --max-bytes 1GB')).stdout.trim()
   await Promise.all(Array.from({ length: 20 }, async (_, index) => await user(`user${index}`)))
   expect(await readFile(join(folder, 'tokens.json'), 'utf8')).not.toContain('publish')
-  expect(await readFile(join(folder, 'upload-tokens.json'), 'utf8')).not.toMatch(/expired|backup/)
   expect((await service('token ls')).stdout).toContain('ana | publish | max 1.0 GB | never expires')
   expect(JSON.stringify(await admin.json.request('GET', '/settings/tokens'))).not.toContain('hash')
   const tokens = await admin.tokens.list()
@@ -60,6 +60,20 @@ it('keeps upload tokens out of the file that earlier releases read, and drops ex
   await admin.tokens.revoke(tokens.find(({ maxBytes }) => maxBytes === 1e9)?.id ?? '')
   await expect(as(token).names.get('users/ana/a')).rejects.toMatchObject({ code: 401 })
   expect(await (await user('ana')).names.get('users/ana/a')).toBeDefined()
+
+  const prefix = expired.id.slice(0, 2)
+  await addToken(folderAt(folder), { ...expired, id: prefix.padEnd(16, '0'), owner: 'next', expiresAt: undefined })
+  expect(await readFile(join(folder, `upload-tokens/${prefix}.json`), 'utf8')).not.toMatch(/expired|backup/)
+})
+
+it('accepts, lists and revokes the upload tokens in the file of 0.4.0', async () => {
+  const { folder, admin, as } = await start()
+  const { token, record } = await newToken(grant, 1000)
+  await changeTokens(folderAt(folder), () => [record], 'upload-tokens.json')
+  await as(token).names.publish('users/ana/a', 'kept')
+  expect(await admin.tokens.list()).toMatchObject([{ id: record.id }])
+  await admin.tokens.revoke(record.id)
+  await expect(as(token).names.get('users/ana/a')).rejects.toMatchObject({ code: 401 })
 })
 
 it('publishes and reads on the command line', async () => {

@@ -63,7 +63,7 @@ const corruptBlock: Outcome = {
 }
 const damagedTokens: Outcome = {
   foundBy: 'token ls',
-  says: /tokens.json is damaged.*checksum. Delete it/,
+  says: /tokens(?:\/\w\w)?.json is damaged.*checksum. Delete it/,
   remedy: [remove, 'token create ana --scope admin']
 }
 const localRevocations = ['token', 'upload token', 'admin.token', 'invite.token', 'password'] as const
@@ -118,13 +118,13 @@ const keysAndLists: readonly Part[] = [{
   unwritable: notWritable('tokens.json')
 }, {
   name: 'upload tokens',
-  paths: ['upload-tokens.json'],
+  paths: ['upload-tokens'],
   flip: { at: /(?<="max_bytes":)[1-9]/ },
   guardsAccess: true,
   missing: { manual: 'Its tokens stop working' },
   older: { manual: olderCopy, returns: ['upload token'] },
   flipped: damagedTokens,
-  unwritable: notWritable('upload-tokens.json')
+  unwritable: notWritable('upload-tokens')
 }, {
   name: 'local tokens',
   paths: ['{admin,invite}.token'],
