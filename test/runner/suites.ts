@@ -79,7 +79,7 @@ const withServers = [
   'chaos/processes/*',
   'network/privacy',
   'interop/{kubo/ipfs-proxy,kubo/keeps-pins,kubo/removals,website}',
-  'node/{raft,upload-tokens}',
+  'node/{raft,scans/scans,upload-tokens}',
   'node/features/{access/member-list,rewards/rewards,sharing/private-links}',
   'node/{commands/ctl/access,commands/service/reload,folder/foreign-store,stored/cluster/members}',
   'node/{commands/service,transport}/invitations',

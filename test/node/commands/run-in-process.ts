@@ -8,14 +8,22 @@ export interface RunResult {
   readonly stderr: string
 }
 
+interface RunOptions {
+  readonly env?: Readonly<Record<string, string>>
+  readonly stdin?: string | undefined
+  /** The width of the terminal. @default the output is a pipe */
+  readonly columns?: number
+}
+
 export async function runInProcess (
   program: (args: readonly string[], streams: ProcessContext) => Promise<number>,
   args: readonly string[],
-  { env = {}, stdin }: { readonly env?: Readonly<Record<string, string>>, readonly stdin?: string | undefined } = {}
+  { env = {}, stdin, columns }: RunOptions = {}
 ): Promise<RunResult> {
   let [stdout, stderr] = ['', '']
   const code = await program(args, {
     stdin: Readable.from(stdin === undefined ? [] : [stdin]),
+    columns,
     environment: { GOLOG_OUTPUT: 'none', ...env },
     out: (text) => {
       stdout += text
