@@ -5,11 +5,13 @@
 import type { IncomingMessage } from 'node:http'
 import { Agent, request as httpRequest } from 'node:http'
 import { Agent as SecureAgent, request as httpsRequest } from 'node:https'
-import type { KuboPost, KuboRequest } from '../../src/content/ipfs/kubo/http.ts'
+import type { KuboPost, KuboPostAll, KuboRequest } from '../../src/content/ipfs/kubo/http.ts'
 import { headersOf, unixProtocol } from '../../src/content/ipfs/kubo/http.ts'
+import type { KuboBatches } from './kubo-batches.ts'
 
 export interface KuboPoster {
   readonly post: KuboPost
+  readonly ask: KuboPostAll
   /** Closes the connections and fails pending requests. */
   readonly close: () => void
 }
@@ -23,9 +25,15 @@ export function nodeKuboPost (idleTimeout = 4000): KuboPoster {
   const settings = { keepAlive: true, timeout: idleTimeout }
   const agent = new Agent(settings)
   const secureAgent = new SecureAgent(settings)
+  let batches: KuboBatches | undefined
+  // undici is loaded on first use, because a server with the embedded store does not need it.
+  let loading: Promise<KuboBatches> | undefined
   let isClosed = false
-  const attempt = async (url: string, init: KuboRequest, mayRetry: boolean): Promise<IncomingMessage> => {
+  const requireOpen = (): void => {
     if (isClosed) throw new Error('the connections to IPFS are closed')
+  }
+  const attempt = async (url: string, init: KuboRequest, mayRetry: boolean): Promise<IncomingMessage> => {
+    requireOpen()
     const { body = [], signal } = init
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
     const target = new URL(url)
@@ -71,7 +79,13 @@ export function nodeKuboPost (idleTimeout = 4000): KuboPoster {
         streamError: () => response.trailers['x-stream-error']
       }
     },
+    ask: async (...args) => {
+      batches = await (loading ??= import('./kubo-batches.ts').then((module) => new module.KuboBatches(idleTimeout)))
+      requireOpen()
+      return await batches.postAll(...args)
+    },
     close: () => {
+      batches?.close()
       isClosed = true
       agent.destroy()
       secureAgent.destroy()

@@ -93,6 +93,7 @@ export async function openConnector (
       unpinDisable: ipfshttp.unpinDisable,
       authorization: ipfshttp.nodeAuthorization,
       post: poster.post,
+      ask: poster.ask,
       freeAt: diskFree
     }
   )

@@ -113,7 +113,7 @@ export interface KuboCall extends AbortOptions {
 }
 
 /** Maximum size of a response line or error message, in bytes. */
-const maxLine = 1024 * 1024
+export const maxLine = 1024 * 1024
 const throttleInterval = 1000
 const textDecoder = new TextDecoder()
 

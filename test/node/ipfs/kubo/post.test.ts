@@ -26,7 +26,7 @@ async function connectorWith (
   await listening.promise
   server.on('connection', onConnect)
   const address = server.address()
-  const { post, close } = nodeKuboPost(idleTimeout)
+  const { post, ask, close } = nodeKuboPost(idleTimeout)
   onTestFinished(() => {
     close()
     server.close()
@@ -34,7 +34,7 @@ async function connectorWith (
   return new KuboConnector(
     multiaddr(`/ip4/127.0.0.1/tcp/${typeof address === 'object' ? address?.port : ''}`),
     { logger: silentLogger },
-    { post }
+    { post, ask }
   )
 }
 
@@ -217,12 +217,13 @@ it('closes an idle connection, but not one that has waited longer for its respon
 })
 
 it('ends the other requests of a batch when one fails', async () => {
-  const sockets: Socket[] = []
-  const kubo = await connectorWith(({ socket }) => {
-    if (sockets.push(socket) === 4) socket.destroy()
+  const sockets = new Set<Socket>()
+  const kubo = await connectorWith(({ url, socket }) => {
+    sockets.add(socket)
+    if (cidIn(url) === cids[0]?.toString()) socket.write('SSH-2.0\r\n\r\n')
   })
-  await expect(kubo.pinLocal(cids)).rejects.toThrow('EOF')
-  await expect.poll(() => sockets.map(({ closed }) => closed)).toEqual([true, true, true, true])
+  await expect(kubo.pinLocal(cids)).rejects.toThrow('HTTP/1.1 protocol')
+  await expect.poll(() => [...sockets].every(({ closed }) => closed)).toBe(true)
 })
 
 it('completes a batch through a proxy that closes the connection after each response', async () => {
@@ -235,7 +236,7 @@ it('completes a batch through a proxy that closes the connection after each resp
 
 it.each([
   ['EOF', 'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nwh'],
-  ['Parse Error', 'SSH-2.0\r\n\r\n'],
+  ['HTTP/1.1 protocol', 'SSH-2.0\r\n\r\n'],
   ['exceeds the limit', `HTTP/1.1 200 OK\r\n\r\n${'a'.repeat(2 ** 20 + 1)}`]
 ].map(([message = '', bytes = '']) => ({ message, bytes })))(
   'fails a batch with $message',
