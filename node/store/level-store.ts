@@ -157,8 +157,9 @@ class LevelStore implements Store {
       try {
         const serial = ++this.#written
         if (operations.some(({ type }) => type === 'del')) this.#removals++
+        // Pass options only if necessary, because the library copies them into every operation.
+        if (!sync) return await this.#database.batch([...operations])
         await this.#database.batch([...operations], { sync })
-        if (!sync) return
         await flushDrive(this.#folder)
         this.#synced = Math.max(this.#synced, serial)
       } catch (error) {

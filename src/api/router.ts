@@ -58,15 +58,26 @@ export function splitUrl (url: string): { readonly path: string, readonly search
   return { path: path === '' ? '/' : path, search }
 }
 
+/** Returns the first segment of a path, or undefined if it has a character that may be part of a pattern. */
+const literalSegment = (path: string): string | undefined => /^\/([\w-]*)(?:\/|$)/.exec(path)?.[1]
+
 export function createRouter<C> (
   { routes, context, problem, notFound = () => problem(404, 'not found'), extra = [], clock = systemClock }:
     RouterComponents<C>
 ): Router<C> {
   // Use only a router from Hono, and not its application class, which cannot send trailers, treats HEAD as GET, and
   // never responds with 405. PatternRouter is the smallest of Hono's routers.
-  const router = new PatternRouter<Route<C> | undefined>()
-  for (const route of routes) router.add(route[0], route[1], route)
-  for (const path of new Set(routes.map(([, path]) => path))) router.add('ALL', path, undefined)
+  // It tests every pattern in turn, so each first path segment gets a router with only the routes that it can match.
+  const routerOf = (segment: string | undefined): PatternRouter<Route<C> | undefined> => {
+    const router = new PatternRouter<Route<C> | undefined>()
+    const own = routes.filter(([, path]) => [segment, undefined].includes(literalSegment(path)))
+    for (const route of own) router.add(route[0], route[1], route)
+    for (const path of new Set(own.map(([, path]) => path))) router.add('ALL', path, undefined)
+    return router
+  }
+  const routers = new Map(
+    Array.from(new Set(routes.map(([, path]) => literalSegment(path))), (segment) => [segment, routerOf(segment)])
+  )
   const closing = new AbortController()
 
   return {
@@ -87,7 +98,8 @@ export function createRouter<C> (
       if (path.includes('//')) {
         return new ApiResponse({ status: 301, headers: [['Location', path.replaceAll(/\/{2,}/g, '/') + search]] })
       }
-      const [[found]] = router.match(request.method, path)
+      const router = routers.get(literalSegment(path)) ?? routers.get(undefined)
+      const found = router?.match(request.method, path)[0][0]
       if (found === undefined) return notFound(request.method, path).with(extra)
       const [route, params] = found as [Route<C> | undefined, Readonly<Record<string, string>>]
       if (route === undefined) return empty(405)

@@ -40,6 +40,12 @@ export interface FetchHooks {
   readonly onFetched?: (bytes: number) => void
 }
 
+/** A verified block without links. */
+export interface Leaf extends Block {
+  /** True if the block has just been read from the store, so that it need not be compared with the stored bytes. */
+  readonly isLocal: boolean
+}
+
 interface Fetched {
   /** Set if the DAG has a block whose links cannot be followed. */
   readonly unsupported: UnsupportedCodecError | undefined
@@ -109,12 +115,14 @@ export class Pinner {
   }
 
   /** Stores verified blocks without links, which have no pin record yet, and pins them recursively in one write. */
-  async pinLeaves (blocks: readonly Block[]): Promise<void> {
-    const { storage, records, measures, put, onPinned } = this.#components
+  async pinLeaves (blocks: readonly Leaf[]): Promise<void> {
+    const { storage, records, fetcher, measures, put, onPinned } = this.#components
     await this.#protected(async (protection) => {
       for (const { cid } of blocks) protection.visited(blockKey(cid))
       const sync = beginWrites(storage)
-      await Promise.all(blocks.map(put))
+      await Promise.all(blocks.map(async ({ cid, bytes, isLocal }) => {
+        if (!isLocal || await fetcher.reuseLeaf(cid) === undefined) await put({ cid, bytes })
+      }))
       await sync()
       await records.putRecursive(blocks.map(({ cid }) => cid))
     })

@@ -7,11 +7,10 @@ import type { AbortOptions, Clock } from '../../../../base/component.ts'
 import type { FetchOptions } from '../../../../model/blocks/block-exchange.ts'
 import type { MemberBlocks } from '../../../../model/blocks/block-sources.ts'
 import { isSupportedCodec, linksOf } from '../../../../model/blocks/block.ts'
-import type { Block } from '../../../../model/blocks/connector.ts'
 import { isStorageFull } from '../../../../model/blocks/errors.ts'
 import type { Pin } from '../../../../model/pin/pin.ts'
 import type { HeliaBackend } from '../backend.ts'
-import type { Pinner } from './pinner.ts'
+import type { Leaf, Pinner } from './pinner.ts'
 
 export interface SingleBlockComponents {
   readonly pinner: Pinner
@@ -67,7 +66,7 @@ export class SingleBlockPins {
     components: SingleBlockComponents,
     pins: readonly Pin[],
     outer: AbortOptions
-  ): Promise<ReadonlyArray<Block | undefined>> {
+  ): Promise<ReadonlyArray<Leaf | undefined>> {
     let [count, bytes] = [0, 0]
     const leaves = await withTimeout(components.clock, timeLimit, outer, async (options, onBytes) => {
       const full = new AbortController()
@@ -93,12 +92,12 @@ async function leafOf (
   { pinner, members, backend, getLocal, isRefused }: SingleBlockComponents,
   { cid, allocations: from }: Pin,
   options: FetchOptions
-): Promise<Block | undefined> {
+): Promise<Leaf | undefined> {
   if (!isSupportedCodec(cid) || isRefused(cid) || await pinner.isRecorded(cid)) return undefined
   const local = await getLocal(cid)
   const bytes = local ?? await members?.fetchNow(cid, { ...options, from })
   if (bytes === undefined) return undefined
-  if (linksOf(cid, bytes).length === 0) return { cid, bytes }
+  if (linksOf(cid, bytes).length === 0) return { cid, bytes, isLocal: local !== undefined }
   // Keep the block for the pin's own attempt.
   if (local === undefined) await backend.cache({ cid, bytes }, options)
   return undefined
