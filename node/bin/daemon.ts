@@ -4,5 +4,5 @@
  */
 export { runFollow } from '../commands/follow/program.ts'
 export { runService } from '../commands/service/program.ts'
-export { runStart } from '../commands/service/start.ts'
+export { runStart } from '../commands/service/start-program.ts'
 export { finish, processStreams } from './streams.ts'

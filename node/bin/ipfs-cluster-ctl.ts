@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 /** Entry point of the cluster's command-line client. See ../commands/ctl. */
+import { loadBundle } from './bundles.ts'
 import { enableCompileCache } from './compile-cache.ts'
 import { checkNode } from './node-version.ts'
 
 checkNode()
 enableCompileCache()
-const { runCtl } = await import('../commands/ctl/program.ts')
-const { finish, processStreams } = await import('./streams.ts')
+const { runCtl, finish, processStreams } = await loadBundle('client')
 finish(await runCtl(process.argv.slice(2), processStreams))

@@ -1,14 +1,15 @@
 #!/usr/bin/env node
 /** Entry point of the program that runs follower peers. See ../commands/follow. */
+import { asksForHelp, loadBundle } from './bundles.ts'
 import { enableCompileCache } from './compile-cache.ts'
 import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'
 
 checkNode()
-const isDaemon = process.argv.includes('run')
+const isDaemon = process.argv.includes('run') && !asksForHelp(process.argv.slice(2))
 if (isDaemon) leanHeap()
 enableCompileCache()
 const { runFollow, finish, processStreams } = isDaemon
-  ? await import('./load-daemon.ts')
+  ? await loadBundle('daemon')
   : { ...await import('../commands/follow/program.ts'), ...await import('./streams.ts') }
 finish(await runFollow(process.argv.slice(2), processStreams))

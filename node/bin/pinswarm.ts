@@ -5,6 +5,7 @@
  */
 import { extname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { asksForHelp, loadBundle } from './bundles.ts'
 import { enableCompileCache } from './compile-cache.ts'
 import { leanHeap } from './lean-heap.ts'
 import { checkNode } from './node-version.ts'
@@ -19,10 +20,7 @@ const nameAt = /^--?c(?:onfig)?$/.test(args[0] ?? '') ? 2 : /^--?c(?:onfig)?=/.t
 const [name = '', rest] = [args[nameAt], args.toSpliced(nameAt, 1)]
 if (name === 'ctl' && nameAt > 0) {
   enableCompileCache()
-  const [{ runCtlInFolder }, { finish, processStreams }] = [
-    await import('../commands/client.ts'),
-    await import('./streams.ts')
-  ]
+  const { runCtlInFolder, finish, processStreams } = await loadBundle('client')
   finish(await runCtlInFolder(rest, processStreams))
 } else if (['ctl', 'service', 'follow'].includes(name)) {
   const program = join(import.meta.dirname, `ipfs-cluster-${name}${extname(import.meta.filename)}`)
@@ -30,15 +28,19 @@ if (name === 'ctl' && nameAt > 0) {
   process.argv = [node, program, ...rest]
   await import(pathToFileURL(program).href)
 } else {
-  const { clientCommandOf, runClient } = await import('../commands/client.ts')
-  const command = clientCommandOf(args)
-  const isClient = command !== undefined
-  // The `state` commands may process millions of pins, so limit their heap growth to 25 %.
-  if (!isClient) leanHeap(name === 'state' ? 25 : undefined)
-  else if (command === 'backup' || command === 'restore') leanHeap(100, { isSmall: true })
   enableCompileCache()
-  const { runStart: run, finish, processStreams } = isClient
-    ? { runStart: runClient, ...await import('./streams.ts') }
-    : await import('./load-daemon.ts')
-  finish(await run(args, processStreams))
+  const command = (await import('../commands/client.ts')).clientCommandOf(args)
+  if (command !== undefined) {
+    if (command === 'backup' || command === 'restore') leanHeap(100, { isSmall: true })
+    const { runClient, finish, processStreams } = await loadBundle('client')
+    finish(await runClient(args, processStreams))
+  } else {
+    const isHelp = asksForHelp(args)
+    // The `state` commands may process millions of pins, so limit their heap growth to 25 %.
+    if (!isHelp) leanHeap(name === 'state' ? 25 : undefined)
+    const { runStart, finish, processStreams } = isHelp
+      ? { ...await import('../commands/service/start-program.ts'), ...await import('./streams.ts') }
+      : await loadBundle('daemon')
+    finish(await runStart(args, processStreams))
+  }
 }

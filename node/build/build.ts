@@ -12,17 +12,16 @@ import { dirname, join } from 'node:path'
 import type { Plugin as VitePlugin } from 'vite'
 import { build as buildForBrowsers } from 'vite'
 import { browserPlugins } from './browser-plugins.ts'
-import { leanSourceMap } from './lean-source-map.ts'
 import { notice } from './licenses.ts'
 import { packagesOf, readPackage } from './packages.ts'
 import { sbom } from './sbom.ts'
+import { encodeSourceTable } from './source-table.ts'
 import { levelFolder, substitutionsForNode } from './substitutions.ts'
 import { isCurrent, recordBuild, wholePackage } from './up-to-date.ts'
 
 const root = join(import.meta.dirname, '../..')
 const dist = join(root, 'dist')
-const peers = ['pinswarm', 'ipfs-cluster-service', 'ipfs-cluster-follow']
-const ctl = 'ipfs-cluster-ctl'
+const programs = ['pinswarm', 'ipfs-cluster-service', 'ipfs-cluster-follow', 'ipfs-cluster-ctl']
 
 /** Matches the native addons, which are never bundled. */
 const addons = /^(?:node-datachannel|classic-level\/binding\.js)(?:\/|$)/
@@ -70,19 +69,18 @@ const forNode: BuildOptions = {
   }
 }
 const entries = { index: 'src/index.ts', client: 'src/api/client.ts' }
-const programs = (names: readonly string[]): Record<string, string> =>
-  Object.fromEntries(names.map((name) => [`bin/${name}`, `node/bin/${name}.ts`]))
+const programEntries = Object.fromEntries(programs.map((name) => [`bin/${name}`, `node/bin/${name}.ts`]))
 
 /**
- * Bundles the code that runs a peer into one script, which `node/bin/load-daemon.ts` loads. Modules and native addons
+ * Bundles a module of `node/bin` into one script, which `node/bin/bundles.ts` loads. Modules and native addons
  * are initialized on first use. The script has its own multiformats, because it shares no CIDs with an application.
  */
-async function buildDaemon (): Promise<void> {
+async function buildBundle (name: 'client' | 'daemon'): Promise<void> {
   const { outputFiles } = await build({
     ...forNode,
     outdir: join(dist, 'chunks'),
     outExtension: { '.js': '.cjs' },
-    entryPoints: ['node/bin/daemon.ts'],
+    entryPoints: [`node/bin/${name}.ts`],
     plugins: [substitutionsForNode, bundled(addons)],
     format: 'cjs',
     splitting: false,
@@ -92,6 +90,7 @@ async function buildDaemon (): Promise<void> {
       js:
         "'use strict'; const importMeta = { dirname: __dirname, url: require('node:url').pathToFileURL(__filename).href };"
     },
+    sourcemap: 'external',
     // `keepNames` would slow down the creation of every closure.
     keepNames: false,
     // V8 keeps the source in memory. Names are not shortened, so that stack traces stay readable.
@@ -100,7 +99,7 @@ async function buildDaemon (): Promise<void> {
     write: false
   })
   const [script, map] = ['.cjs', '.map'].map((suffix) => outputFiles.find(({ path }) => path.endsWith(suffix)))
-  if (script === undefined || map === undefined) throw new Error('the daemon bundle is missing')
+  if (script === undefined || map === undefined) throw new Error(`the ${name} bundle is missing`)
   if (/\b(?:_Sequence|Sequence\d+)\s*=\s*class\b/.test(script.text)) {
     throw new Error('the class Sequence was renamed, but @peculiar/asn1-schema recognizes it by its name')
   }
@@ -111,7 +110,7 @@ async function buildDaemon (): Promise<void> {
   )
   await mkdir(dirname(script.path), { recursive: true })
   await writeFile(script.path, ascii)
-  await writeFile(map.path, leanSourceMap(map.text))
+  await writeFile(`${script.path}.lines`, encodeSourceTable(map.text))
 }
 
 /** Returns the output name of a browser module. Libraries go to `vendor/`, which `sideEffects` in package.json lists. */
@@ -199,12 +198,11 @@ async function buildPackage (): Promise<void> {
     cp(join(levelFolder, 'prebuilds'), join(dist, 'prebuilds'), { recursive: true }),
     build({
       ...forNode,
-      entryPoints: { ...entries, node: 'node/index.ts', ...programs(peers) },
+      entryPoints: { ...entries, node: 'node/index.ts', ...programEntries },
       chunkNames: 'chunks/node/[name]-[hash]'
     }),
-    buildDaemon(),
-    // Build `ctl` separately, so that it has fewer chunks and starts faster. It is run often, including in loops.
-    build({ ...forNode, entryPoints: programs([ctl]), chunkNames: 'chunks/ctl/[name]-[hash]' }),
+    buildBundle('daemon'),
+    buildBundle('client'),
     buildBrowserEntries(),
     buildSelfContained(),
     cp(join(root, 'web/dashboard/public/media-worker.js'), join(dist, 'media-worker.js')),
@@ -214,7 +212,7 @@ async function buildPackage (): Promise<void> {
       plugins: [bundledForBrowsers]
     })
   ])
-  for (const name of [...peers, ctl]) await chmod(join(dist, 'bin', `${name}.js`), 0o755)
+  for (const name of programs) await chmod(join(dist, 'bin', `${name}.js`), 0o755)
   await writeFile(join(dist, 'web-node.js'), webForNode)
   const packages = await packagesOf(bundledModules)
   await writeFile(join(dist, 'sbom.cdx.json'), `${JSON.stringify(sbom(await readPackage(root), packages), null, 2)}\n`)

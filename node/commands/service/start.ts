@@ -1,4 +1,4 @@
-/** `pinswarm`, or `npm start` in a clone: runs a peer with the embedded store, and sets it up at its first start. */
+/** Runs a peer with the embedded store, and sets it up at its first start. */
 import { existsSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { errorText, systemClock } from '../../../src/base/component.ts'
@@ -13,31 +13,17 @@ import { defaultFolder, folderAt, inspectFolder } from '../../folder/folder.ts'
 import { localToken } from '../../folder/local-tokens.ts'
 import { needsSetup, parsePeers, setUpFolder } from '../../folder/setup.ts'
 import { publicNetworkNotice } from '../../ipfs/public/notice.ts'
-import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { NodePeer } from '../../peer.ts'
-import type { Command, Program } from '../cli/command.ts'
-import { unknownCommandText, usageText } from '../cli/errors.ts'
-import type { Values } from '../cli/flags.ts'
-import { UsageError, versionFlag } from '../cli/flags.ts'
-import { helpText } from '../cli/help.ts'
-import { runProgram } from '../cli/run.ts'
 import { wrapLine } from '../cli/wrap.ts'
-import { clientCommands, clientFlags } from '../client.ts'
 import { humanBytes } from '../ctl/format/humanize.ts'
 import { invocation, quoted } from '../invocation.ts'
-import { folderCommands, serviceProgram } from './commands.ts'
 import type { ServiceContext } from './context.ts'
-import { command, CommandError, doing, reportError } from './context.ts'
-import { commonFlags, peerFlags } from './flags.ts'
+import { command, CommandError, doing } from './context.ts'
 import { takeFreePorts } from './free-ports.ts'
-import { inviteCommand, joinDefinition } from './join/commands.ts'
 import { reportJoin, unreachedText } from './join/join-report.ts'
 import type { JoinFlags } from './join/join.ts'
-import type { ProcessContext } from './program.ts'
+import type { StartFlags } from './start-program.ts'
 import { dashboardUrl, urlOf } from './urls.ts'
-
-const startFlags = { ...commonFlags, ...clientFlags, ...peerFlags, version: versionFlag } as const
-type StartFlags = Values<typeof startFlags>
 
 const dashboardRow = (rest: readonly string[], isTls: boolean, token: string | undefined): string =>
   existsSync(joinPath(webUiFolder(), 'index.html'))
@@ -121,7 +107,11 @@ function readyBlock (
   ].join('\n')
 }
 
-async function start (context: ServiceContext, flags: StartFlags, onReady?: (peer: NodePeer) => void): Promise<void> {
+export async function start (
+  context: ServiceContext,
+  flags: StartFlags,
+  onReady?: (peer: NodePeer) => void
+): Promise<void> {
   const { folder, environment } = context
   const bootstrap = await doing('parsing --bootstrap', () => parsePeers(flags.bootstrap ?? '', '--bootstrap'))
   const isNew = await doing('loading configurations', async () => await needsSetup(folder))
@@ -160,7 +150,7 @@ async function start (context: ServiceContext, flags: StartFlags, onReady?: (pee
   })
 }
 
-async function joinAndStart (
+export async function joinAndStart (
   context: ServiceContext,
   invitation: string | undefined,
   flags: StartFlags & JoinFlags
@@ -199,110 +189,4 @@ async function joinAndStart (
     stopped.abort()
     await report
   }
-}
-
-/**
- * Creates a placeholder so that a client command (see ../client.ts) appears in the help. The placeholder runs only if
- * the user puts an option for starting a peer before the command, so it reports a usage error.
- */
-const listed = (name: string, client: Command): Command<ServiceContext> => ({
-  summary: client.summary,
-  ...client.commands
-    && {
-      commands: Object.fromEntries(Object.entries(client.commands).map(([word, inner]) => [word, listed(name, inner)]))
-    },
-  load: () =>
-    Promise.reject(
-      new UsageError(`options for starting pinswarm cannot be used with '${name}'. Remove them from before the command`)
-    )
-})
-
-export const startProgram: Program<ServiceContext> = {
-  name: 'pinswarm',
-  version: `pinswarm version ${version}`,
-  summary: 'Keep copies of your files on several machines',
-  description: `Keeps copies of your files on several machines.
-
-Without a command, runs pinswarm on this machine. The first start creates a cluster. Leave it running, and use a second
-terminal for the commands.`,
-  usage: '[command] [command options] [arguments]',
-  flags: startFlags,
-  hasExtendedSyntax: true,
-  hasFlagsAnywhere: true,
-  sections: {
-    'Everyday commands': ['add', 'publish', 'ls', 'get', 'status', 'backup', 'restore'],
-    Files: ['cat', 'rm', 'name', 'share', 'unshare', 'pin', 'recover'],
-    Machines: ['invite', 'join', 'peers', 'settings', 'health']
-  },
-  examples: [
-    ['', 'start pinswarm on this machine'],
-    ['invite', 'print the command that adds another machine'],
-    ['add -r photos', 'add a folder'],
-    ['ls photos', 'list the files in it'],
-    ['get photos/cat.jpg', 'download one of them'],
-    ['status', 'check that the files are safe'],
-    ['backup /mnt/backup', 'back up all files'],
-    ['restore /mnt/backup', 'bring them back, also into a new cluster'],
-    ['get --backup /mnt/backup photos', 'read one of them, without a cluster']
-  ],
-  notes: `--config works before and after a command. So do --host and --enc, for the commands that contact a machine.
-
-The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\` and \`pinswarm follow\`. They take these options only before their command.`,
-  commands: {
-    invite: inviteCommand,
-    join: command({
-      ...joinDefinition,
-      summary: 'Join a cluster permanently, and start pinswarm',
-      // The cast is safe, because this program sets `hasFlagsAnywhere`, so `context.flags` includes the global flags.
-      run: async (context) => await joinAndStart(context, context.args[0], context.flags as StartFlags & JoinFlags)
-    }),
-    ...folderCommands,
-    ...Object.fromEntries([...clientCommands].map(([name, client]) => [name, listed(name, client)]))
-  },
-  run: async (context) => await start(context, context.flags as StartFlags)
-}
-
-/** The commands to suggest when the user types an unknown one. They include subcommands such as `service daemon`. */
-const suggestible: Command = { ...startProgram, commands: { ...startProgram.commands, service: serviceProgram } }
-
-/** Runs the program and returns its exit code. */
-export async function runStart (args: readonly string[], streams: ProcessContext): Promise<number> {
-  return await runProgram(startProgram, args, streams, async (invoked) => {
-    const { words, command: selected, args: [unknown], globals, givenGlobals, run } = invoked
-    if (words.length === 0 && unknown !== undefined && ['ctl', 'service', 'follow'].includes(unknown)) {
-      const message =
-        `'${unknown}' must come before all options other than --config, as in: pinswarm ${unknown} [options] COMMAND`
-      streams.err(usageText(startProgram.name, [unknown], new UsageError(message)))
-      return 1
-    }
-    if (selected.commands !== undefined && unknown !== undefined) {
-      streams.err(unknownCommandText(words, words.length === 0 ? suggestible : selected, unknown))
-      return 1
-    }
-    const misplaced = Object.keys(clientFlags).find((key) => givenGlobals.has(key))
-    if (misplaced !== undefined) {
-      const reason = words.length === 0 ? 'needs a command, such as status' : `cannot be used with '${words.join(' ')}'`
-      streams.err(usageText(startProgram.name, words, new UsageError(`--${misplaced} ${reason}`)))
-      return 1
-    }
-    if (selected.run === undefined) {
-      streams.out(helpText(startProgram.name, words, selected))
-      return 0
-    }
-    const { config, loglevel, debug } = globals as StartFlags
-    const { environment } = streams
-    // The default level is `warn`, except for the `state` commands, which log their results at info level.
-    const level = loglevel ?? valueOf(environment, 'IPFS_CLUSTER_LOG_LEVEL')
-      ?? (valueOf(environment, 'GOLOG_LOG_LEVEL') === undefined && words[0] !== 'state' ? 'warn' : undefined)
-    const logger = await doing(
-      'setting the log level',
-      () => loggerFromEnvironment({ loglevel: level, debug }, environment)
-    )
-    return await run({
-      ...streams,
-      program: startProgram.name,
-      logger,
-      folder: folderAt(config ?? defaultFolder(environment))
-    })
-  }).catch((error: unknown) => reportError(startProgram.name, error, streams))
 }

@@ -8,7 +8,7 @@ import { followProgram } from '../../../node/commands/follow/commands.ts'
 import { runFollow } from '../../../node/commands/follow/program.ts'
 import { serviceProgram } from '../../../node/commands/service/commands.ts'
 import { runService } from '../../../node/commands/service/program.ts'
-import { startProgram } from '../../../node/commands/service/start.ts'
+import { startProgram } from '../../../node/commands/service/start-program.ts'
 import { runInProcess } from './run-in-process.ts'
 import { runPinswarm } from './run-pinswarm.ts'
 

@@ -7,7 +7,7 @@ import { clientCommands } from '../../../node/commands/client.ts'
 import { ctlProgram } from '../../../node/commands/ctl/commands.ts'
 import { followProgram } from '../../../node/commands/follow/commands.ts'
 import { folderCommands, serviceProgram } from '../../../node/commands/service/commands.ts'
-import { startProgram } from '../../../node/commands/service/start.ts'
+import { startProgram } from '../../../node/commands/service/start-program.ts'
 
 /** `pinswarm` with the definitions of its client commands, of which its own tree has only the summaries. */
 const pinswarm: Program = {

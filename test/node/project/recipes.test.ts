@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { runService } from '../../../node/commands/service/program.ts'
-import { runStart } from '../../../node/commands/service/start.ts'
+import { runStart } from '../../../node/commands/service/start-program.ts'
 import { defaultPublicPort } from '../../../src/config/sections/helia.ts'
 import { runInProcess } from '../commands/run-in-process.ts'
 
