@@ -33,11 +33,20 @@ interface Kept extends Announcement {
 const byHeightThenAge = (one: Kept, other: Kept): number =>
   other.height - one.height || Number(other.sequenceNumber - one.sequenceNumber)
 
+/**
+ * Returns the same text for selections that differ only in the age of their announcements. Authors repeat their heads
+ * every minute, and storing each repetition would keep the disk of an idle peer awake.
+ */
+const contentOf = (announcements: readonly Announcement[]): string =>
+  [...new Set(announcements.map(({ author, heads }) => `${author} ${heads.map(multihashKey).sort().join()}`))].sort()
+    .join(' ')
+
 export class KeptAnnouncements {
   readonly #host: RelayHost
   readonly #log: Logger
   #kept: readonly Kept[] = []
-  #saved: readonly Announcement[] = []
+  /** The `contentOf` the stored announcements. */
+  #saved = ''
   /** Maps each announcement to its source, oldest first. */
   readonly #pending = new Map<Announcement, string>()
 
@@ -65,7 +74,7 @@ export class KeptAnnouncements {
     } catch (error) {
       this.#log.warn('dropped stored head announcements:', errorText(error))
     }
-    this.#saved = await this.#reselect()
+    this.#saved = contentOf(await this.#reselect())
   }
 
   /** Returns true if exactly this announcement is kept, and therefore verified. */
@@ -86,9 +95,10 @@ export class KeptAnnouncements {
   async update (): Promise<void> {
     const { store, key } = this.#host
     const all = await this.#reselect()
-    if (all.length === this.#saved.length && all.every((each, at) => each === this.#saved[at])) return
+    const content = contentOf(all)
+    if (content === this.#saved) return
     await store.batch([{ type: 'put', key, value: concat(all.map(({ bytes }) => frame([bytes]))) }])
-    this.#saved = all
+    this.#saved = content
   }
 
   /** Returns the announcements to store. */

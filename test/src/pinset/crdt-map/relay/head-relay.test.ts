@@ -107,6 +107,17 @@ describe('relayed announcements', { timeout: 60_000 }, () => {
     await until((await start('third')).count, 3)
   })
 
+  it('are not stored again when their authors only repeat them', async () => {
+    const { clock, start, until } = openCluster()
+    const [writer, member] = [await start('writer'), await start('member')]
+    await writer.write('a')
+    await until(member.count, 1)
+    await clock.advance(gossipTime)
+    const writes = [writer, member].map(({ store }) => vi.spyOn(store, 'batch'))
+    await clock.advance(5 * gossipTime)
+    expect(writes.flatMap(({ mock }) => mock.calls)).toEqual([])
+  })
+
   it('restore a writer from an old backup, although it announces its old heads again', async () => {
     const { clock, start, until } = openCluster()
     const [writer, member] = [await start('writer'), await start('member')]
