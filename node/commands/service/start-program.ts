@@ -3,21 +3,17 @@ import { version } from '../../../src/base/version.ts'
 import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
 import type { Command, Program } from '../cli/command.ts'
 import { unknownCommandText, usageText } from '../cli/errors.ts'
-import type { Values } from '../cli/flags.ts'
-import { UsageError, versionFlag } from '../cli/flags.ts'
+import { UsageError } from '../cli/flags.ts'
 import { helpText } from '../cli/help.ts'
 import { runProgram } from '../cli/run.ts'
 import { clientCommands, clientFlags } from '../client.ts'
 import { folderCommands, serviceProgram } from './commands.ts'
 import type { ServiceContext } from './context.ts'
 import { command, doing, reportError } from './context.ts'
-import { commonFlags, peerFlags } from './flags.ts'
 import { inviteCommand, joinDefinition } from './join/commands.ts'
 import type { JoinFlags } from './join/join.ts'
 import type { ProcessContext } from './program.ts'
-
-const startFlags = { ...commonFlags, ...clientFlags, ...peerFlags, version: versionFlag } as const
-export type StartFlags = Values<typeof startFlags>
+import { type StartFlags, startFlags } from './start-flags.ts'
 
 /**
  * Creates a placeholder so that a client command (see ../client.ts) appears in the help. The placeholder runs only if

@@ -22,7 +22,7 @@ import { command, CommandError, doing } from './context.ts'
 import { takeFreePorts } from './free-ports.ts'
 import { reportJoin, unreachedText } from './join/join-report.ts'
 import type { JoinFlags } from './join/join.ts'
-import type { StartFlags } from './start-program.ts'
+import type { StartFlags } from './start-flags.ts'
 import { dashboardUrl, urlOf } from './urls.ts'
 
 const dashboardRow = (rest: readonly string[], isTls: boolean, token: string | undefined): string =>
