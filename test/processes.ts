@@ -39,6 +39,9 @@ export interface Output {
   readonly stderr: string
 }
 
+/** Keeps the cache of `publish` out of the user's home folder. */
+const cacheFolder = join(import.meta.dirname, '../node_modules/.cache')
+
 /** Runs one of the project's programs to completion. */
 export async function run (
   name: 'ipfs-cluster-service' | 'ipfs-cluster-ctl' | 'ipfs-cluster-follow' | 'pinswarm',
@@ -46,7 +49,7 @@ export async function run (
   options: { readonly env?: NodeJS.ProcessEnv, readonly stdin?: Buffer, readonly cwd?: string } = {}
 ): Promise<Output> {
   const child = spawn(process.execPath, [programPath(name), ...args], {
-    env: { ...process.env, ...options.env },
+    env: { ...process.env, XDG_CACHE_HOME: cacheFolder, ...options.env },
     cwd: options.cwd
   })
   const stdout: Buffer[] = []

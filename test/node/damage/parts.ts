@@ -119,7 +119,7 @@ const keysAndLists: readonly Part[] = [{
 }, {
   name: 'upload tokens',
   paths: ['upload-tokens'],
-  flip: { at: /(?<="max_bytes":)[1-9]/ },
+  flip: { in: 'upload-tokens/*.json', at: /(?<="max_bytes":)[1-9]/ },
   guardsAccess: true,
   missing: { manual: 'Its tokens stop working' },
   older: { manual: olderCopy, returns: ['upload token'] },
