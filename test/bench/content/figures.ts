@@ -2,9 +2,9 @@
 import type { Figure } from '../report/table.ts'
 
 export const contentFigures = {
-  replicate: { title: '`add --local`, until the other two peers have it, s', better: 'lower', target: 1.6 },
+  replicate: { title: '`add --local`, until the other two peers have it, s', better: 'lower', target: 1.2 },
   addToThree: { title: '`add`, until it is pinned on all three, s', better: 'lower', target: 2.2 },
-  download: { title: 'download over HTTP, s', better: 'lower', target: 1.1 },
+  download: { title: 'download over HTTP, s', better: 'lower', target: 0.8 },
   folder: { title: '`add` of 10,000 small files, until they are pinned on all three, s', better: 'lower' },
   folderLocal: { title: '`add --local` of 10,000 small files, until the other two have them, s', better: 'lower' },
   stackIdle: { title: 'memory of the whole stack, idle, MB', better: 'lower', target: 1 },
