@@ -2,7 +2,8 @@
  * Remembers the CIDs of the files of a published folder, so that the next `publish` reads only the files that changed.
  * Each name has one cache file. It can be deleted at any time, and no failure to read or write it is an error.
  *
- * The first line of the file names the source and the options. Each further line is `<CID> <DAG size> <key>`.
+ * The first line of the file is the SHA-256 of the rest. The second names the source and the options. Each further line is
+ * `<CID> <DAG size> <key>`.
  */
 import { CID } from 'multiformats/cid'
 import { createHash } from 'node:crypto'
@@ -36,7 +37,9 @@ export async function cacheFolder (environment: Environment): Promise<string | u
   }
 }
 
-/** Returns the entries of a cache file by their keys. Skips malformed lines. */
+const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex')
+
+/** Returns the entries of a cache file, without its checksum, by their keys. Skips malformed lines. */
 export function decodeFileCache (text: string, header: string): Map<string, Linked> {
   const [first, ...lines] = text.split('\n')
   const entries = new Map<string, Linked>()
@@ -69,7 +72,7 @@ export class FileCache {
 
   /** `source` stands for everything besides a file's content that decides its CID. */
   constructor (folder: string | undefined, name: string, source: object) {
-    this.#file = folder && join(folder, createHash('sha256').update(name).digest('hex'))
+    this.#file = folder && join(folder, sha256(name))
     this.#header = JSON.stringify({ format: 1, ...source })
   }
 
@@ -80,7 +83,9 @@ export class FileCache {
 
   async load (): Promise<void> {
     if (this.#file === undefined) return
-    this.#known = decodeFileCache(await readFile(this.#file, 'utf8').catch(() => ''), this.#header)
+    const stored = await readFile(this.#file, 'utf8').catch(() => '')
+    const text = stored.slice(stored.indexOf('\n') + 1)
+    if (stored.startsWith(sha256(text))) this.#known = decodeFileCache(text, this.#header)
   }
 
   /**
@@ -113,7 +118,8 @@ export class FileCache {
     this.#isChanged = false
     try {
       const lines = Array.from(this.#current, ([key, { cid, size }]) => `${cid} ${size} ${key}`)
-      await writeAtomic(this.#file, [this.#header, ...lines].join('\n'), 0o600)
+      const text = [this.#header, ...lines].join('\n')
+      await writeAtomic(this.#file, `${sha256(text)}\n${text}`, 0o600)
     } catch { /* The next publish reads the files again. */ }
   }
 }

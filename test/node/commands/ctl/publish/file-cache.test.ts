@@ -1,7 +1,7 @@
 /** Tests that `publish` reads only the files that have changed, and misses no change. */
 import { randomBytes } from 'node:crypto'
 import fs from 'node:fs'
-import { readdir, rename, rm, stat, utimes, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import { join, relative } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -82,6 +82,15 @@ it('reads everything again if the options change, or if the cache is deleted or 
   expect(await publish({}, '--preserve-mode')).toMatchObject({ changed: false, read: { length: 4 }, stderr: '' })
   for (const name of await readdir(cache)) await writeFile(join(cache, name), randomBytes(1000))
   expect(await publish({}, '--preserve-mode')).toMatchObject({ changed: false, read: { length: 4 }, stderr: '' })
+})
+
+it('does not use a cache with a changed digit', async () => {
+  const { publish, cache } = await open()
+  await publish(files)
+  for (const name of await readdir(cache)) {
+    await writeFile(join(cache, name), (await readFile(join(cache, name), 'utf8')).replace(/(?<=^baf\w+ )/m, '1'))
+  }
+  expect(await publish()).toMatchObject({ changed: false, read: { length: 4 }, stderr: '' })
 })
 
 it('uploads a cached file that the current version lacks', async () => {
