@@ -28,7 +28,7 @@ ${tiers.map((tier) => `  ${tier.padEnd(7)}${namesIn(tier)}`).join('\n')}
 
 const options = {
   tier: { type: 'string' },
-  suite: { type: 'string' },
+  suite: { type: 'string', multiple: true },
   resume: { type: 'boolean' },
   title: { type: 'string', short: 't' },
   update: { type: 'boolean', short: 'u' }
@@ -73,7 +73,7 @@ export function select (args: readonly string[]): Selection {
   const paths = positionals.map((path) => relative(root, resolve(root, path)))
   const candidates = values.suite === undefined
     ? suitesOfTier(values.tier ?? (paths.length > 0 ? 'all' : 'quick'))
-    : suitesNamed(values.suite.split(','))
+    : suitesNamed(values.suite.flatMap((names) => names.split(',')))
   const chosen = paths.length > 0 ? withFiles(candidates, paths) : candidates.map((suite) => ({ suite, args: [] }))
   const flagsFor = ({ runner }: Suite): readonly string[] => {
     const [title, update] = runner === 'playwright'

@@ -61,6 +61,7 @@ test('a path selects files of any tier, each in one suite, and the options go to
       ['pages', ['test/e2e/tabs/tab-and-tab.spec.ts', '--grep=title']]
     ])
   expect(namesFor('--suite=chromium', 'test/src/network/join')).toEqual(['chromium'])
+  expect(namesFor('--suite=unit,content', '--suite=packs')).toEqual(['unit', 'content', 'packs'])
 })
 
 test('--resume takes only whole suites', () => {
