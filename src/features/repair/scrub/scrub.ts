@@ -1,7 +1,7 @@
 /**
  * Hashes every block of this peer's pins once per interval, so that damage is found while other replicas still exist.
  * The connector handles the damage: the embedded store fetches the pin again, and with kubo the pin goes to
- * `pin_error`. A pass reads in short stretches, so that the disks can sleep between them. The progress is stored, down
+ * `pin_error`. A pass reads in short bursts, so that the disks can sleep between them. The progress is stored, down
  * to the position within a pin.
  */
 import { raceSignal } from '../../../base/async/signals.ts'
@@ -33,7 +33,7 @@ const progressKey = '/scrub'
 /** The part of the interval over which a pass is spread. The rest is a margin for delays. */
 const pacedFraction = 0.9
 /** The number of times per interval that the scrub may begin to read. */
-const stretches = 30
+const bursts = 30
 /**
  * The maximum number of rounds over the pinset in one pass. The first round takes most of the interval, so it misses
  * content whose pin is replaced meanwhile by one that sorts earlier. The later rounds visit these pins without pausing.
@@ -267,8 +267,8 @@ export class Scrub implements Startable {
     const finished = stack.length > 0 || this.#step !== undefined ? visited - 1 : visited
     const ofPins = Math.min(1, finished / Math.max(1, this.#components.consensus.log.pinset.count()))
     const ofBytes = Math.min(1, bytes / this.#expectedBytes)
-    const stretch = round === 0 ? Math.floor(stretches * pacedFraction * (ofPins + ofBytes) / 2) : 0
-    await this.#waitUntil(this.#interval * stretch / stretches)
+    const burst = round === 0 ? Math.floor(bursts * pacedFraction * (ofPins + ofBytes) / 2) : 0
+    await this.#waitUntil(this.#interval * burst / bursts)
   }
 
   /** Waits until the pass is `elapsed` ms old. */
@@ -285,7 +285,7 @@ export class Scrub implements Startable {
 
   /**
    * Updates the elapsed time. The wall clock accounts for downtime. Time spent on a timer counts even if the wall clock
-   * has stopped or was set back. Saves the progress once per period while the scrub reads, and once per stretch otherwise.
+   * has stopped or was set back. Saves the progress once per period while the scrub reads, and once per burst otherwise.
    */
   async #advance (slept: number): Promise<void> {
     const progress = this.#progress
@@ -295,7 +295,7 @@ export class Scrub implements Startable {
     progress.updatedAt = now
     const saveInterval = this.#hasUnsavedWork || this.#hasBadClock
       ? this.#period
-      : Math.max(this.#period, this.#interval / stretches)
+      : Math.max(this.#period, this.#interval / bursts)
     if (progress.elapsed - this.#savedAt >= saveInterval) await this.#save()
   }
 

@@ -172,7 +172,7 @@ it.each([1, 10])('reads a block that versions share once per interval, with %i s
     await kill()
   }
   expect([new Set(reads()).size, passes().length]).toEqual([109, 1])
-  // A kill loses the marks of the last stretch, and the knowledge that the subfolder was finished.
+  // A kill loses the marks of the last burst, and the knowledge that the subfolder was finished.
   expect(reads().length).toBeLessThanOrEqual(starts === 1 ? 109 : 140)
   expect((await collect(store.keys({}))).flat()).toEqual(['/scrub'])
 })
@@ -211,7 +211,7 @@ it('hashes the live blocks in each interval, although their only version is repl
     .toEqual(files.map(() => 1))
 })
 
-it('neither reads nor writes between its stretches', async () => {
+it('neither reads nor writes between its bursts', async () => {
   const { clock, store, start, reads } = await open(300, 1)
   const batch = vi.spyOn(store, 'batch')
   await start()
@@ -222,7 +222,7 @@ it('neither reads nor writes between its stretches', async () => {
     if (reads().length + batch.mock.calls.length > before) busyMinutes++
   }
   expect(reads()).toHaveLength(600)
-  // The save that follows a stretch can fall into the next minute.
+  // The save that follows a burst can fall into the next minute.
   expect(busyMinutes).toBeLessThanOrEqual(60)
 })
 
