@@ -118,8 +118,8 @@ const keysAndLists: readonly Part[] = [{
   unwritable: notWritable('tokens.json')
 }, {
   name: 'upload tokens',
-  paths: ['upload-tokens'],
-  flip: { in: 'upload-tokens/*.json', at: /(?<="max_bytes":)[1-9]/ },
+  paths: ['upload-tokens/*.json'],
+  flip: { at: /(?<="max_bytes":)[1-9]/ },
   guardsAccess: true,
   missing: { manual: 'Its tokens stop working' },
   older: { manual: olderCopy, returns: ['upload token'] },
