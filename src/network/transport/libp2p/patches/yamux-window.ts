@@ -20,6 +20,11 @@ const maxGranted = defaultStreamLimits.bytesPerPeer / 8
  * one block takes to process. Shorter round-trip times are therefore rounded up to this one, in ms.
  */
 const minRtt = 25
+/**
+ * The share of a window of the maximum size that is used before an update is sent. The sender cannot use that share
+ * again until then, so waiting for one half would halve the rate of a link with a long round-trip time.
+ */
+const largestStep = 1 / 8
 
 interface Windowed {
   readonly state: StreamState
@@ -65,8 +70,8 @@ export const muxer = (options: Parameters<typeof yamux>[0]): ReturnType<typeof y
 }
 
 /**
- * Patches a yamux stream to send a window update only when half of its window is used. `all` holds all streams of the
- * same connection.
+ * Patches a yamux stream to send a window update only when half of its window is used, or `largestStep` of a window that
+ * has reached its maximum size. `all` holds all streams of the same connection.
  */
 export function batchWindowUpdates (stream: Windowed, all: readonly Windowed[]): Windowed {
   needMembers('@libp2p/yamux', stream, windowMembers)
@@ -77,7 +82,8 @@ export function batchWindowUpdates (stream: Windowed, all: readonly Windowed[]):
   stream.sendWindowUpdate = () => {
     // Skip window updates only on an established stream, because earlier updates carry the flags that open the stream.
     if (stream.state === StreamState.Established) {
-      if (stream.recvWindowCapacity > stream.recvWindow / 2) return
+      const used = stream.recvWindow - stream.recvWindowCapacity
+      if (used < stream.recvWindow * (stream.recvWindow < largest ? 1 / 2 : largestStep)) return
       const granted = all.reduce((sum, { recvWindow }) => sum + recvWindow, 0)
       // The library doubles a stream's window when it is used up quickly. Limit that growth, so that all windows
       // together stay within `maxGranted`.

@@ -9,9 +9,11 @@ import { Libp2pByteStream, unreadBytes } from '../../../../../../src/network/tra
 import { testPeer } from '../../../../../contract/values.ts'
 
 /** Opens a stream between two muxers, and counts the frames that the far end sends. */
-async function stream (): Promise<{ readonly near: Stream, readonly far: Stream, readonly framesSent: () => number }> {
+async function stream (
+  options: Parameters<typeof muxer>[0] = {}
+): Promise<{ readonly near: Stream, readonly far: Stream, readonly framesSent: () => number }> {
   const connections = multiaddrConnectionPair()
-  const [near, far] = connections.map((connection) => muxer({})().createStreamMuxer(connection))
+  const [near, far] = connections.map((connection) => muxer(options)().createStreamMuxer(connection))
   if (near === undefined || far === undefined) throw new Error('expected two muxers')
   let framesSent = 0
   connections[0].addEventListener('message', () => {
@@ -44,6 +46,18 @@ it.each([[100, 300], [1, 3_000_000]])(
 
 /** Returns the number of bytes that the remote end may still send. */
 const granted = (stream: Stream): number => Reflect.get(stream, 'recvWindowCapacity') as number
+
+it('lets the sender use most of a window that cannot grow', async () => {
+  const window = 262_144
+  const { near, far } = await stream({ streamOptions: { maxStreamWindowSize: window } })
+  const [sender, reader] = [byteStream(near), byteStream(far)]
+  const credits: number[] = []
+  for (let number = 0; number < 100; number++) {
+    await Promise.all([reader.read({ bytes: 4096 }), sender.write(new Uint8Array(4096))])
+    credits.push(granted(far))
+  }
+  expect(Math.min(...credits)).toBeGreaterThanOrEqual(window * 0.85)
+})
 
 it.each([1, 16, 64])(
   '%s concurrent uploads to a slow reader stay well below the per-peer buffer limit',
