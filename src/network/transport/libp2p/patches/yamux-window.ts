@@ -1,7 +1,7 @@
 /**
- * Makes yamux send a window update only once half of the window is used, as the Go implementation does. By default,
- * @libp2p/yamux sends an update for every frame. Most messages between peers are small, so those updates double the
- * number of frames to encrypt and send.
+ * Makes yamux send a window update only once a share of the window is used. By default, @libp2p/yamux sends an update
+ * for every frame. Most messages between peers are small, so those updates double the number of frames to encrypt and
+ * send.
  */
 import { yamux } from '@libp2p/yamux'
 import { StreamState } from '@libp2p/yamux/stream'

@@ -47,7 +47,7 @@ it.each([[100, 300], [1, 3_000_000]])(
 /** Returns the number of bytes that the remote end may still send. */
 const granted = (stream: Stream): number => Reflect.get(stream, 'recvWindowCapacity') as number
 
-it('lets the sender use most of a window that cannot grow', async () => {
+it('lets the sender use most of a window that has reached its maximum size', async () => {
   const window = 262_144
   const { near, far } = await stream({ streamOptions: { maxStreamWindowSize: window } })
   const [sender, reader] = [byteStream(near), byteStream(far)]
