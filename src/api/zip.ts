@@ -1,7 +1,8 @@
 /** Packs a directory into a ZIP archive. A server streams it to the browser, and a tab builds it itself. */
 import { makeZip, predictLength } from 'client-zip'
 import { bytesOfName } from '../base/encoding/file-names.ts'
-import { ApiError } from './errors.ts'
+import type { ContentNode } from '../content/ipfs/dag/content-reader.ts'
+import { ApiError, badRequest } from './errors.ts'
 
 export interface ZipEntry {
   readonly name: string
@@ -15,14 +16,35 @@ export interface ZipSource {
   readonly list: (cid: string) => AsyncIterable<ZipEntry>
   /** Returns the bytes of a file, or the target of a symbolic link. */
   readonly read: (cid: string) => AsyncIterable<Uint8Array>
+  /** Called with the path of each entry while the tree is listed. It can throw to refuse the archive. */
+  readonly onEntry?: (path: string) => void
+  /** What the user can do about a folder that is too large. @default the advice to use `pinswarm get` */
+  readonly remedy?: string
 }
+
+/** Returns a source that reads through `open`, which takes a CID. */
+export const contentSource = (open: (cid: string) => Promise<ContentNode>): ZipSource => ({
+  async *list (cid) {
+    const node = await open(cid)
+    if (node.kind !== 'directory') throw badRequest(`${cid} is not a directory`)
+    for await (const entry of node.entries()) {
+      yield { name: entry.name, cid: entry.cid.toString(), size: entry.size, isDirectory: entry.kind === 'directory' }
+    }
+  },
+  async *read (cid) {
+    const node = await open(cid)
+    if (node.kind === 'file') yield* node.content()
+    else if (node.kind === 'symlink') yield bytesOfName(node.target)
+    else throw new Error(`${cid} was listed as a file, but is a directory`)
+  }
+})
 
 /** The most entries that the ZIP format counts without its 64-bit extension. */
 const maxEntries = 65_535
 const maxPathLength = 1024
 
-const tooLarge = (reason: string): ApiError =>
-  new ApiError(409, `cannot create an archive: ${reason}. Download the folder with \`pinswarm get\``)
+const tooLarge = (reason: string, { remedy = 'Download the folder with `pinswarm get`' }: ZipSource): ApiError =>
+  new ApiError(409, `cannot create an archive: ${reason}. ${remedy}`)
 
 /** Replaces the characters that would make an extracted file leave its folder. */
 const safeName = (name: string): string => /^\.{0,2}$/.test(name) ? `_${name}` : name.replaceAll(/[/\\\0]/g, '_')
@@ -35,8 +57,9 @@ async function entriesBelow (root: ZipEntry, source: ZipSource): Promise<readonl
     if (!parent.isDirectory) continue
     for await (const entry of source.list(parent.cid)) {
       const name = `${parent.name}/${safeName(entry.name)}`
-      if (found.length === maxEntries) throw tooLarge(`the folder has more than ${maxEntries} entries`)
-      if (name.length > maxPathLength) throw tooLarge(`a path is longer than ${maxPathLength} characters`)
+      if (found.length === maxEntries) throw tooLarge(`the folder has more than ${maxEntries} entries`, source)
+      if (name.length > maxPathLength) throw tooLarge(`a path is longer than ${maxPathLength} characters`, source)
+      source.onEntry?.(name)
       found.push({ ...entry, name })
     }
   }
@@ -64,14 +87,15 @@ export async function zipOf (
   source: ZipSource
 ): Promise<{ readonly size: bigint, readonly content: AsyncIterable<Uint8Array> }> {
   const entries = await entriesBelow({ name: safeName(name), cid, size: 0n, isDirectory: true }, source)
-  const members = entries.map((entry) =>
-    entry.isDirectory
-      ? { name: bytesOfName(entry.name) }
-      : { name: bytesOfName(entry.name), size: entry.size, input: bytesOf(entry, source) }
-  )
+  const members = function* () {
+    for (const entry of entries) {
+      const name = bytesOfName(entry.name)
+      yield entry.isDirectory ? { name } : { name, size: entry.size, input: bytesOf(entry, source) }
+    }
+  }
   const content = async function* (): AsyncGenerator<Uint8Array> {
-    const reader = makeZip(members).getReader()
+    const reader = makeZip(members()).getReader()
     for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value
   }
-  return { size: predictLength(members), content: content() }
+  return { size: predictLength(members()), content: content() }
 }

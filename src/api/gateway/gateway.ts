@@ -18,12 +18,14 @@ import type { Api } from '../service.ts'
 import type { RunningRequest } from './limits.ts'
 import { clientOf, Limits } from './limits.ts'
 import { visitOf } from './mount.ts'
+import { errorPage, wantsPage } from './pages/error-page.ts'
 import type { ReaderComponents } from './reader.ts'
 import { authorize } from './reader.ts'
 import { RequestBlocks, SharedMemory } from './request-blocks.ts'
 import type { RouterComponents } from './router.ts'
 import { Router } from './router.ts'
 import { serveMount } from './serve-mount.ts'
+import { ZipArchives } from './zip-archive.ts'
 
 export interface GatewayComponents extends RouterComponents, ReaderComponents {
   /** Limits the bandwidth of responses. @default no limit */
@@ -48,6 +50,8 @@ const commonHeaders: HeaderList = [
   ['Vary', 'Accept']
 ]
 
+const retryHeader = (status: number): HeaderList => status === 429 || status === 503 ? [['Retry-After', '1']] : []
+
 /** Builds an error response. It must not be cached, because the content may be shared later. */
 export const gatewayProblem: Problem = (status, message, headers = []) =>
   new ApiResponse({
@@ -55,7 +59,7 @@ export const gatewayProblem: Problem = (status, message, headers = []) =>
     headers: [
       ['Content-Type', 'text/plain; charset=utf-8'],
       ['Cache-Control', 'no-store'],
-      ...status === 429 || status === 503 ? [['Retry-After', '1'] as const] : [],
+      ...retryHeader(status),
       ...headers
     ],
     body: `${message}\n`
@@ -66,6 +70,7 @@ export class Gateway implements Api {
   readonly #router: Router
   readonly #limits: Limits
   readonly #memory: SharedMemory
+  readonly #archives = new ZipArchives()
   readonly #log: Logger
 
   /** `config` returns the current settings. The request limits are read once, so later changes to them are ignored. */
@@ -121,7 +126,10 @@ export class Gateway implements Api {
       end()
       // Other errors may contain file names and addresses, which the public must not see.
       if (!isExpected) this.#log.warn('failed to serve a request:', errorText(error))
-      return gatewayProblem(statusOf(error), isExpected ? errorText(error) : 'internal error', commonHeaders)
+      const [status, message] = [statusOf(error), isExpected ? errorText(error) : 'internal error']
+      return wantsPage(request.headers)
+        ? errorPage(status, message, [...retryHeader(status), ...commonHeaders])
+        : gatewayProblem(status, message, commonHeaders)
     }
   }
 
@@ -154,6 +162,12 @@ export class Gateway implements Api {
       visit,
       (origins) => new RequestBlocks(this.#memory, origins, running, signal)
     )
-    return await serveMount({ ...visit, mount, read, admitWalk: () => this.#limits.admitWalk(running) })
+    return await serveMount({
+      ...visit,
+      mount,
+      read,
+      archives: this.#archives,
+      admitWalk: () => this.#limits.admitWalk(running)
+    })
   }
 }

@@ -30,6 +30,8 @@ export interface Mount {
   readonly fileName?: string
   /** The name that directory listings show in place of the mount's URL prefix. */
   readonly title?: string
+  /** The Unix time in ms at which the mount's URL stops working. Directory listings show it. */
+  readonly expiresAt?: number | undefined
   /**
    * The number of leading URL path segments that select the mount, such as 2 for `/ipfs/CID`. If it is 0, the mount has
    * its own host name, and is served as a website. Otherwise, the mount shares its host name with other mounts, so its

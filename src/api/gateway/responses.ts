@@ -15,24 +15,26 @@ import { fileType } from './content-type.ts'
 import { formatFor, formatTypes } from './formats.ts'
 import type { Mount, Visit } from './mount.ts'
 import { redirect } from './mount.ts'
-import { blockPage, directoryPage, pagesVersion } from './pages.ts'
+import { blockPage } from './pages/block-page.ts'
+import { folderName, folderPage } from './pages/folder-page.ts'
+import { htmlType, pagesVersion } from './pages/layout.ts'
 import { tarFile } from './tar.ts'
 import type { Read, Target } from './target.ts'
 import { findTarget, urlPath } from './target.ts'
+import type { ZipArchives } from './zip-archive.ts'
 
 export interface Exchange extends Visit {
   readonly mount: Mount
   readonly read: Read
   /** Throws if the client has too many archives and listings in progress. */
   readonly admitWalk: () => void
+  readonly archives: ZipArchives
 }
 
 interface Content extends Representation {
   /** True for a page whose HTML depends on the version of pinswarm. */
   readonly isGenerated?: boolean
 }
-
-const htmlType = 'text/html; charset=utf-8'
 
 /** Serves content with the gateway's caching rules. */
 function serve (content: Content, { headers, mount }: Exchange): ApiResponse {
@@ -73,6 +75,22 @@ const blockBody = ({ cid, size }: Target, read: Read): Seekable => ({
 const saveAsFor = ({ query }: Exchange, kind: 'inline' | 'attachment', name: string): string =>
   disposition(query.get('download') === 'true' ? 'attachment' : kind, query.get('filename') ?? name)
 
+async function zipResponse ({ cid }: Target, exchange: Exchange): Promise<ApiResponse> {
+  exchange.admitWalk()
+  const name = folderName(exchange)
+  const { size, content } = await exchange.archives.open(cid, name, exchange.read, exchange.signal)
+  return serve({
+    type: 'application/zip',
+    etag: `W/"${cid}.zip"`,
+    saveAs: saveAsFor(exchange, 'attachment', `${name}.zip`),
+    body: () => ({ headers: [['Content-Length', String(size)]], body: content })
+  }, exchange)
+}
+
+async function* pageBody ({ cid }: Target, exchange: Exchange): AsyncGenerator<Uint8Array> {
+  yield new TextEncoder().encode(await folderPage(cid, exchange))
+}
+
 async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiResponse> {
   const { query, segments, read } = exchange
   const node = await nodeOf(target, read)
@@ -91,13 +109,15 @@ async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiR
   const index = await findTarget(target.cid, ['index.html'], read)
   const page = index && await nodeOf(index, read)
   if (page?.kind === 'file') return serve({ type: await typeOf('index.html', page), etag, body: page }, exchange)
+  // Only a folder that would be listed has this format, because the URLs of files and websites may use `format` too.
+  if (query.get('format') === 'zip') return await zipResponse(target, exchange)
   return serve({
     type: htmlType,
     etag: `"DirIndex-${pagesVersion}_CID-${target.cid}"`,
     isGenerated: true,
     body: () => {
       exchange.admitWalk()
-      return { body: directoryPage(node, segments, exchange.mount) }
+      return { body: pageBody(target, exchange) }
     }
   }, exchange)
 }

@@ -11,7 +11,7 @@ import type { FileMetadata, FolderLink, UnixFsNode } from './unixfs-node.ts'
 import { unixFsNode } from './unixfs-node.ts'
 
 type Directory = Extract<ContentNode, { readonly kind: 'directory' }>
-type DirectoryEntry = Directory extends { readonly entries: () => AsyncIterable<infer Entry> } ? Entry : never
+export type DirectoryEntry = Directory extends { readonly entries: () => AsyncIterable<infer Entry> } ? Entry : never
 
 /** Number of directory entries whose type is looked up concurrently. */
 const lookAhead = 16
@@ -106,7 +106,7 @@ function sizeOf (node: UnixFsNode): bigint {
  * Returns the directory entry for a link. If the linked block is unavailable or unreadable, the entry is listed as a
  * file with the size that the link declares.
  */
-async function entryOf (link: FolderLink, blockGet: BlockGet, options: AbortOptions): Promise<DirectoryEntry> {
+export async function entryOf (link: FolderLink, blockGet: BlockGet, options: AbortOptions): Promise<DirectoryEntry> {
   if (link.cid.code === raw.code) return { ...link, kind: 'raw' }
   try {
     const node = unixFsNode(link.cid, await blockGet(link.cid, options))

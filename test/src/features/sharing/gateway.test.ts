@@ -48,7 +48,7 @@ it('serves index.html or a listing with escaped names, after a redirect to the t
   })
   expect(await peer.text(`/ipfs/${root}/web/`)).toBe('200 hi')
   expect(await peer.text(`/ipfs/${root}/`)).toContain(
-    `<a href="/ipfs/${root}/%3Cb%3E%22%23">&lt;b&gt;&#34;#</a><td>1 B`
+    `<a href="/ipfs/${root}/%3Cb%3E%22%23">&lt;b&gt;&#34;#</a><small>1 B`
   )
 })
 

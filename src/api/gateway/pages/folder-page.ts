@@ -1,0 +1,122 @@
+/** The page of a folder that has no `index.html`: its files, previews of its images and videos, and its archives. */
+import type { CID } from 'multiformats/cid'
+import { mapInOrder } from '../../../base/async/concurrently.ts'
+import { toArray } from '../../../base/async/to-array.ts'
+import { plural } from '../../../base/encoding/counts.ts'
+import { percentDecode, percentEncode } from '../../../base/encoding/file-names.ts'
+import { formatBytes, formatCount } from '../../../base/encoding/format-number.ts'
+import { escapeHtml } from '../../../base/encoding/html.ts'
+import { type DirectoryEntry, directoryLinks, entryOf } from '../../../content/ipfs/dag/content-reader.ts'
+import { unixFsNode } from '../../../content/ipfs/dag/unixfs-node.ts'
+import type { Mount, Visit } from '../mount.ts'
+import { type Read, urlPath } from '../target.ts'
+import { type FolderSlice, type PreviewKind, previewKindOf, sliceOf } from './folder-slice.ts'
+import { link, page } from './layout.ts'
+
+interface Request extends Pick<Visit, 'segments' | 'query' | 'signal'> {
+  readonly mount: Pick<Mount, 'prefixLength' | 'title' | 'expiresAt'>
+  readonly read: Read
+}
+
+/** Larger images are listed without a preview, in bytes. */
+const maxPreviewSize = 32 * 2 ** 20
+
+const dateFormat = new Intl.DateTimeFormat('en-GB', { dateStyle: 'long', timeStyle: 'short', timeZone: 'UTC' })
+
+/** Returns the name of the requested folder, for its heading and its archive. */
+export function folderName ({ segments, mount: { prefixLength, title } }: Request): string {
+  const isTop = segments.length <= prefixLength
+  // The top folder of other mounts is selected by a CID, a key or a host name, which makes no useful heading.
+  return (isTop ? title ?? (segments[0] === 'name' ? segments[1] : undefined) : segments.at(-1)) ?? 'Shared folder'
+}
+
+/** Returns the links to the folders above this one. A private link shows its title in place of its token. */
+function trail ({ segments, mount: { prefixLength, title } }: Request): string {
+  if (segments.length <= prefixLength && (title !== undefined || prefixLength === 0)) return ''
+  const links = segments.map((name, at) =>
+    at + 1 < prefixLength
+      ? escapeHtml(name)
+      : link(urlPath(segments.slice(0, at + 1)), at + 1 === prefixLength ? title ?? name : name)
+  )
+  const path = title === undefined ? `Index of /${links.join('/')}` : links.slice(prefixLength - 1).join(' / ')
+  return `<nav class="trail" aria-label="Path">${path}</nav>\n`
+}
+
+function header (request: Request, { total }: FolderSlice): string {
+  const { expiresAt } = request.mount
+  const expiry = expiresAt === undefined
+    ? ''
+    : ` This link expires on <time datetime="${new Date(expiresAt).toISOString()}">${
+      dateFormat.format(expiresAt)
+    } UTC</time>.`
+  const actions = `<p class="actions">${link('?format=zip', 'Download all as ZIP')}${link('?format=tar', 'TAR')}</p>`
+  return `<header><div><h1 dir="auto">${escapeHtml(folderName(request))}</h1>
+<p class="muted">${total === 0 ? 'This folder is empty' : plural(total, 'item')}.${expiry}</p></div>
+${total === 0 ? '' : actions}</header>\n`
+}
+
+function previewOf ({ name, kind, size }: DirectoryEntry): PreviewKind | undefined {
+  const preview = kind === 'file' || kind === 'raw' ? previewKindOf(name) : undefined
+  return preview === 'image' && size > maxPreviewSize ? undefined : preview
+}
+
+function fileList ({ segments, mount }: Request, entries: readonly DirectoryEntry[]): string {
+  const folder = (path: readonly string[], name: string): string =>
+    `<li class="folder">${link(urlPath([...segments, ...path]), name)}`
+  const rows = [
+    ...segments.length > mount.prefixLength ? [`${folder(['..'], '..')}<small>parent folder</small>`] : [],
+    ...entries.filter(({ kind }) => kind === 'directory').map(({ name }) =>
+      `${folder([name, ''], name)}<small>folder</small>`
+    ),
+    ...entries.filter(({ kind }) => kind !== 'directory')
+      .map(({ name, size }) => `<li>${link(urlPath([...segments, name]), name)}<small>${formatBytes(size)}</small>`)
+  ]
+  return rows.length === 0 ? '' : `<ul class="files" aria-label="Files">\n${rows.join('\n')}</ul>\n`
+}
+
+function previewGrid ({ segments }: Request, entries: readonly DirectoryEntry[]): string {
+  const tiles = entries.map((entry) => {
+    const [url, name] = [escapeHtml(urlPath([...segments, entry.name])), escapeHtml(entry.name)]
+    const caption = `<span dir="auto">${name}</span><small>${formatBytes(entry.size)}</small>`
+    return previewOf(entry) === 'image'
+      ? `<li><a href="${url}" title="${name}"><img loading="lazy" decoding="async" src="${url}" alt="">${caption}</a>`
+      : `<li><video controls preload="none" src="${url}" aria-label="${name}"></video><a href="${url}">${caption}</a>`
+  })
+  return tiles.length === 0 ? '' : `<ul class="previews" aria-label="Images and videos">\n${tiles.join('\n')}</ul>\n`
+}
+
+function pageLinks ({ links, offset, total }: FolderSlice): string {
+  if (links.length === total) return ''
+  const [first, last] = [links[0], links.at(-1)]
+  if (first === undefined || last === undefined) return `<p>${link('./', 'Go to the first page')}</p>`
+  // A name is encoded twice, because a query cannot hold a name that is not valid UTF-8.
+  const step = (rel: string, parameter: string, name: string, text: string): string =>
+    `<a rel="${rel}" href="?${parameter}=${encodeURIComponent(percentEncode(name))}">${text}</a>`
+  const end = offset + links.length
+  return `<nav class="pages" aria-label="Pages">${offset > 0 ? step('prev', 'before', first.name, 'Previous') : ''}
+<p class="muted">${formatCount(offset + 1)} to ${formatCount(end)} of ${formatCount(total)}</p>
+${end < total ? step('next', 'after', last.name, 'Next') : ''}</nav>`
+}
+
+/** Returns the HTML of the page that the parameters `after` and `before` select. */
+export async function folderPage (cid: CID, request: Request): Promise<string> {
+  const { query, read } = request
+  const node = unixFsNode(cid, await read(cid))
+  if (node.kind !== 'directory' && node.kind !== 'shard') throw new TypeError(`${cid} is not a folder`)
+  const [after, before] = ['after', 'before'].map((name) => query.get(name) ?? undefined).map((text) =>
+    text && percentDecode(text)
+  )
+  const slice = await sliceOf(directoryLinks(node, read, {}), { after, before })
+  const entries = await toArray(
+    mapInOrder(slice.links, async (each) => await entryOf(each, read, { signal: request.signal }))
+  )
+  const { previews = [], files = [] } = Object.groupBy(
+    entries,
+    (entry) => previewOf(entry) === undefined ? 'files' : 'previews'
+  )
+  return page(
+    folderName(request),
+    trail(request) + header(request, slice) + fileList(request, files) + previewGrid(request, previews)
+      + pageLinks(slice)
+  )
+}

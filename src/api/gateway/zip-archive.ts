@@ -1,0 +1,42 @@
+/**
+ * Streams a folder as a ZIP archive. The format ends with an index of all files, which must stay in memory until then,
+ * so all archives share a budget for their indexes.
+ */
+import type { CID } from 'multiformats/cid'
+import { onAbort } from '../../base/async/signals.ts'
+import { readContent } from '../../content/ipfs/dag/content-reader.ts'
+import { ApiError } from '../errors.ts'
+import { contentSource, zipOf, type ZipSource } from '../zip.ts'
+import { busy } from './limits.ts'
+import type { Read } from './target.ts'
+
+/** The memory in bytes for the indexes of all archives together. One archive may take half of it. */
+const indexBudget = 32 << 20
+
+/** Estimates the memory for an entry: the objects that describe it, and three copies of its path. */
+const costOf = (path: string): number => 1024 + 4 * path.length
+
+export class ZipArchives {
+  #used = 0
+
+  /** Returns the archive and its size. Its memory stays reserved until `ended` aborts. Throws ApiError if it does not fit. */
+  async open (cid: CID, name: string, read: Read, ended: AbortSignal): ReturnType<typeof zipOf> {
+    let reserved = 0
+    onAbort(ended, () => void (this.#used -= reserved))
+    const source: ZipSource = {
+      ...contentSource(async (each) => await readContent(each, read, { signal: ended })),
+      remedy: 'Download its subfolders one by one, or choose TAR',
+      onEntry: (path) => {
+        ended.throwIfAborted()
+        const cost = costOf(path)
+        if (reserved + cost > indexBudget / 2) {
+          throw new ApiError(409, `this folder has too many files for a ZIP archive. ${source.remedy}`)
+        }
+        if (this.#used + cost > indexBudget) throw busy()
+        reserved += cost
+        this.#used += cost
+      }
+    }
+    return await zipOf(cid.toString(), name, source)
+  }
+}
