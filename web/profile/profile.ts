@@ -211,12 +211,22 @@ export async function deleteCluster ({ store, databases, link }: Profile): Promi
 
 /** Decodes the `join` option. Returns undefined if it holds no join link, such as an unrelated URL fragment. */
 export function givenLink (join: WebPeerOptions['join']): JoinLink | undefined {
-  if (typeof join !== 'string') return join
-  const link = decodeJoinLink(join)
-  if (link === undefined && join !== '' && !join.startsWith('#')) {
+  const link = typeof join === 'string' ? decodeJoinLink(join) : join
+  if (link === undefined && typeof join === 'string' && join !== '' && !join.startsWith('#')) {
     throw new InvalidJoinLinkError('the join option is not a valid join link')
   }
-  return link
+  return link && withoutUntrustedAddress(link)
+}
+
+/**
+ * Leaves out the address of a join page with a generated certificate, unless this page is on the same host, or the link
+ * has no other address. Every dial of that address would fail, and log a certificate error.
+ */
+function withoutUntrustedAddress ({ isSelfSigned, ...link }: JoinLink): JoinLink {
+  const [first, ...others] = link.addresses
+  const host = first?.getComponents()[0]?.value?.toLowerCase()
+  const isOnJoinPage = location.protocol === 'https:' && location.hostname.replaceAll(/[[\]]/g, '') === host
+  return isSelfSigned === true && !isOnJoinPage && others.length > 0 ? { ...link, addresses: others } : link
 }
 
 /**

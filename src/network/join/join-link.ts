@@ -46,6 +46,12 @@ export interface JoinLink {
   readonly memberListKey?: string | undefined
   /** Addresses of peers to join through, best first. Each ends in /p2p/<peer ID>. */
   readonly addresses: readonly Multiaddr[]
+  /**
+   * True if the first address has a certificate that its server has generated. A browser accepts that only on the
+   * server's own join page.
+   * @default false
+   */
+  readonly isSelfSigned?: boolean | undefined
   readonly role: JoinRole
   /** The `consensus.crdt.trusted_peers` setting for the new peer. */
   readonly trustedPeers: '*' | readonly PeerId[]
@@ -82,7 +88,7 @@ const maxTrusted = 12_000
 export function encodeJoinFragment (link: JoinLink): string {
   const { clusterName, secret, addresses, role, trustedPeers, allowLightPeers, isRaft, payer, replication, copies } =
     link
-  const shared = { a: addresses.map(String), r: role, p: payer }
+  const shared = { a: addresses.map(String), g: link.isSelfSigned || undefined, r: role, p: payer }
   const light = allowLightPeers ? { l: true } : {}
   if (link.invitation !== undefined) {
     const { key, clusterKey, expiresAt } = link.invitation
@@ -152,6 +158,7 @@ export function decodeJoinLink (text: string, assumeLink = false): JoinLink | un
     ...memberListKey === undefined ? {} : { memberListKey },
     ...payer === undefined ? {} : { payer: list([payer], 'payers', 1, peerIdOfText).join() },
     ...e === 1 || e === 2 ? { replication: e === 1 ? 'repair' : 'rebalance' } : {},
+    ...fields['g'] === true ? { isSelfSigned: true } : {},
     ...isPair(c) ? { copies: c } : {},
     addresses: list(addresses, 'addresses', maxAddresses, addressOf),
     trustedPeers: trusted === undefined ? '*' : list(trusted, 'trusted peers', maxTrusted, peerIdOfText)

@@ -23,10 +23,9 @@ export type JoinSite = JoinPageState['sites'][number]
  * Returns a link to the join page. A browser accepts a generated certificate only for the host on which the user did, so
  * the link has that host's WebSocket, and one WebRTC Direct address for when the certificate has been renewed.
  */
-export function joinPageLink ({ url, address }: JoinSite, link: JoinLink): string {
+export function joinPageLink ({ url, address }: JoinSite, { fingerprint }: JoinPageState, link: JoinLink): string {
   const host = address.slice(0, address.indexOf('/tcp/'))
   const direct = link.addresses.find((each) => each.toString().startsWith(`${host}/udp/`))
-  return `${url}#${
-    encodeJoinFragment({ ...link, addresses: [multiaddr(address), ...direct === undefined ? [] : [direct]] })
-  }`
+  const addresses = [multiaddr(address), ...direct === undefined ? [] : [direct]]
+  return `${url}#${encodeJoinFragment({ ...link, addresses, isSelfSigned: fingerprint !== undefined })}`
 }

@@ -81,7 +81,7 @@ export function joinLinks (
   const invitation = decodeJoinLink(issued?.fragment ?? '')?.invitation
   const invited = { ...link, role, invitation, secret: withSecret ? secret : undefined }
   if (url === undefined && joinPage !== undefined && joinPage.sites.length > 0) {
-    const urls = joinPage.sites.map((site) => joinPageLink(site, invited))
+    const urls = joinPage.sites.map((site) => joinPageLink(site, joinPage, invited))
     return { urls, short: urls[0], isLocal: false, fingerprint: joinPage.fingerprint }
   }
   if (link.addresses.length === 0) return { urls: [], isLocal: false }

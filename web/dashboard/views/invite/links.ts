@@ -30,18 +30,22 @@ function dashboardLink (page: URL, link: JoinLink, addresses: readonly string[])
 }
 
 /** Returns the links, best first. `page` is the URL of this dashboard. */
-export function inviteLinks (page: URL, link: JoinLink, joinPage: JoinPageState | undefined): readonly InviteLink[] {
-  const sites = joinPage?.sites ?? []
+export function inviteLinks (
+  page: URL,
+  link: JoinLink,
+  joinPage: JoinPageState = { enabled: false, sites: [] }
+): readonly InviteLink[] {
+  const { sites } = joinPage
   // The WebSocket of the join page works only for a browser that has accepted its certificate there.
   const others = link.addresses.map(String).filter((address) => !sites.some((site) => site.address === address))
   const own = dashboardLink(page, link, others)
   return [
     ...own.filter(({ reach }) => reach !== 'this computer'),
     ...sites.map((site): InviteLink => ({
-      url: joinPageLink(site, link),
+      url: joinPageLink(site, joinPage, link),
       host: new URL(site.url).host,
       reach: site.is_private ? 'same network' : 'anywhere',
-      fingerprint: joinPage?.fingerprint
+      fingerprint: joinPage.fingerprint
     })),
     ...own.filter(({ reach }) => reach === 'this computer')
   ]
