@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os'
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { chromiumOptions, firefoxOptions } from './test/launch-options.ts'
 import { filesOf, suitesOf, type TestSuite } from './test/runner/suites.ts'
+import { serverCommands } from './test/server-commands.ts'
 
 /** Timeouts only end tests that hang. They are long, because several test files share two cores and one disk. */
 const waitTimeout = 60_000
@@ -38,6 +39,7 @@ function project (suite: TestSuite, index: number): TestProjectInlineConfigurati
         connectTimeout: stepTimeout,
         screenshotFailures: false,
         provider: playwright({ launchOptions: browser === 'firefox' ? { ...firefoxOptions } : chromiumOptions }),
+        commands: serverCommands,
         instances: [{ browser }]
       }
     }

@@ -4,7 +4,9 @@
  * @module pinswarm/node
  */
 export { createNodePeer } from './peer.ts'
-export type { NodeAddOptions, NodePeer, NodePeerOptions } from './peer.ts'
+export type { NodeAddOptions, NodePeer, NodePeerOptions } from './node-peer.ts'
+export { RevokedError } from '../src/api/peer/peer-api.ts'
+export type * from '../src/api/peer/public-types.ts'
 export { FolderLockedError } from './folder/lock.ts'
 export { createLogger } from './observations/logger.ts'
 export type { LoggerOptions, NodeLogger } from './observations/logger.ts'
@@ -23,7 +25,5 @@ export type { AllocationRequest, Allocator } from '../src/cluster/allocator/allo
 export type { InformerFactory } from '../src/cluster/informer/index.ts'
 export type { Informer, MetricValue } from '../src/cluster/informer/informer.ts'
 export type { Config } from '../src/config/config.ts'
-export type { Added, AddEntry } from '../src/content/adder/adder.ts'
+export type { AddEntry } from '../src/content/adder/adder.ts'
 export type { Cluster, ClusterEvents } from '../src/cluster/cluster.ts'
-export type { ContentNode } from '../src/content/ipfs/dag/content-reader.ts'
-export type { Pin, PinOptions } from '../src/model/pin/pin.ts'

@@ -3,147 +3,37 @@ import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import { type Api, createLocalApi } from '../src/api/api.ts'
 import { ClusterClient, localTransport } from '../src/api/client.ts'
 import { type AddInput, entriesOf, warnIfOnlyAwaited } from '../src/api/client/add-input.ts'
-import { type NameClient, nameClient } from '../src/api/client/name-client/name-client.ts'
-import { type UploadEntries } from '../src/api/client/upload.ts'
-import { type Content } from '../src/api/multipart/writer.ts'
-import { nameRoutes } from '../src/api/routes/names.ts'
+import { nameClient } from '../src/api/client/name-client/name-client.ts'
+import type { Content } from '../src/api/multipart/writer.ts'
+import { AddedRoots } from '../src/api/peer/added-roots.ts'
+import { fileUrl } from '../src/api/peer/file-url.ts'
+import { Lifecycle } from '../src/api/peer/lifecycle.ts'
+import type { PutOptions } from '../src/api/peer/peer-api.ts'
+import { put } from '../src/api/peer/put.ts'
 import { raceSignal } from '../src/base/async/signals.ts'
-import { TaskGroup } from '../src/base/async/task-group.ts'
-import type { AbortOptions, ComponentLogger, Logger, Startable } from '../src/base/component.ts'
+import type { AbortOptions, ComponentLogger, Logger } from '../src/base/component.ts'
 import { silentLogger } from '../src/base/component.ts'
-import type { Allocator } from '../src/cluster/allocator/allocator.ts'
 import type { Cluster, ClusterEvents } from '../src/cluster/cluster.ts'
-import type { InformerFactory } from '../src/cluster/informer/index.ts'
+import { ClusterEmitter } from '../src/cluster/events.ts'
 import type { Peer } from '../src/cluster/peer.ts'
-import type { LocalOptions } from '../src/cluster/types.ts'
-import type { Config, Environment } from '../src/config/config.ts'
-import type { TakenOver } from '../src/config/take-over.ts'
-import { reloadConfig } from '../src/config/take-over.ts'
-import type { Added, AddEntry, AddOptions } from '../src/content/adder/adder.ts'
+import type { ConnectionState, LocalOptions } from '../src/cluster/types.ts'
+import type { Config } from '../src/config/config.ts'
+import { reloadConfig, type TakenOver } from '../src/config/take-over.ts'
+import type { Added, AddEntry } from '../src/content/adder/adder.ts'
 import type { ContentNode } from '../src/content/ipfs/dag/content-reader.ts'
-import { keptExpiryNote } from '../src/model/pin/kept-options.ts'
 import type { GlobalPinInfo } from '../src/model/pin/pin-info.ts'
-import type { Pin, PinOptions } from '../src/model/pin/pin.ts'
-import { defaultPinOptions } from '../src/model/pin/pin.ts'
+import { defaultPinOptions, type Pin, type PinOptions } from '../src/model/pin/pin.ts'
 import type { PinsFilter } from '../src/pinset/reader/pinset.ts'
 import type { RunningPeer } from './compose.ts'
-import { runPeer } from './compose.ts'
-import type { Folder } from './folder/folder.ts'
-import { defaultFolder, folderAt, loadFolder } from './folder/folder.ts'
+import { defaultFolder, type Folder, folderAt, loadFolder } from './folder/folder.ts'
 import type { Identity } from './folder/identity.ts'
-import { needsSetup, peerIdOf, setUpFolder } from './folder/setup.ts'
-import { LazyHelia } from './ipfs/lazy-helia.ts'
+import { needsSetup, setUpFolder } from './folder/setup.ts'
+import type { NodeAddOptions, NodePeer, NodePeerOptions } from './node-peer.ts'
+import { ServerRun } from './server-run.ts'
 import { ConfigFile } from './settings/config-file.ts'
-import { joinThrough } from './transport/join-through.ts'
 import { keepingSockets } from './transport/lasting-listener.ts'
-
-export interface NodePeerOptions {
-  /** Folder for the configuration, identity and data. Defaults to `IPFS_CLUSTER_PATH`, or else `~/.ipfs-cluster`. */
-  readonly folder?: string | undefined
-  /**
-   * The configuration. Defaults to the folder's service.json. In a new folder, a configuration that uses the
-   * embedded store is written.
-   */
-  readonly config?: Config | undefined
-  /** Defaults to the folder's identity.json. */
-  readonly identity?: Identity | undefined
-  /** `CLUSTER_*` environment variables that override the folder's configuration. @default {} */
-  readonly environment?: Environment | undefined
-  /** Modifies the configuration after the file and environment variables are applied. The change is not saved. */
-  readonly configure?: ((config: Config) => Config) | undefined
-  /**
-   * Whether `POST /settings` may edit the folder's service.json and apply it. Set this only if `config` equals that file
-   * with `environment` applied.
-   * @default true, unless `config` is given
-   */
-  readonly editableConfig?: boolean | undefined
-  /** Serve the REST API and the other configured HTTP APIs. @default true */
-  readonly restApi?: boolean | undefined
-  /** Addresses of peers to join through, each ending in /p2p/<peer ID>. @default [] */
-  readonly bootstrap?: readonly Multiaddr[] | undefined
-  /** Trust the `bootstrap` peers until this peer stops. The payer of rewards never trusts them. @default true */
-  readonly trustBootstrap?: boolean | undefined
-  /**
-   * If the folder contains a Go peer's state, start with an empty pinset and sync from the other peers. If this option
-   * is false, `start` rejects for such a folder.
-   * @default false
-   */
-  readonly resync?: boolean | undefined
-  /**
-   * Selects the peers that hold a pin. Give every peer that pins the same allocator.
-   * @default the balanced allocator, as configured in `allocator.balanced`
-   */
-  readonly allocator?: Allocator | undefined
-  /** Informers to run in addition to the configured ones. Their metrics are available to allocators. @default [] */
-  readonly informers?: readonly InformerFactory[] | undefined
-  /** @default silent */
-  readonly logger?: ComponentLogger | undefined
-}
-
-/** Options for `add`. Omitted options use the cluster's defaults. */
-export type NodeAddOptions = Omit<AddOptions, 'pin'> & { readonly pin?: Partial<PinOptions> | undefined }
-
-/** A server running in Node.js. */
-export interface NodePeer extends Startable {
-  readonly peerId: PeerId
-  readonly name: string
-  readonly config: Config
-  /**
-   * Applies the settings that need no restart: trusted peers, API credentials and those of `POST /settings`. Returns
-   * the changed keys in two lists: `taken` (applied now) and `waiting` (require a restart).
-   */
-  readonly reconfigure: (config: Config) => Pick<TakenOver, 'taken' | 'waiting'>
-  /** The complete cluster API. The other methods of this interface are shortcuts to its most common operations. */
-  readonly cluster: Cluster
-  /** Like `ClusterClient.names`, but works without the REST API. `watch` ends when the peer stops. */
-  readonly names: NameClient
-  /** Returns the addresses at which other peers reach this one, each ending in /p2p/<peer ID>. */
-  readonly addresses: () => readonly Multiaddr[]
-  /** Returns the multiaddrs of the REST API, or an empty list if it is disabled. */
-  readonly restAddresses: () => readonly string[]
-  /** Returns the multiaddrs of the Pinning Service API, or an empty list if it is disabled. */
-  readonly pinsvcAddresses: () => readonly string[]
-  /** Returns the multiaddrs of the IPFS proxy, or an empty list if it is disabled. */
-  readonly proxyAddresses: () => readonly string[]
-  /**
-   * Resolves once the peer's IPFS node has responded and the peer participates in the cluster. The HTTP APIs already
-   * accept requests before then.
-   */
-  readonly ready: (options?: AbortOptions) => Promise<void>
-  /**
-   * With Raft, resolves with the reason when the peer is removed or cannot be a member. The peer then stops
-   * automatically.
-   */
-  readonly ended: Promise<Error>
-  readonly pin: (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions) => Promise<Pin>
-  readonly unpin: (cid: CID, options?: AbortOptions) => Promise<Pin>
-  /** Adds and pins files while the caller iterates over the result. The last entry yielded is the root. */
-  readonly add: (
-    entries: AddInput | Iterable<AddEntry> | AsyncIterable<AddEntry>,
-    options?: NodeAddOptions
-  ) => AsyncIterable<Added>
-  /** Returns the file or directory at a CID or `CID/path` that the cluster stores. */
-  readonly get: (path: CID | string, options?: AbortOptions) => Promise<ContentNode>
-  /**
-   * Returns the Helia node of the embedded store, for modules such as `@helia/unixfs`. Rejects if the peer uses kubo or
-   * is not running.
-   */
-  readonly helia: () => Promise<Helia>
-  readonly pins: (filter?: PinsFilter) => AsyncIterable<Pin>
-  readonly status: (cid: CID, options?: LocalOptions) => Promise<GlobalPinInfo>
-  readonly addEventListener: <K extends keyof ClusterEvents>(
-    type: K,
-    listener: (event: ClusterEvents[K]) => void
-  ) => void
-  readonly removeEventListener: <K extends keyof ClusterEvents>(
-    type: K,
-    listener: (event: ClusterEvents[K]) => void
-  ) => void
-  readonly [Symbol.asyncDispose]: () => Promise<void>
-}
 
 /**
  * Creates a peer from a configuration folder. `start` locks the folder and runs the peer.
@@ -224,8 +114,8 @@ async function* chunksOf (content: Content): AsyncGenerator<Uint8Array> {
 }
 
 /** Converts the content of each file to the stream that the adder needs. */
-async function* withStreams (entries: UploadEntries): AsyncGenerator<AddEntry> {
-  for await (const entry of entries) {
+async function* withStreams (entries: ReturnType<typeof entriesOf>): AsyncGenerator<AddEntry> {
+  for await (const entry of await entries) {
     yield entry.kind === 'file' ? { ...entry, content: chunksOf(entry.content) } : entry
   }
 }
@@ -234,24 +124,18 @@ class ServerPeer implements NodePeer {
   readonly #components: Omit<Components, 'config'>
   readonly #log: Logger
   #config: Config
-  readonly #tasks = new TaskGroup()
   readonly #end = Promise.withResolvers<Error>()
   readonly ended = this.#end.promise
-  readonly #helia = new LazyHelia()
-  #running: RunningPeer | undefined
-  #stopping: Promise<void> | undefined
-  /** The in-process API behind `names`. It is created on first use. */
-  #localApi: Api | undefined
-  readonly names = nameClient(
-    new ClusterClient({
-      url: 'http://peer.invalid',
-      transport: async (request) => {
-        if (this.#stopping !== undefined) throw new Error('the peer has stopped')
-        return await localTransport(this.#localApi ??= createLocalApi(this.#peer, { routes: nameRoutes }))(request)
-      }
-    }),
-    { isStopped: () => this.#stopping !== undefined }
-  )
+  /** Emits `connection:changed`, which also reports starts and stops. */
+  readonly #events = new ClusterEmitter()
+  /** The listeners of all other events, by type. They are added to the cluster at each start. */
+  readonly #listeners = new Map<keyof ClusterEvents, Set<(event: Event) => void>>()
+  readonly #lifecycle = new Lifecycle(() => this.#open(), (state) => this.#events.emit('connection:changed', state))
+  readonly #client = new ClusterClient({
+    url: 'http://peer.invalid',
+    transport: async (request) => await localTransport((await this.#lifecycle.started(request)).api)(request)
+  })
+  readonly names = nameClient(this.#client, { isStopped: () => this.#lifecycle.isStopped })
 
   constructor ({ config, ...parts }: Components) {
     this.#config = config
@@ -270,6 +154,14 @@ class ServerPeer implements NodePeer {
   }
   get cluster (): Cluster {
     return this.#peer
+  }
+
+  get connection (): ConnectionState {
+    return this.#lifecycle.connection
+  }
+
+  get #running (): RunningPeer | undefined {
+    return this.#lifecycle.run?.running
   }
 
   get #peer (): Peer {
@@ -293,19 +185,23 @@ class ServerPeer implements NodePeer {
     return reloadConfig(running, this.#components.options.configure?.(next) ?? next)
   }
 
-  async start (abort?: AbortOptions): Promise<void> {
-    await this.#tasks.singleFlight('start', async () => await keepingSockets(async () => await this.#start(abort)))
+  async start (options?: AbortOptions): Promise<void> {
+    await this.#lifecycle.start(options)
   }
 
-  async #start (abort?: AbortOptions): Promise<void> {
-    if (this.#running !== undefined) return
+  async stop (): Promise<void> {
+    await this.#lifecycle.stop()
+  }
+
+  #open (): ServerRun {
     const { folder, identity, logger, options } = this.#components
-    const { allocator, informers, bootstrap = [], resync = false, restApi = true } = options
+    const { allocator, informers, bootstrap = [], trustBootstrap = true, resync = false, restApi = true } = options
     const { environment = {}, editableConfig = options.config === undefined } = options
-    this.#running = await runPeer({
+    const run: ServerRun = new ServerRun({
       folder,
       identity,
       logger,
+      log: this.#log,
       config: () => this.#config,
       file: new ConfigFile({
         folder,
@@ -315,46 +211,33 @@ class ServerPeer implements NodePeer {
       }),
       hasApis: restApi,
       joinThrough: bootstrap,
+      trustBootstrap,
       resync,
       allocator,
-      informers
-    }, abort)
-    const { consensus } = this.#peer
-    // Join the bootstrap peers here only if the consensus is CRDT. The Raft component joins them itself, because it
-    // must first decide what to do with its existing log.
-    if (consensus.name === 'crdt') void this.#tasks.track(this.#join())
-    consensus.ended?.then(async (reason) => {
+      informers,
+      onStarted: (peer) => this.#attach(run, peer)
+    })
+    return run
+  }
+
+  #attach (run: ServerRun, peer: Peer): void {
+    for (const [type, listeners] of this.#listeners) {
+      for (const listener of listeners) peer.addEventListener(type, listener)
+    }
+    const update = (): void => this.#lifecycle.setConnection(run, peer.connection?.() ?? 'connecting')
+    peer.addEventListener('connection:changed', update)
+    update()
+    peer.consensus.ended?.then(async (reason) => {
       this.#log.warn('stopping the peer:', reason.message)
       this.#end.resolve(reason)
-      await this.stop()
+      await this.#lifecycle.fail(run, reason)
     }).catch((error: unknown) => this.#log.error('the peer did not stop cleanly', error))
   }
 
-  async #join (): Promise<void> {
-    const { bootstrap = [], trustBootstrap = true } = this.#components.options
-    // A restored payer starts from an owner's address. If it trusted that owner, the owner could pin to pay itself.
-    const isPayer = this.config.rewards?.payer === this.peerId.toString()
-    await Promise.all(bootstrap.map(async (address) => {
-      const id = peerIdOf(address)
-      if (trustBootstrap && !isPayer && id !== undefined) this.#peer.consensus.trust.trust(id)
-      await joinThrough(this.#peer, address, this.#log, this.#tasks.signal)
-    }))
-  }
-
-  async stop (): Promise<void> {
-    await (this.#stopping ??= keepingSockets(async () => await this.#stop()))
-  }
-
-  async #stop (): Promise<void> {
-    this.#tasks.abort()
-    this.#localApi?.close()
-    // Ignore a startup error, because the caller of `start` has already received it.
-    await this.#tasks.idle()
-    try {
-      await this.#helia.stop()
-    } finally {
-      await this.#running?.stop()
-    }
+  /** Resolves with the cluster API. If the peer is starting, waits for that first. */
+  async #started (options?: AbortOptions): Promise<Peer> {
+    await this.#lifecycle.started(options)
+    return this.#peer
   }
 
   async [Symbol.asyncDispose] (): Promise<void> {
@@ -374,46 +257,76 @@ class ServerPeer implements NodePeer {
     return this.#running?.proxy?.addresses() ?? []
   }
 
-  async ready ({ signal }: AbortOptions = {}): Promise<void> {
-    await raceSignal(this.#peer.ready(), signal)
+  async ready (options: AbortOptions = {}): Promise<void> {
+    await raceSignal((await this.#started(options)).ready(), options.signal)
+  }
+  async connected (options?: AbortOptions): Promise<void> {
+    await this.#lifecycle.connected(options)
   }
 
   async pin (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
-    return await this.#peer.pin(cid, options, abort)
+    return await (await this.#started(abort)).pin(cid, options, abort)
   }
   async unpin (cid: CID, options?: AbortOptions): Promise<Pin> {
-    return await this.#peer.unpin(cid, options)
+    return await (await this.#started(options)).unpin(cid, options)
   }
-  add (entries: AddInput, options: NodeAddOptions = {}): AsyncIterable<Added> {
+  async *pins (filter?: PinsFilter): AsyncGenerator<Pin> {
+    yield* (await this.#started(filter)).pins(filter)
+  }
+  async status (cid: CID, options?: LocalOptions): Promise<GlobalPinInfo> {
+    return await (await this.#started(options)).status(cid, options)
+  }
+
+  add (input: AddInput, options: NodeAddOptions = {}): AsyncIterable<Added> {
+    return warnIfOnlyAwaited(
+      this.#add(withStreams(entriesOf(input)), options),
+      (message) => process.emitWarning(message)
+    )
+  }
+
+  async *#add (
+    entries: AsyncIterable<AddEntry>,
+    { durable, onAdded, ...options }: NodeAddOptions
+  ): AsyncGenerator<Added> {
+    const roots = new AddedRoots(options, (message) => process.emitWarning(message))
     const pin = { ...defaultPinOptions, ...options.pin }
-    const onExisting = options.onExisting ?? (({ cid, keptExpiry }) => {
-      if (keptExpiry === true) process.emitWarning(keptExpiryNote(cid))
+    const results = (await this.#started(options)).add(entries, {
+      ...options,
+      pin,
+      onExisting: roots.onExisting,
+      onAdded: onAdded && ((added) => {
+        roots.record(added)
+        return onAdded(added)
+      })
     })
-    const results = this.#peer.add(withStreams(entriesOf(entries)), { ...options, pin, onExisting })
-    return warnIfOnlyAwaited(results, (message) => process.emitWarning(message))
+    for await (const added of results) {
+      roots.record(added)
+      yield added
+    }
+    if (durable === true) await roots.untilStored(this.#client, options)
+  }
+
+  async put (input: AddInput, options?: PutOptions): Promise<CID> {
+    return await put(this, input, options)
   }
   async get (path: CID | string, options?: AbortOptions): Promise<ContentNode> {
     const text = path.toString()
-    return await this.#peer.content(text.startsWith('/') ? text : `/ipfs/${text}`, options)
+    return await (await this.#started(options)).content(text.startsWith('/') ? text : `/ipfs/${text}`, options)
   }
-
+  async url (path: CID | string, options?: AbortOptions): Promise<string> {
+    return await fileUrl(this.#client, String(path), options)
+  }
   async helia (): Promise<Helia> {
-    if (this.#running === undefined || this.#stopping !== undefined) {
-      throw new Error('the peer is not running. Call start() first')
-    }
-    return await this.#helia.get(this.#running.embedded)
+    return await (await this.#lifecycle.started()).helia()
   }
 
-  pins (filter?: PinsFilter): AsyncIterable<Pin> {
-    return this.#peer.pins(filter)
-  }
-  async status (cid: CID, options?: LocalOptions): Promise<GlobalPinInfo> {
-    return await this.#peer.status(cid, options)
-  }
   addEventListener<K extends keyof ClusterEvents> (type: K, listener: (event: ClusterEvents[K]) => void): void {
-    this.#peer.addEventListener(type, listener)
+    if (type === 'connection:changed') return this.#events.addEventListener(type, listener)
+    this.#listeners.set(type, (this.#listeners.get(type) ?? new Set()).add(listener as (event: Event) => void))
+    this.#running?.peer.addEventListener(type, listener)
   }
   removeEventListener<K extends keyof ClusterEvents> (type: K, listener: (event: ClusterEvents[K]) => void): void {
-    this.#peer.removeEventListener(type, listener)
+    this.#listeners.get(type)?.delete(listener as (event: Event) => void)
+    for (const emitter of [this.#events, this.#running?.peer]) emitter?.removeEventListener(type, listener)
   }
 }

@@ -1,4 +1,4 @@
-/** Builds the Helia example of the README as a Vite app outside the repository, and runs it in browsers. */
+/** Builds the Helia examples of the docs as a Vite app outside the repository, and runs it in browsers. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Browser } from 'playwright'
@@ -33,17 +33,53 @@ for await (const _ of car(helia).export(await dagCbor(helia).add({ note })));
 console.log('read', await json(helia).get(note))
 `
 
+/** Tests what the library guide says about other modules. `router` is the guide's example for `@helia/ipns`. */
+const modulesPage = (router: string): string => `
+import { createVerifiedFetch } from '@helia/verified-fetch'
+// @ts-expect-error OrbitDB has no type declarations
+import { createOrbitDB } from '@orbitdb/core'
+import { createWebPeer } from 'pinswarm/web'
+
+const start = async (store: string) => {
+  const peer = await createWebPeer({ join: location.hash, store, keepEverywhere: false })
+  await peer.start()
+  await peer.connected()
+  return peer
+}
+const withRouter = async (peer: Awaited<ReturnType<typeof start>>) => {
+${router.replaceAll(/^import .*\n/gm, '')}
+  return names
+}
+${router.match(/^import .*\n/gm)?.join('')}
+const [writer, reader] = [await start('writer'), await start('reader')]
+const cid = await writer.put('${exampleFile.text}')
+const local = await ipns(await writer.helia()).publish('without', cid)
+const isRouterNeeded = await ipns(await reader.helia()).resolve(local.publicKey).next().then(() => false, () => true)
+const { publicKey } = await (await withRouter(writer)).publish('site', cid)
+while (!(await reader.names.list()[Symbol.asyncIterator]().next()).value) await new Promise((resolve) => setTimeout(resolve, 100))
+let resolved = ''
+for await (const { value } of (await withRouter(reader)).resolve(publicKey)) resolved = String(value)
+const text = await (await (await createVerifiedFetch(await reader.helia()))(\`ipfs://\${String(cid)}\`)).text()
+const orbit = await createOrbitDB({ ipfs: await reader.helia() })
+  .then(async (orbitdb: { open: (name: string) => Promise<unknown> }) => await orbitdb.open('notes'))
+  .then(() => 'works', (error: unknown) => /libp2p|peerId/.test(String(error)) ? 'needs libp2p' : String(error))
+console.log('modules', JSON.stringify({ text, isRouterNeeded, isResolved: resolved.endsWith(String(cid)) || resolved.endsWith(String(cid.toV1())), orbit }))
+`
+
 /** Installs the Helia modules into a project that has pinswarm, type-checks the app and builds it. Returns its folder. */
 export async function buildHeliaApp (project: string): Promise<string> {
   const readme = await readFile(join(root, 'README.md'), 'utf8')
   const [, example] = /```ts\n(import \{ unixfs \}[^]*?)```/.exec(readme) ?? []
   if (example === undefined) throw new Error('the README has no Helia example')
-  const modules = ['unixfs', 'json', 'dag-cbor', 'car', 'interface'].map((name) => `@helia/${name}`)
+  const modules = ['unixfs', 'json', 'dag-cbor', 'car', 'interface', 'ipns@10', 'verified-fetch@8']
+    .map((name) => `@helia/${name}`).concat('@orbitdb/core@4', 'events')
   command('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error', ...modules], project)
 
   const app = join(project, 'helia-app')
   await mkdir(app)
-  const pages = { write: example, read: reader }
+  const guide = await readFile(join(root, 'docs/library.md'), 'utf8')
+  const [, router = ''] = /```ts\n(import \{ ipns \}[^]*?)```/.exec(guide) ?? []
+  const pages = { write: example, read: reader, modules: modulesPage(router) }
   for (const [name, code] of Object.entries(pages)) {
     await writeFile(join(app, `${name}.ts`), code)
     await writeFile(
@@ -93,6 +129,10 @@ export async function runHeliaApp (browser: Browser, folder: string, link: strin
     const cid = await printed('write.html', 'pinned ')
     const text = await printed(`read.html?${cid}`, 'read ')
     if (text !== exampleFile.text) throw new Error(`the second browser read ${JSON.stringify(text)}`)
+    const modules = await printed('modules.html', 'modules ')
+    if (modules !== JSON.stringify({ text, isRouterNeeded: true, isResolved: true, orbit: 'needs libp2p' })) {
+      throw new Error(`the library guide is wrong about a module: ${modules}`)
+    }
     return cid
   } finally {
     await site.close()

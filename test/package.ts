@@ -6,7 +6,7 @@
  * - An application gets one copy of each class, can tree-shake, and has source maps and a valid SBOM.
  * - All programs start and all entry points can be imported.
  * - A consumer project type-checks for Node and for bundlers.
- * - The Helia example of the README works as a Vite app, in two browser profiles.
+ * - The Helia examples of the README and the library guide work as a Vite app.
  * - The smoke test passes for this clone, and for the README's global installation.
  *
  * With `--from-git`, checks the installations from a git URL instead. Each of them builds the package again.

@@ -23,7 +23,6 @@ import { ServedBlocks } from '../src/network/exchange/served-blocks.ts'
 import { pubsubMonitor } from '../src/network/monitor/pubsub-monitor.ts'
 import { Bootstrap } from '../src/network/transport/dial/bootstrap.ts'
 import { resolverOf } from '../src/network/transport/dial/dns-addresses.ts'
-import type { Libp2pTransport } from '../src/network/transport/libp2p/libp2p.ts'
 import { createLibp2pTransport } from '../src/network/transport/libp2p/libp2p.ts'
 import { tabNames } from './features/publishing/tab-names.ts'
 import { forwardedInventory } from './forwarded-inventory.ts'
@@ -46,9 +45,8 @@ import { webListen, webTransports } from './transport/web-transports.ts'
 import type { WebPeerOptions } from './web-peer.ts'
 
 export interface RunningPeer {
-  readonly peer: Peer
+  readonly peer: ClusterPeer
   readonly api: Api
-  readonly transport: Libp2pTransport
   readonly stop: () => Promise<void>
 }
 
@@ -125,7 +123,8 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     const network = await kuboNetwork({ logger, blocks: storage, sources: () => ipfsSources(monitor, self) })
     const connector = new TabConnector(
       { storage, store: pins, network, members, logger },
-      options.helia.node.blockstore
+      options.helia.node,
+      () => peer
     )
     const detach = options.helia.attach(connector.backend)
     stack.defer(async () => detach())
@@ -226,7 +225,6 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
     }
     return {
       peer,
-      transport,
       api,
       stop: async () => {
         detach()

@@ -5,60 +5,46 @@
 import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import { ClusterClient } from '../src/api/client.ts'
+import type { CID } from 'multiformats/cid'
+import { ApiError, ClusterClient } from '../src/api/client.ts'
 import { entriesOf, warnIfOnlyAwaited } from '../src/api/client/add-input.ts'
 import { type NameClient, nameClient } from '../src/api/client/name-client/name-client.ts'
 import { named } from '../src/api/client/named.ts'
+import type { Transport } from '../src/api/client/transport.ts'
+import { fileUrl } from '../src/api/peer/file-url.ts'
+import { Lifecycle } from '../src/api/peer/lifecycle.ts'
+import { put } from '../src/api/peer/put.ts'
+import { remoteContent } from '../src/api/peer/remote-content.ts'
 import type { AbortOptions, Logger } from '../src/base/component.ts'
 import { errorText, silentLogger, systemClock } from '../src/base/component.ts'
+import type { ConnectionState } from '../src/cluster/types.ts'
+import { allPinTypes, pinTypeFlag, pinTypes } from '../src/model/pin/pin.ts'
 import type { JoinLink } from '../src/network/join/join-link.ts'
-import type { RunningPeer } from './compose.ts'
-import { runPeer } from './compose.ts'
-import {
-  asDenied,
-  checkPage,
-  LeftError,
-  OtherClusterError,
-  SleepingTabError,
-  WebRtcDirectUnsupportedError
-} from './errors.ts'
+import type { PinsFilter } from '../src/pinset/reader/pinset.ts'
+import { checkPage } from './check-page.ts'
+import { asDenied, LeftError, SleepingTabError, WebRtcDirectUnsupportedError } from './errors.ts'
 import { TabHelia } from './helia/tab-helia.ts'
 import { LocalOnlyContent } from './ipfs/local-only.ts'
-import { mediaUrl } from './media/media-url.ts'
+import { streamUrl } from './media/worker-client.ts'
 import type { Profile } from './profile/profile.ts'
-import { firstStore, forget, openProfile } from './profile/select-profile.ts'
-import { put } from './put.ts'
+import { forget, openProfile } from './profile/select-profile.ts'
 import { askPersist } from './store/quota.ts'
+import { sharedBy, TabRun } from './tab-run.ts'
 import { tabChannel } from './tabs/channel.ts'
 import { Election } from './tabs/election.ts'
 import { resumable } from './tabs/resumable.ts'
-import { TabSession } from './tabs/session.ts'
 import { browserDns } from './transport/dns.ts'
 import { isBlockedByBrowser } from './transport/webrtc-direct.ts'
 import type { WebPeer, WebPeerEvents, WebPeerOptions, WebPeerRole } from './web-peer.ts'
 
 /** A placeholder origin, because requests never leave the browser. */
 const base = 'http://tab.invalid'
-/** Interval in ms between checks for a connected peer. */
-const pollInterval = 250
+/** Interval in ms between checks for readiness. */
+const pollInterval = 50
 /** Time in ms that saved and loopback addresses get to connect, if the browser cannot dial the rest of the link. */
 const fallbackTimeout = 10_000
 /** Time in ms to wait for another tab to stop its peer when leaving the cluster. */
 const leaveTimeout = 10_000
-
-/**
- * Returns the names of the BroadcastChannel and the locks that all tabs of one peer share. Locks are normally named
- * after the store, because a store runs a single peer. The exception is the default store of version 0.1.0
- * (`firstStore`). It can run one peer per cluster, so its leader lock is named after the cluster.
- */
-const sharedBy = ({ store, databases }: Profile) => {
-  const scope = store === firstStore ? databases : store
-  return {
-    channel: `${store}-tabs`,
-    locks: { turn: `${scope}-turn`, older: `${store}-peer` },
-    takeOver: `${scope}-take-over`
-  }
-}
 
 /**
  * Creates the peer of this browser profile. Throws UnsupportedPageError, NotJoinedError, SecretNeededError,
@@ -86,12 +72,6 @@ export async function createWebPeer (options: WebPeerOptions = {}): Promise<WebP
   )
 }
 
-interface Session {
-  readonly tab: TabSession<RunningPeer>
-  /** Set once the session starts to stop. */
-  ending?: Promise<void>
-}
-
 class TabPeer implements WebPeer {
   static {
     named(this)
@@ -107,7 +87,7 @@ class TabPeer implements WebPeer {
   readonly #localOnly: LocalOnlyContent
   readonly #helia: TabHelia
   #role: WebPeerRole = 'electing'
-  #session: Session | undefined
+  readonly #lifecycle = new Lifecycle(() => this.#open(), (state) => this.#emit('connection:changed', state))
   #hasLeft = false
 
   constructor (options: WebPeerOptions, profile: Profile) {
@@ -117,19 +97,14 @@ class TabPeer implements WebPeer {
     this.peerId = peerIdFromPrivateKey(profile.privateKey)
     const { secret: _secret, ...joined } = profile.link
     this.joined = joined
+    const send: Transport = async (request) => await (await this.#lifecycle.started(request)).session.transport(request)
+    const isStopped = (): boolean => this.#role === 'stopped'
     this.client = new ClusterClient({
       url: base,
-      transport: resumable({
-        send: async (request) => await this.#current().transport(request),
-        isHere: () => this.#role === 'leader',
-        isOver: () => this.#role === 'stopped'
-      })
+      transport: resumable({ send, isHere: () => this.#role === 'leader', isOver: isStopped })
     })
-    this.names = nameClient(this.client, { isStopped: () => this.#role === 'stopped' })
-    this.#helia = new TabHelia(
-      async (request) => await this.#current().transport(request),
-      browserDns(options.dnsResolver)
-    )
+    this.names = nameClient(this.client, { isStopped })
+    this.#helia = new TabHelia(send, browserDns(options.dnsResolver))
     this.#localOnly = new LocalOnlyContent(this.client, options.askBeforeClose ?? true)
   }
 
@@ -137,55 +112,39 @@ class TabPeer implements WebPeer {
     return this.#role
   }
 
-  async start (abort?: AbortOptions): Promise<void> {
+  get connection (): ConnectionState {
+    return this.#lifecycle.connection
+  }
+
+  async start (options?: AbortOptions): Promise<void> {
     if (this.#hasLeft) throw new LeftError()
-    const before = this.#session
-    if (before !== undefined && before.ending === undefined) return
-    if (before !== undefined) {
-      await before.ending?.catch(() => {})
-      // Returns if another caller has started the peer in the meantime.
-      if (this.#session !== before) return
-    }
-    const session = this.#open()
-    this.#session = session
-    try {
-      await session.tab.start(abort)
-    } catch (error) {
-      await this.#end(session)
-      throw error
-    }
+    await this.#lifecycle.start(options)
   }
 
   async stop (): Promise<void> {
-    if (this.#session !== undefined) await this.#end(this.#session)
+    await this.#lifecycle.stop()
   }
 
-  async connected ({ signal }: AbortOptions = {}): Promise<void> {
-    while (this.#session === undefined) await systemClock.sleep(pollInterval, { signal })
-    const session = this.#current()
-    const given = signal === undefined ? session.signal : AbortSignal.any([signal, session.signal])
-    const isBlocked = isBlockedByBrowser(this.joined.addresses)
-    let dialingSince = performance.now()
-    for (;;) {
-      given.throwIfAborted()
-      const transport = session.running?.transport
-      if (transport === undefined ? await this.#hasReachablePeer(given) : transport.connectedPeers().length > 0) return
-      if (this.#role === 'electing') dialingSince = performance.now()
-      if (performance.now() - dialingSince >= fallbackTimeout && await isBlocked) {
-        throw new WebRtcDirectUnsupportedError()
-      }
-      const { promise, resolve } = Promise.withResolvers<unknown>()
-      const stopListening = transport?.onConnect(resolve)
-      try {
-        await Promise.race([promise, systemClock.sleep(pollInterval, { signal: given })])
-      } finally {
-        stopListening?.()
-      }
+  async ready (options?: AbortOptions): Promise<void> {
+    while ((await this.client.lacking(options)).some((condition) => condition !== 'sync')) {
+      await systemClock.sleep(pollInterval, options)
     }
   }
 
+  async connected (options: AbortOptions = {}): Promise<void> {
+    let isBlocked: Promise<boolean> | undefined
+    let dialingSince = performance.now()
+    await this.#lifecycle.connected(options, async (run) => {
+      if (this.#role === 'follower') await this.#askLeader(run, options)
+      if (this.#role === 'electing') dialingSince = performance.now()
+      if (this.connection === 'connected' || performance.now() - dialingSince < fallbackTimeout) return
+      if (await (isBlocked ??= isBlockedByBrowser(this.joined.addresses))) throw new WebRtcDirectUnsupportedError()
+    })
+  }
+
   async helia (): Promise<Helia> {
-    this.#current().signal.throwIfAborted()
+    const { session } = await this.#lifecycle.started()
+    session.signal.throwIfAborted()
     return await this.#helia.started()
   }
 
@@ -196,7 +155,7 @@ class TabPeer implements WebPeer {
   add (...[entries, { pin, ...options } = {}]: Parameters<WebPeer['add']>): ReturnType<WebPeer['add']> {
     return warnIfOnlyAwaited(this.#localOnly.add(entriesOf(entries), { ...pin, ...options }), (message) => {
       // oxlint-disable-next-line no-console -- the developer must see this, and the default logger is silent
-      console.error(`${message}, or call \`await peer.put(file)\``)
+      console.error(message)
     })
   }
 
@@ -204,8 +163,37 @@ class TabPeer implements WebPeer {
     return await put(this, file, options)
   }
 
-  async url (...[path, options]: Parameters<WebPeer['url']>): Promise<string> {
-    return await mediaUrl(this.client, String(path), this.#options.mediaWorker, options)
+  async get (...[path, options]: Parameters<WebPeer['get']>): ReturnType<WebPeer['get']> {
+    return await remoteContent(this.client, String(path), options)
+  }
+
+  async url (path: CID | string, { signal }: AbortOptions = {}): Promise<string> {
+    const { mediaWorker } = this.#options
+    return await fileUrl(this.client, String(path), { signal }, async (file) => {
+      if (mediaWorker === undefined) return undefined
+      return await streamUrl(this.client, file, mediaWorker, signal).catch((error: unknown) => {
+        signal?.throwIfAborted()
+        // oxlint-disable-next-line no-console -- the developer must see this, and the default logger is silent
+        console.warn(
+          `pinswarm: reading all of ${file.cid}, because the media worker is unavailable: ${errorText(error)}`
+        )
+        return undefined
+      })
+    })
+  }
+
+  async pin (...[cid, options, abort]: Parameters<WebPeer['pin']>): ReturnType<WebPeer['pin']> {
+    return await this.client.pin(cid, options, abort)
+  }
+  async unpin (...[cid, options]: Parameters<WebPeer['unpin']>): ReturnType<WebPeer['unpin']> {
+    return await this.client.unpin(cid, options)
+  }
+  async *pins ({ types: mask = allPinTypes, ...selection }: PinsFilter = {}): ReturnType<WebPeer['pins']> {
+    const types = pinTypes.filter((type) => (pinTypeFlag(type) & mask & allPinTypes) !== 0)
+    if (types.length > 0) yield* this.client.pins({ ...selection, types })
+  }
+  async status (...[cid, options]: Parameters<WebPeer['status']>): ReturnType<WebPeer['status']> {
+    return await this.client.status(cid, options)
   }
 
   addEventListener<K extends keyof WebPeerEvents> (type: K, listener: (event: WebPeerEvents[K]) => void): void {
@@ -235,110 +223,55 @@ class TabPeer implements WebPeer {
     }
   }
 
-  #current (): TabSession<RunningPeer> {
-    if (this.#session === undefined) throw new Error('the peer is not running. Call start() first')
-    return this.#session.tab
-  }
-
-  /** Returns true if the peer in the leader tab lists another reachable cluster peer. */
-  async #hasReachablePeer (signal: AbortSignal): Promise<boolean> {
+  /**
+   * Asks the leader tab for its connection state. The request also makes this tab take over from a frozen leader. A
+   * leader that runs pinswarm 0.4.0 or earlier can only list its peers.
+   */
+  async #askLeader (run: TabRun, { signal }: AbortOptions): Promise<void> {
     try {
-      for await (const { id, error } of this.client.peers({ signal })) {
-        if (error === '' && !id.equals(this.peerId)) return true
-      }
+      await this.client.connection({ signal }).catch(async (error: unknown) => {
+        if (!(error instanceof ApiError && error.code === 404)) throw error
+        for await (const { id, error: failure } of this.client.peers({ signal })) {
+          if (failure === '' && !id.equals(this.peerId)) return this.#lifecycle.setConnection(run, 'connected')
+        }
+      })
     } catch (error) {
-      signal.throwIfAborted()
+      signal?.throwIfAborted()
       if (error instanceof Error && error.cause instanceof SleepingTabError) throw error.cause
-      this.#log.debug('failed to list peers through the leader tab: %s', errorText(error))
+      this.#log.debug('failed to ask the leader tab for its connection: %s', errorText(error))
     }
-    return false
   }
 
-  #open (): Session {
-    const shared = sharedBy(this.#profile)
-    const channel = tabChannel(shared.channel)
-    const { logger = silentLogger } = this.#options
-    const fail = (error: unknown): void => {
-      this.#fail(session, error)
-    }
-    const { databases: cluster, store } = this.#profile
-    const election = new Election(shared.locks)
-    channel.listen((message) => {
-      if (message.kind === 'left' && (message.cluster ?? cluster) === cluster) {
-        this.#hasLeft = true
-        fail(new LeftError())
-      } else if (message.kind === 'leader' && message.cluster !== cluster) {
-        // Another tab runs the peer of a different cluster. That is an error in two cases: this store can run only one
-        // peer, or the other tab runs pinswarm 0.1.0.
-        if (store !== firstStore) fail(new OtherClusterError())
-        else {
-          void election.isHeldByOlderPage().then((isHeld) => {
-            if (isHeld) fail(new OtherClusterError())
-          })
-        }
-      }
+  #open (): TabRun {
+    this.#become('electing')
+    const run: TabRun = new TabRun({
+      options: this.#options,
+      profile: this.#profile,
+      helia: this.#helia,
+      logger: this.#options.logger ?? silentLogger,
+      log: this.#log,
+      onRole: (role) => this.#become(role),
+      onConnection: (state) => this.#lifecycle.setConnection(run, state),
+      onFailed: (error) => this.#fail(run, error)
     })
-    const session: Session = {
-      tab: new TabSession({
-        channel,
-        cluster,
-        election,
-        takeOverLock: shared.takeOver,
-        log: this.#log,
-        onFailed: fail,
-        onRole: (role) => {
-          if (session.ending === undefined) this.#become(role)
-        },
-        run: async ({ turn, onLost, signal }) =>
-          await runPeer(
-            {
-              ...this.#options,
-              name: this.#profile.name,
-              logger,
-              profile: this.#profile,
-              helia: this.#helia,
-              turn,
-              onLost
-            },
-            { signal }
-          )
-      })
-    }
-    session.tab.signal.addEventListener('abort', () => {
-      this.#become('stopped')
-    })
-    return session
+    return run
   }
 
   #become (role: WebPeerRole): void {
-    if (role === this.#role) return
-    this.#role = role
-    this.#events.dispatchEvent(new CustomEvent('role:changed', { detail: role }))
+    if (role !== this.#role) this.#emit('role:changed', this.#role = role)
+  }
+
+  #emit<K extends keyof WebPeerEvents> (type: K, detail: WebPeerEvents[K]['detail']): void {
+    this.#events.dispatchEvent(new CustomEvent(type, { detail }))
   }
 
   /** Stops the peer after a fatal error and emits `peer:failed`. */
-  #fail (session: Session, error: unknown): void {
-    if (session.ending !== undefined) return
+  #fail (run: TabRun, error: unknown): void {
+    if (error instanceof LeftError) this.#hasLeft = true
+    const stopping = this.#lifecycle.fail(run, error)
+    if (stopping === undefined) return
     this.#log.error('the peer in this tab failed: %s', errorText(error))
-    this.#end(session).catch((reason: unknown) => {
-      this.#log.warn('the peer did not stop cleanly: %s', errorText(reason))
-    })
-    this.#events.dispatchEvent(
-      new CustomEvent('peer:failed', { detail: error instanceof Error ? error : new Error(errorText(error)) })
-    )
-  }
-
-  async #end (session: Session): Promise<void> {
-    session.ending ??= this.#stopSession(session)
-    await session.ending
-  }
-
-  async #stopSession ({ tab }: Session): Promise<void> {
-    try {
-      await tab.stop()
-    } finally {
-      // This stops the block brokers and routers that the application has added to the node.
-      await this.#helia.node.stop()
-    }
+    stopping.catch((reason: unknown) => this.#log.warn('the peer did not stop cleanly: %s', errorText(reason)))
+    this.#emit('peer:failed', error instanceof Error ? error : new Error(errorText(error)))
   }
 }

@@ -25,16 +25,19 @@ export class SecretNeededError extends Error {
   }
 }
 
+export const oldestBrowsers = 'Chrome or Edge 119, Firefox 124, Safari 17.4, or later'
+
 /** The page lacks browser features that a peer requires. `missing` lists them. */
 export class UnsupportedPageError extends Error {
   override name = 'UnsupportedPageError'
   readonly missing: readonly string[]
-  constructor (missing: readonly string[], isSecure: boolean) {
-    super(
-      `this page cannot run a peer: it lacks ${missing.join(', ')}${
-        isSecure ? '' : '. Open it over HTTPS or on localhost: these features require a secure context'
-      }`
-    )
+  constructor (missing: readonly string[], isSecure: boolean, isOutdated = false) {
+    const remedy = isOutdated
+      ? `. Update the browser to ${oldestBrowsers}`
+      : isSecure
+      ? ''
+      : '. Open it over HTTPS or on localhost: these features require a secure context'
+    super(`this page cannot run a peer: it lacks ${missing.join(', ')}${remedy}`)
     this.missing = missing
   }
 }
@@ -98,19 +101,4 @@ export function asDenied (error: unknown): unknown {
   return reasons.some((reason) => reason instanceof Error && reason.name === 'SecurityError')
     ? new UnsupportedPageError(['storage access (denied by the browser)'], true)
     : error
-}
-
-/** Throws UnsupportedPageError if a required browser feature is missing. */
-export function checkPage (scope: typeof globalThis = globalThis): void {
-  const parts: ReadonlyArray<readonly [string, boolean]> = [
-    ['Web Locks', 'locks' in scope.navigator],
-    ['IndexedDB', 'indexedDB' in scope],
-    ['Web Crypto', 'subtle' in scope.crypto],
-    ['WebSocket', 'WebSocket' in scope],
-    ['BroadcastChannel', 'BroadcastChannel' in scope]
-  ]
-  const missing = parts.filter(([, isPresent]) => !isPresent).map(([name]) => name)
-  if (missing.length > 0 || !scope.isSecureContext) {
-    throw new UnsupportedPageError(missing.length > 0 ? missing : ['a secure context'], scope.isSecureContext)
-  }
 }

@@ -39,6 +39,7 @@ export function invitingCluster (
     key: clusterKey(invitationOf(config(), self, [])),
     whyNot,
     isRevoked: (peer) => list.roleOf(peer) === 'revoked',
+    isForgotten: (peer) => list.isForgotten(peer),
     revokedHere: () =>
       list.managers().some(({ id }) => id !== self.toString())
         ? []

@@ -25,6 +25,8 @@ export interface InvitingCluster {
   /** Returns the reason why this peer cannot admit newcomers on these terms at present, if there is one. */
   readonly whyNot: (terms: Terms) => Promise<string | undefined>
   readonly isRevoked: (peer: string) => boolean
+  /** Returns true if the peer is a forgotten tab, which is revoked until it uses a new invitation. */
+  readonly isForgotten: (peer: string) => boolean
   /**
    * Returns the peers that were certainly revoked by this server. If it is the only manager, these are all revoked
    * peers. If there are other managers, the result is empty.
@@ -193,7 +195,8 @@ export class Issuer implements InvitationListener, Startable {
     const { role, uses, joined } = invitation
     const id = peer.toString()
     const isRetry = joined.includes(id)
-    if (cluster.isRevoked(id) || (!isRetry && this.#isRevoked(invitation))) return 'revoked'
+    const mayReturn = cluster.isForgotten(id) && !isRetry && uses !== undefined
+    if ((cluster.isRevoked(id) && !mayReturn) || (!isRetry && this.#isRevoked(invitation))) return 'revoked'
     if (!isRetry && isUsedUp(invitation)) return 'used'
     if (await cluster.whyNot(invitation) !== undefined) return 'denied'
     if (uses !== undefined) {

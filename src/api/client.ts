@@ -12,6 +12,7 @@ import type { RetainedCopy } from '../cluster/tracker/tracker.ts'
 import type { RemoveOptions } from '../cluster/types.ts'
 import type {
   ConnectGraph,
+  ConnectionState,
   Lacking,
   Member,
   RepoGcOptions,
@@ -33,6 +34,7 @@ import { formatStatusFilter } from '../model/pin/status.ts'
 import type { Alert, Metric } from '../network/monitor/metric.ts'
 import type { PeerInfo, RepoGc } from '../network/rpc/methods.ts'
 import type { Bandwidth } from '../network/transport/transport.ts'
+import type { AddInput } from './client/add-input.ts'
 import type { ContentOptions, RemoteNode } from './client/content.ts'
 import { fileOf, nodeOf } from './client/content.ts'
 import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './client/editing.ts'
@@ -59,8 +61,8 @@ import { addressesOf, cidOf, withCid, withPeerId } from './json/ids.ts'
 import { alertFromJson, metricFromJson } from './json/metric.ts'
 import { peerInfoFromJson } from './json/peer.ts'
 import { globalPinInfoFromJson, statusOf } from './json/status.ts'
-import type { UploadEntry } from './multipart/writer.ts'
 
+export { readEntries } from './client/add-input.ts'
 export { JsonClient } from './client/json-client.ts'
 export { localTransport, webTransport } from './client/transport.ts'
 export { WaitFailedError } from './client/wait.ts'
@@ -269,12 +271,11 @@ export class ClusterClient {
   }
 
   /**
-   * Uploads entries, which must be in depth-first order. Yields each entry as soon as it is added, and the root last.
-   * If `entries` is an array with no streamed content, the upload is sent as one Blob, because all browsers support
-   * that.
+   * Uploads files. Entries with paths must be in depth-first order. Yields each entry as soon as it is added, and the
+   * root last.
    */
-  add (entries: readonly UploadEntry[] | AsyncIterable<UploadEntry>, options?: AddCallOptions): AsyncIterable<Added> {
-    return mapped(this.json.add(entries, options), addedFromJson)
+  add (input: AddInput, options?: AddCallOptions): AsyncIterable<Added> {
+    return mapped(this.json.add(input, options), addedFromJson)
   }
 
   /** Retrieves the file, directory or symlink at `<cid>[/path]`. */
@@ -351,6 +352,10 @@ export class ClusterClient {
   async lacking (options?: AbortOptions): Promise<readonly Lacking[]> {
     return decoded(healthApi.ready, await this.json.ready(options)).missing
       .filter((condition) => readinessConditions.includes(condition))
+  }
+  /** Returns whether the peer reaches its cluster. Go peers and pinswarm 0.4.0 respond with 404. */
+  async connection (options?: AbortOptions): Promise<ConnectionState> {
+    return decoded(healthApi.connection, await this.json.request(...requestOf(healthApi.connection), options)).state
   }
   /** The OpenAPI 3.1 description of the peer's API. */
   async openApi (options?: AbortOptions): Promise<JsonObject> {

@@ -1,6 +1,6 @@
 /** The server-sent events of `GET /events`: live updates on pins, peers, sync and alerts. */
 import type { PinProgress } from '../cluster/tracker/tracker.ts'
-import type { Member, SyncState } from '../cluster/types.ts'
+import type { ConnectionState, Member, SyncState } from '../cluster/types.ts'
 import type { PinInfo } from '../model/pin/pin-info.ts'
 import type { Pin } from '../model/pin/pin.ts'
 import type { Alert } from '../network/monitor/metric.ts'
@@ -18,6 +18,7 @@ export type ApiEvent =
   | { readonly type: 'alert:raised', readonly data: Alert }
   | { readonly type: 'member:changed', readonly data: Member }
   | { readonly type: 'sync:progressed', readonly data: SyncState }
+  | { readonly type: 'connection:changed', readonly data: ConnectionState }
   /** Events were dropped because the client reads too slowly. The client should reload the state. */
   | { readonly type: 'events:dropped', readonly data: number }
 
@@ -31,6 +32,7 @@ export const eventTypes = [
   'alert:raised',
   'member:changed',
   'sync:progressed',
+  'connection:changed',
   'events:dropped'
 ] as const satisfies ReadonlyArray<ApiEvent['type']>
 

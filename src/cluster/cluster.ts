@@ -21,6 +21,7 @@ import type { VerifyOptions, VerifyStep } from './ipfs/verify.ts'
 import type { PinProgress, RetainedCopy } from './tracker/tracker.ts'
 import type {
   ConnectGraph,
+  ConnectionState,
   Lacking,
   LocalOptions,
   Member,
@@ -43,6 +44,8 @@ export interface ClusterEvents {
   'member:changed': CustomEvent<Member>
   /** Emitted when the progress of the pinset sync changes, at most a few times per second. */
   'sync:progressed': CustomEvent<SyncState>
+  /** This peer has connected to the cluster, has lost its last connection, or was revoked. */
+  'connection:changed': CustomEvent<ConnectionState>
 }
 
 export interface Cluster {
@@ -135,7 +138,7 @@ export interface Cluster {
 
   add: (entries: AsyncIterable<AddEntry>, options: AddOptions) => AsyncIterable<Added>
   /** Reads the content at /ipfs/<cid>[/path]. */
-  content: (path: string, options?: Pick<ResolveOptions, 'signal' | 'onBytes'>) => Promise<ContentNode>
+  content: (path: string, options?: Pick<ResolveOptions, 'signal' | 'onBytes' | 'failsOffline'>) => Promise<ContentNode>
   /**
    * Reads one block of the DAG under `root`, which defaults to the block itself. This method is optional: if it is
    * missing, the REST API refuses the `raw` and `car` formats.
@@ -145,6 +148,8 @@ export interface Cluster {
   graph: (options?: AbortOptions) => Promise<ConnectGraph>
   alerts: () => readonly Alert[]
   sync: () => SyncState
+  /** Returns whether this peer reaches its cluster. This method is optional. */
+  connection?: (() => ConnectionState) | undefined
   /** Lists the conditions that keep this peer from being ready. An empty list means it is ready. */
   lacking: () => readonly Lacking[]
   storage: (options?: AbortOptions) => Promise<StorageState>

@@ -36,7 +36,7 @@ import { removePeer } from './members/remove-peer.ts'
 import { syncState } from './status/sync-state.ts'
 import type { AnnounceOptions } from './tasks/background.ts'
 import type { RetainedCopy } from './tracker/tracker.ts'
-import type { RemoveOptions } from './types.ts'
+import type { ConnectionState, RemoveOptions } from './types.ts'
 import type {
   ConnectGraph,
   Lacking,
@@ -294,17 +294,20 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
     }
   }
 
-  async content (path: string, options?: Pick<ResolveOptions, 'signal' | 'onBytes'>): Promise<ContentNode> {
+  async content (
+    path: string,
+    options?: Pick<ResolveOptions, 'signal' | 'onBytes' | 'failsOffline'>
+  ): Promise<ContentNode> {
     const { root } = parsePath(path)
     return await readContent(path, async (cid, abort) => await this.block(cid, { ...options, ...abort, root }), options)
   }
 
   async block (
     cid: CID,
-    { signal, onBytes, root = cid }: Omit<ResolveOptions, 'external'> = {}
+    { signal, onBytes, failsOffline, root = cid }: Omit<ResolveOptions, 'external'> = {}
   ): Promise<Uint8Array> {
     const { connector, isExternal } = this.context
-    if (isExternal === undefined) return await connector.blockGet(cid, { signal, onBytes, root })
+    if (isExternal === undefined) return await connector.blockGet(cid, { signal, onBytes, failsOffline, root })
     return await connector.blockGetLocal(cid, { signal })
       ?? await connector.blockGet(cid, { signal, onBytes, root, external: await isExternal(root, 'read', { signal }) })
   }
@@ -318,6 +321,10 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
   }
   sync (): SyncState {
     return syncState(this.context)
+  }
+
+  connection (): ConnectionState {
+    return this.#parts.connection.state
   }
 
   lacking (): readonly Lacking[] {

@@ -101,3 +101,14 @@ export interface RemoveOptions extends AbortOptions {
    */
   readonly force?: boolean | undefined
 }
+
+/**
+ * Whether a peer reaches its cluster:
+ * - `connecting`: the peer has started, and its first attempt to connect is still running.
+ * - `connected`: at least one other peer has accepted a connection.
+ * - `offline`: no other peer is connected. The peer keeps trying.
+ * - `revoked`: the member list refuses this peer, because it was revoked, or is unlisted in a closed cluster.
+ */
+export type ConnectionState = 'connecting' | 'connected' | 'offline' | 'revoked'
+
+export const connectionStates: readonly ConnectionState[] = ['connecting', 'connected', 'offline', 'revoked']

@@ -67,7 +67,7 @@ const withProcesses = [
 ]
 /** The tests of `node` that spend 5 s or more on real connections, disks and timers. */
 const withLongWaits = [
-  'node/{peer,http/slow-clients,http/uploads,ipfs/store-damage,settings/settings}',
+  'node/{peer,peer-api,http/slow-clients,http/uploads,ipfs/store-damage,settings/settings}',
   'node/{apis/rest-api,commands/service/service,http/server,ipfs/store-disk}',
   'node/transport/{bitswap,bulk,hostile-member,libp2p,relay,transport,webrtc}'
 ]
@@ -107,8 +107,8 @@ const slow = [
 
 /** The Playwright tests of the main flows, and of the safety of a tab's data and secret. */
 const mainFlows = [
-  'e2e/dashboard/{remote,tab}',
-  'e2e/tabs/{tab-and-node,tab-and-tab}',
+  'e2e/dashboard/{access,remote,tab}',
+  'e2e/tabs/{old-browsers,tab-and-node,tab-and-tab,web-app}',
   'e2e/tabs/{frozen-tab,full-tab,membership,tab-life}',
   'e2e/origins/*'
 ]
@@ -184,7 +184,7 @@ export const suites: readonly Suite[] = [
     name: 'firefox',
     tier: 'all',
     browser: 'firefox',
-    include: [process.env['ALL_IN_FIREFOX'] === '1' ? 'web/**/*' : 'web/{helia,idb-*,webrtc-direct}']
+    include: [process.env['ALL_IN_FIREFOX'] === '1' ? 'web/**/*' : 'web/{helia,idb-*,peer-api,webrtc-direct}']
   },
   { ...playwright, name: 'firefox-pages', tier: 'all', browser: 'firefox', include: ['e2e/**/*'], runsAlone: true },
   { ...vitest, name: 'network', tier: 'all', include: ['network/{load,phone}'], runsAlone: true },

@@ -92,7 +92,8 @@ it('marks a pin with a corrupt root as incomplete, and does not evict its blocks
   const [storage, store] = [await openIdbBlocks(name), await openIdbStore(`${name}-pins`)]
   const network = await kuboNetwork({ sources: () => [], logger: silentLogger })
   const helia = new TabHelia(async () => await Promise.reject(new Error('there is no other tab')), browserDns())
-  const connector = new TabConnector({ storage, store, network, logger: silentLogger }, helia.node.blockstore)
+  const peer = { connection: () => 'connected' as const, addEventListener: () => {}, removeEventListener: () => {} }
+  const connector = new TabConnector({ storage, store, network, logger: silentLogger }, helia.node, () => peer)
   helia.attach(connector.backend)
   onTestFinished(() => connector.stop())
   const { root, blocks } = await sampleDag('corrupt')

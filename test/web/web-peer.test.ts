@@ -1,7 +1,8 @@
 /** Tests a tab's peer without a network: profile persistence and leader election. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { checkPage, UnsupportedPageError } from '../../web/errors.ts'
+import { checkPage } from '../../web/check-page.ts'
+import { UnsupportedPageError } from '../../web/errors.ts'
 import type { JoinLink, WebPeer, WebPeerOptions } from '../../web/index.ts'
 import {
   createWebPeer,
@@ -207,7 +208,7 @@ it('fails with OtherClusterError if a peer of another cluster is already running
   await one.start()
   const other = await create({ store, join: link({ secret: secretOf('b') }) })
   const failure = failureOf(other)
-  await other.start()
+  await expect(other.start()).rejects.toThrow(OtherClusterError)
   expect(await failure).toBeInstanceOf(OtherClusterError)
   expect([one.role, other.role]).toEqual(['leader', 'stopped'])
 })

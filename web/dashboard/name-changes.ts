@@ -50,8 +50,7 @@ export async function publishChange (
   change: Change,
   options: PublishCallOptions = {}
 ): Promise<void> {
-  const uploader = session.uploader?.(options.onUpload)
-  const { names } = uploader ?? session.client
+  const { names } = session.client
   const latest = await names.get(change.name, { signal: options.signal })
   // Do not publish twice: an earlier attempt with this request ID may have succeeded although its response was lost.
   if (latest?.versions.some(({ request }) => request === options.request) === true) return
@@ -62,7 +61,6 @@ export async function publishChange (
   }
   await names.publish(change.name, change.source, {
     ...options,
-    ...uploader && { onUpload: undefined },
     share: latest?.current.shared,
     replaces: headsOf(latest).map(({ cid }) => cid)
   })

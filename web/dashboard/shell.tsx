@@ -37,15 +37,19 @@ const titles = new Map(navItems.map(([name, title]) => [name, title]))
 /** The views of earlier releases that are now part of the overview. */
 const movedViews = new Map([['peers', '#/overview?details=1'], ['activity', '#/overview']])
 
-/** `blocked`: the peer in this browser is offline because the browser cannot dial the addresses of its join link. */
-type ConnectionState = LiveState | 'blocked'
+/**
+ * `blocked`: the peer in this browser is offline because the browser cannot dial the addresses of its join link.
+ * `revoked`: the peer has lost its access to the cluster.
+ */
+type ConnectionState = LiveState | 'blocked' | 'revoked'
 
-function useConnectionState ({ live, peer }: Session): ConnectionState {
+function useConnectionState ({ live, peer }: Session, { situation }: Health): ConnectionState {
   const state = useLiveState(live)
   const [isBlocked, setBlocked] = useState(false)
   useEffect(() => {
     void isBlockedByBrowser(peer?.joined.addresses ?? []).then(setBlocked)
   }, [peer])
+  if (situation?.kind === 'revoked') return 'revoked'
   return state === 'offline' && live.isIsolated && isBlocked ? 'blocked' : state
 }
 
@@ -53,7 +57,8 @@ const liveLabels: Readonly<Record<ConnectionState, readonly [Tone, string]>> = {
   connecting: ['busy', 'Connecting'],
   live: ['good', 'Live'],
   offline: ['bad', 'Offline'],
-  blocked: ['bad', 'Cannot connect']
+  blocked: ['bad', 'Cannot connect'],
+  revoked: ['bad', 'No access']
 }
 
 function View (
@@ -177,14 +182,14 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
   // The page of a name belongs to the Files section.
   const view = route.parts[0] === 'names' ? 'pins' : route.parts[0] ?? 'overview'
   const address = route.parts.join('/')
-  const state = useConnectionState(session)
+  const health = useHealth(session)
+  const state = useConnectionState(session, health)
   const isAvailable: Readonly<Record<string, boolean>> = { add: mayChange(session), rewards: useHasRewards(session) }
   const isFirst = useRef(true)
   useEffect(() => {
     if (state === 'live') void preloadViews()
   }, [state])
   const names = useNames(session)
-  const health = useHealth(session)
   useEffect(() => {
     const moved = movedViews.get(view)
     if (moved !== undefined) redirect(moved)
@@ -218,7 +223,7 @@ export function Shell ({ session }: { readonly session: Session }): JSX.Element 
       />
       <div class="banners">
         {state === 'blocked' && <BlockedBanner />}
-        {state === 'offline' && <Banner session={session} />}
+        {state === 'offline' && (view !== 'overview' || health.situation === undefined) && <Banner session={session} />}
         {view !== 'overview' && <FullDisks machines={health.machines} />}
       </div>
       <nav class="nav" aria-label="Main">

@@ -4,12 +4,11 @@
  * while a page of the app is open, and is lost if the user clears the site data.
  */
 import type { AddCallOptions, ClusterClient } from '../../src/api/client.ts'
-import type { UploadEntries } from '../../src/api/client/upload.ts'
-import { hasOwnPin } from '../../src/api/client/wait.ts'
+import type { AddInput } from '../../src/api/client/add-input.ts'
+import { AddedRoots, untilStored } from '../../src/api/peer/added-roots.ts'
 import { withTimeout } from '../../src/base/async/signals.ts'
 import { systemClock } from '../../src/base/component.ts'
 import type { Added } from '../../src/content/adder/adder.ts'
-import { keptExpiryNote } from '../../src/model/pin/kept-options.ts'
 
 /** An entry added in this browser. */
 export interface AddedHere extends Added {
@@ -25,11 +24,7 @@ export interface AddHereOptions extends AddCallOptions {
   readonly durable?: boolean | undefined
 }
 
-/**
- * Timing of the wait for a server to store the content, in ms. The pin's status is requested every `interval`. Every
- * `roundTimeout`, the peer also checks that the pin still exists.
- */
-const interval = 500
+/** The interval in ms at which the wait for a server's copy checks that the pin still exists. */
 const roundTimeout = 30_000
 
 const confirmClose = (event: Event): void => {
@@ -48,35 +43,25 @@ export class LocalOnlyContent {
   }
 
   async *add (
-    entries: UploadEntries,
+    input: AddInput | Promise<AddInput>,
     { durable = false, keepOptions = true, ...options }: AddHereOptions
   ): AsyncGenerator<AddedHere> {
     const release = this.#hold()
     let last: Added | undefined
-    const pinned = new Map<string, Added['cid']>()
-    // The CIDs of content that is already stored in shards. The wait for the status `pinned` below skips these CIDs,
-    // because they never get that status, and because the `add` call has already checked their holders.
-    const sharded = new Set<string>()
-    const onExisting: typeof options.onExisting = (existing) => {
-      if (existing.sharded) sharded.add(existing.cid)
-      if (options.onExisting !== undefined) options.onExisting(existing)
-      // oxlint-disable-next-line no-console -- the developer must see this, and the default logger is silent
-      else if (existing.keptExpiry === true) console.warn(`pinswarm: ${keptExpiryNote(existing.cid)}`)
-    }
-    const roots = () =>
-      [...pinned.values(), last?.cid].flatMap((cid) => cid ?? []).filter((cid) => !sharded.has(cid.toString()))
+    // oxlint-disable-next-line no-console -- the developer must see this, and the default logger is silent
+    const roots = new AddedRoots(options, (message) => console.warn(`pinswarm: ${message}`))
+    const { onExisting } = roots
     try {
       // Yield each entry only when the next one arrives, so that the last entry is yielded after the pin has been
       // created. The caller can then safely stop iterating at the last entry.
-      for await (const added of this.#client.add(entries, { ...options, keepOptions, onExisting })) {
-        if (added.cid !== undefined && hasOwnPin(added.name, added.cid, options)) pinned.set(added.name, added.cid)
+      for await (const added of this.#client.add(await input, { ...options, keepOptions, onExisting })) {
+        roots.record(added)
         if (last !== undefined) yield last
         last = added
       }
       if (last === undefined) return
-      const wanted = durable && options.noPin !== true ? roots() : []
-      for (const cid of wanted) await this.#client.waitFor(cid, 'pinned', { durable, interval, signal: options.signal })
-      yield { ...last, durable: wanted.length > 0 || (durable && sharded.size > 0) }
+      if (durable) await roots.untilStored(this.#client, options)
+      yield { ...last, durable: durable && options.noPin !== true }
     } catch (error) {
       // Yield the last entry before rethrowing, because the pin may exist despite the error. That happens if the add
       // failed only because too few other peers stored the content.
@@ -84,7 +69,7 @@ export class LocalOnlyContent {
       throw error
     } finally {
       void (async () => {
-        for (const cid of roots()) await this.#untilDurable(cid)
+        for (const cid of roots.all) await this.#untilDurable(cid)
       })().finally(release)
     }
   }
@@ -98,7 +83,7 @@ export class LocalOnlyContent {
           systemClock,
           roundTimeout,
           {},
-          async (options) => await this.#client.waitFor(cid, 'pinned', { durable: true, interval, ...options })
+          async (options) => await untilStored(this.#client, cid, options)
         )
         return
       } catch {

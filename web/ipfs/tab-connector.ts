@@ -2,17 +2,21 @@
  * The IPFS connector of a tab. Adds and reads content through the tab's Helia node. Tracks locally added content, which
  * has priority over replicas of other peers' pins.
  */
-import type { Blocks } from '@helia/interface'
+import type { Helia } from '@helia/interface'
 import type { CID } from 'multiformats/cid'
+import { ApiError } from '../../src/api/errors.ts'
+import { abortWith } from '../../src/base/async/signals.ts'
 import { LruMap } from '../../src/base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../src/base/component.ts'
 import type { Store } from '../../src/base/store/store.ts'
+import type { ClusterPeer } from '../../src/cluster/peer.ts'
+import type { ConnectionState } from '../../src/cluster/types.ts'
 import type { PutOptions } from '../../src/content/ipfs/embedded/backend.ts'
 import type { HeliaComponents } from '../../src/content/ipfs/embedded/helia.ts'
 import { HeliaConnector } from '../../src/content/ipfs/embedded/helia.ts'
 import { joined } from '../../src/content/ipfs/helia/local-blockstore.ts'
 import { blockKey } from '../../src/model/blocks/block.ts'
-import type { Block, PinProgressOptions } from '../../src/model/blocks/connector.ts'
+import type { Block, PinProgressOptions, ResolveOptions } from '../../src/model/blocks/connector.ts'
 import type { Pin } from '../../src/model/pin/pin.ts'
 
 /** Key prefix for pins whose content was added in this browser. */
@@ -23,17 +27,27 @@ const ownPrefix = 'web/own/'
  */
 const maxRecent = 10_000
 
+type Connectivity = Pick<ClusterPeer, 'connection' | 'addEventListener' | 'removeEventListener'>
+
+/** The explanations of the connection states in which a missing block cannot arrive. */
+const causes: Partial<Record<ConnectionState, string>> = {
+  offline: 'is offline, and does not store this content. Try again when it is connected',
+  revoked: 'has lost its access to the cluster, and does not store this content'
+}
+
 export class TabConnector extends HeliaConnector {
   readonly #store: Store
-  readonly #blockstore: Blocks
+  readonly #helia: Helia
+  readonly #peer: () => Connectivity
   readonly #recent = new LruMap<string, true>(maxRecent)
   /** Number of uploads and writes in progress. */
   #adding = 0
 
-  /** `blockstore` belongs to the Helia node that uses this connector's `backend`. */
-  constructor (components: HeliaComponents, blockstore: Blocks) {
+  /** `helia` is the node that uses this connector's `backend`. */
+  constructor (components: HeliaComponents, helia: Helia, peer: () => Connectivity) {
     super(components)
-    this.#blockstore = blockstore
+    this.#helia = helia
+    this.#peer = peer
     this.#store = components.store
   }
 
@@ -49,7 +63,7 @@ export class TabConnector extends HeliaConnector {
   protected override async uploadBlocks (blocks: readonly Block[]): Promise<void> {
     // Helia's types do not declare this option, which the node passes on to the store.
     const options: object = { isUpload: true } satisfies PutOptions
-    for await (const _ of this.#blockstore.putMany(blocks, options));
+    for await (const _ of this.#helia.blockstore.putMany(blocks, options));
   }
 
   protected override async storeBlocks (blocks: readonly Block[]): Promise<void> {
@@ -62,13 +76,35 @@ export class TabConnector extends HeliaConnector {
     }
   }
 
-  override async blockGet (cid: CID, { signal }: AbortOptions = {}): Promise<Uint8Array> {
+  override async blockGet (cid: CID, { signal, failsOffline }: ResolveOptions = {}): Promise<Uint8Array> {
+    const reading = new AbortController()
+    const peer = this.#peer()
+    const checkConnection = (): void => {
+      const cause = causes[peer.connection()]
+      if (cause === undefined || failsOffline?.() !== true || this.#hasOtherBrokers()) return
+      // Ignore a failure of the store, which the read reports itself.
+      void this.backend.has(cid, {}).then((isStored) => {
+        if (!isStored) reading.abort(new ApiError(503, `this browser ${cause}`, { errorCode: 'peer_unreachable' }))
+      }, () => {})
+    }
+    const unlink = abortWith(reading, signal)
+    peer.addEventListener('connection:changed', checkConnection)
+    checkConnection()
     try {
-      return await joined(this.#blockstore.get(cid, signal === undefined ? {} : { signal }))
+      return await joined(this.#helia.blockstore.get(cid, { signal: reading.signal }))
     } catch (error) {
+      reading.signal.throwIfAborted()
       // Helia lists the error of each block broker. The first broker is the cluster.
       throw error instanceof AggregateError ? error.errors[0] : error
+    } finally {
+      peer.removeEventListener('connection:changed', checkConnection)
+      unlink()
     }
+  }
+
+  /** Returns true if the application has added a source of blocks. Helia's interface does not declare the list. */
+  #hasOtherBrokers (): boolean {
+    return (this.#helia as Helia & { readonly blockBrokers: readonly unknown[] }).blockBrokers.length > 1
   }
 
   override async pin (pin: Pin, options?: PinProgressOptions): Promise<void> {

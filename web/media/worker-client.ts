@@ -1,36 +1,39 @@
-/** Serves images, audio and video from a peer in this browser, by responding to the requests of `media-worker.js`. */
+/** Serves files from a peer in this browser, by responding to the requests of `media-worker.js`. */
 import type { ClusterClient } from '../../src/api/client.ts'
+import { blobOf } from '../../src/api/client/media/blobs.ts'
 import { parseRange } from '../../src/api/http/range.ts'
+import type { StoredFile } from '../../src/api/peer/file-url.ts'
 import { onAbort, within } from '../../src/base/async/signals.ts'
 import { systemClock } from '../../src/base/component.ts'
-import { blobOf } from './blobs.ts'
 
-/** The maximum size in bytes of a response to a range request. The player requests the rest when it needs it. */
+/** The maximum size in bytes of a response to a player's range request. It requests the rest when it needs it. */
 const maxRange = 2 * 2 ** 20
 /** How long the worker may take to start, in ms. */
 const startTimeout = 10_000
 /** The prefix of the URLs that the service worker handles, relative to the URL of its script. */
 const urlPrefix = 'media/pinswarm-'
 
-export interface Stream {
-  readonly cid: string
-  readonly size: number
-  readonly type: string
-}
-
 interface Reply extends ResponseInit {
   readonly body?: Blob
 }
 
-/** The request handler for each media URL that this page has created. A handler receives the `Range` header. */
-const responders = new Map<string, (range: string | null) => Promise<Reply>>()
+interface WorkerRequest {
+  readonly url?: unknown
+  /** The `Range` header. */
+  readonly range: string | null
+  /** True if the request comes from `fetch`, and not from an element. */
+  readonly isFetch?: boolean
+}
 
-function onRequest ({ data, ports: [port] }: MessageEvent<{ url?: unknown, range: string | null } | null>): void {
+/** The request handler for each media URL that this page has created. */
+const responders = new Map<string, (request: WorkerRequest) => Promise<Reply>>()
+
+function onRequest ({ data, ports: [port] }: MessageEvent<WorkerRequest | null>): void {
   // Ignore unrelated messages, which the application's own service worker may send.
   if (typeof data?.url !== 'string' || !data.url.includes(`/${urlPrefix}`)) return
   // Strip the query and the fragment, because an application may append one, such as the start time of a video.
   const respond = responders.get(data.url.replace(/[?#].*/, '')) ?? (async () => ({ status: 404 }))
-  void respond(data.range).catch((): Reply => ({ status: 502 })).then((reply) => port?.postMessage(reply))
+  void respond(data).catch((): Reply => ({ status: 502 })).then((reply) => port?.postMessage(reply))
 }
 
 /** Makes the worker control this page. Throws if the browser refuses, as it does with a self-signed certificate. */
@@ -61,15 +64,15 @@ async function startWorker (script: string, signal: AbortSignal): Promise<void> 
 
 async function replyTo (
   client: ClusterClient,
-  { cid, size, type }: Stream,
-  header: string | null,
+  { cid, size, type }: StoredFile,
+  { range: header, isFetch = false }: WorkerRequest,
   signal: AbortSignal | undefined
 ): Promise<Reply> {
   const range = parseRange(header, BigInt(size))
   if (range === undefined) return { body: await blobOf(client.cat(cid, { signal, timeout: 0 }), { type }) }
   if (range === 'unsatisfiable') return { status: 416, headers: { 'Content-Range': `bytes */${size}` } }
   const offset = Number(range.offset)
-  const limit = Math.min(Number(range.length), maxRange)
+  const limit = Math.min(Number(range.length), isFetch ? Infinity : maxRange)
   const body = await blobOf(client.cat(cid, { offset, signal, timeout: 0 }), { limit, type })
   const headers = {
     'Accept-Ranges': 'bytes',
@@ -82,14 +85,14 @@ async function replyTo (
 /** Returns a URL that this page can use until `signal` aborts. Throws if the service worker at `worker` cannot start. */
 export async function streamUrl (
   client: ClusterClient,
-  stream: Stream,
+  stream: StoredFile,
   worker: string | URL,
   signal: AbortSignal | undefined
 ): Promise<string> {
   const script = new URL(worker, document.baseURI).href
   await within(systemClock, startTimeout, { signal }, async (options) => await startWorker(script, options.signal))
   const url = new URL(urlPrefix + crypto.randomUUID(), script).href
-  responders.set(url, async (range) => await replyTo(client, stream, range, signal))
+  responders.set(url, async (request) => await replyTo(client, stream, request, signal))
   onAbort(signal, () => responders.delete(url))
   navigator.serviceWorker.addEventListener('message', onRequest)
   navigator.serviceWorker.startMessages()

@@ -3,6 +3,7 @@
  * validated, because any script of the origin can post to the channel.
  */
 import type { HeaderList } from '../../src/api/http/response.ts'
+import { type ConnectionState, connectionStates } from '../../src/cluster/types.ts'
 
 /**
  * `maxChunk` is the maximum size of a response chunk in bytes. `window` is the maximum number of unacknowledged chunks.
@@ -14,6 +15,8 @@ export type TabMessage =
   /** The leader announces itself and its cluster when it starts, and in response to `who`. */
   | { readonly kind: 'leader', readonly leader: string, readonly cluster: string }
   | { readonly kind: 'who' }
+  /** The leader's connection to the cluster, sent after each change and in response to `who`. Absent before 0.5.0. */
+  | { readonly kind: 'connection', readonly cluster: string, readonly state: ConnectionState }
   /**
    * The reply to a `who` message from a tab whose peer is starting or stopping. It tells the asking tab that a leader
    * will respond soon.
@@ -72,6 +75,7 @@ type Fields = Readonly<Record<string, unknown>>
 const checks: { readonly [K in TabMessage['kind']]: (fields: Fields) => boolean } = {
   leader: ({ leader, cluster }) => isText(leader, 64) && isText(cluster, 1024),
   who: () => true,
+  connection: ({ cluster, state }) => isText(cluster, 1024) && connectionStates.some((known) => known === state),
   soon: ({ cluster }) => isText(cluster, 1024),
   left: ({ cluster }) => cluster === undefined || isText(cluster, 1024),
   request: ({ from, to, method, url, headers, body }) =>
@@ -87,7 +91,7 @@ const checks: { readonly [K in TabMessage['kind']]: (fields: Fields) => boolean 
 }
 
 const hasNoId: ReadonlySet<string> = new Set(
-  ['leader', 'who', 'soon', 'left'] satisfies ReadonlyArray<TabMessage['kind']>
+  ['leader', 'who', 'connection', 'soon', 'left'] satisfies ReadonlyArray<TabMessage['kind']>
 )
 
 /** Validates a message from another tab. Returns undefined if it is invalid. */

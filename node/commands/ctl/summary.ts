@@ -9,7 +9,9 @@ import { formatBytes, formatCount } from '../../../src/api/overview/format.ts'
 import { type Headline, headlineOf } from '../../../src/api/overview/headline.ts'
 import type { Machine } from '../../../src/api/overview/machines.ts'
 import type { Noun } from '../../../src/api/overview/phrases.ts'
+import { readmitCommand, type Situation, situationHeadline, situationOf } from '../../../src/api/overview/situation.ts'
 import { tasksOf } from '../../../src/api/overview/tasks.ts'
+import type { Inventory } from '../../../src/features/repair/inventory/report.ts'
 import type { Problem } from '../../../src/model/problem.ts'
 import { quoted } from '../invocation.ts'
 import { type CtlContext, nounOf } from './command.ts'
@@ -19,6 +21,7 @@ import { loadInventory, loadMachines, unlessUnsupported } from './overview.ts'
 
 interface Summary {
   readonly headline: Headline
+  readonly situation: Situation | undefined
   readonly machines: readonly Machine[]
   readonly activities: readonly string[]
   readonly tasks: readonly Problem[]
@@ -32,19 +35,23 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
   const inventory = await loadInventory(context)
   if (inventory === undefined) return undefined
   const { client, signal } = context
-  const [machines = [], report, alerts = [], raft] = await Promise.all([
+  const [machines = [], report, alerts = [], raft, list] = await Promise.all([
     loadMachines(context, inventory),
     unlessUnsupported(clientOf(replicationApi, client, { signal }).replication()),
     unlessUnsupported(clientOf(historyApi, client, { signal }).activeAlerts()),
-    unlessUnsupported(client.raft({ signal }))
+    unlessUnsupported(client.raft({ signal })),
+    loadMemberList(context)
   ])
   const selectorOf = machineSelectors(machines)
+  const situation = ownSituation(machines, list, inventory)
+  const headline = headlineOf({ kind: 'loaded', inventory }, machines, { noun })
   return {
-    headline: headlineOf({ kind: 'loaded', inventory }, machines, { noun }),
+    headline: situation === undefined ? headline : situationHeadline(situation, headline),
+    situation,
     machines,
-    activities: activitiesOf(inventory, report, noun),
+    activities: situation === undefined ? activitiesOf(inventory, report, noun) : [],
     tasks: tasksOf(
-      { machines, inventory, report, alerts, raft, selectorOf: (machine) => quoted(selectorOf(machine)) },
+      { machines, inventory, report, alerts, raft, situation, selectorOf: (machine) => quoted(selectorOf(machine)) },
       noun
     )
   }
@@ -92,20 +99,24 @@ function formatSummary (
 const loadMemberList = async (context: CtlContext): Promise<MemberListStatus | undefined> =>
   await unlessUnsupported(clientOf(memberListApi, context.client, context).memberList())
 
-/**
- * Returns a notice if this machine has lost its access to the cluster. The other machines then refuse it, so they
- * appear offline even if they are running.
- */
-function lostAccessNotice (machines: readonly Machine[], list: MemberListStatus | undefined): string | undefined {
-  const self = machines.find(({ isSelf }) => isSelf)?.id
-  const own = list?.peers.find(({ id }) => id === self)
-  if (own?.access !== 'none') return undefined
-  const cause = own.role === 'revoked' ? 'it was revoked' : 'the cluster is closed to unlisted machines'
-  const text = wrapped(
-    `This machine has lost its access to the cluster, because ${cause}. It keeps its copies, but cannot change files, receive new ones, or see which machines are online.`,
-    'To let it back in, run on a manager:'
-  )
-  return `${text}pinswarm peers set ${own.id} --role reader\n`
+/** Reads a revocation from the member list, which also works with a server of 0.4.0. */
+function ownSituation (
+  machines: readonly Machine[],
+  list: MemberListStatus | undefined,
+  inventory?: Inventory
+): Situation | undefined {
+  const self = machines.find(({ isSelf }) => isSelf)?.id ?? ''
+  const isRefused = list?.peers.find(({ id }) => id === self)?.access === 'none'
+  return situationOf({ self, isTab: false, connection: isRefused ? 'revoked' : undefined, inventory })
+}
+
+/** Returns a notice if this machine has lost its access. The other machines then appear offline even if they run. */
+function lostAccessNotice (situation: Situation | undefined): string | undefined {
+  if (situation?.kind !== 'revoked') return undefined
+  const { sentence, notes } = situationHeadline(situation)
+  return `${wrapped(`${sentence}.`, notes.join(' '), 'To let it back in, run on a manager:')}${
+    readmitCommand(situation)
+  }\n`
 }
 
 /** Prints the summary. Returns false, and prints nothing, if the peer cannot provide it. */
@@ -113,8 +124,7 @@ export async function printSummary (context: CtlContext): Promise<boolean> {
   const noun = nounOf(context)
   const summary = await loadSummary(context, noun)
   if (summary === undefined) return false
-  const notice = lostAccessNotice(summary.machines, await loadMemberList(context))
-  await context.out.text(notice ?? formatSummary(summary, noun))
+  await context.out.text(lostAccessNotice(summary.situation) ?? formatSummary(summary, noun))
   return true
 }
 
@@ -128,7 +138,7 @@ export async function printMachines (context: CtlContext): Promise<boolean> {
     list?.key === undefined
       ? formatMachines(machines, noun)
       : `${formatMachines(withListed(machines, list), noun, Infinity, list)}\n${
-        lostAccessNotice(machines, list) ?? wrapped(...statusNotes(list))
+        lostAccessNotice(ownSituation(machines, list)) ?? wrapped(...statusNotes(list))
       }`
   )
   return true

@@ -4,7 +4,7 @@ import { TaskGroup } from '../../../src/base/async/task-group.ts'
 import type { AbortOptions, Logger, Startable } from '../../../src/base/component.ts'
 import type { Config, Environment } from '../../../src/config/config.ts'
 import type { Loaded } from '../../folder/folder.ts'
-import type { NodePeer } from '../../peer.ts'
+import type { NodePeer } from '../../node-peer.ts'
 import { fileVersion } from '../../system/files.ts'
 
 export interface ReloaderComponents {

@@ -4,7 +4,7 @@ import type { Store } from '../../../src/base/store/store.ts'
 import { ListEnforcer } from '../../../src/features/access/enforcer.ts'
 import type { ListManager } from '../../../src/features/access/list-manager.ts'
 import type { ListSigner } from '../../../src/features/access/list-signer.ts'
-import { loadListedTabs } from '../../../src/features/access/listed-tabs.ts'
+import { loadSightings } from '../../../src/features/access/sightings.ts'
 import type { Rewards } from '../../../src/features/rewards/rewards.ts'
 import type { PrivateLinks } from '../../../src/features/sharing/private-links/private-links.ts'
 import { resolvedInvitation } from '../../apis/invitation.ts'
@@ -39,7 +39,7 @@ export async function prepareAccess (options: RunOptions, store: Store): Promise
   const { identity: { peerId }, config, file } = options
   const signer = await openListSigner(options, store, options.logger.forComponent('service'))
   const { list } = signer
-  const tabs = await loadListedTabs(store, list)
+  const sightings = await loadSightings(store, list)
   let enforcer: ListEnforcer | undefined
   let manager: ListManager | undefined
   const invitations = openInvitations(options, signer, () => {
@@ -55,6 +55,7 @@ export async function prepareAccess (options: RunOptions, store: Store): Promise
       peer,
       signer,
       enforcer,
+      sightings,
       headsOf,
       hasPublicInvitation: () => issuer.hasPublic,
       mayCreateList: async () => options.joinThrough.length === 0 && await mayCreateList(options, peerId),
@@ -68,7 +69,7 @@ export async function prepareAccess (options: RunOptions, store: Store): Promise
     return {
       joinPage,
       secretInvitation: async () => await invitations.withSecret(settings),
-      services: [joinPage, ...membership.services, tabs.watching(peer)],
+      services: [joinPage, ...membership.services, sightings.watching(peer)],
       routes: [...joinPageRoutes(joinPage, file, config), ...invitations.routes(settings), ...membership.routes],
       problems: membership.problems
     }
@@ -76,7 +77,7 @@ export async function prepareAccess (options: RunOptions, store: Store): Promise
 
   return {
     signer,
-    hooks: { list, issuer, enforceList: (context) => enforcer = new ListEnforcer(context, list, tabs.has) },
+    hooks: { list, issuer, enforceList: (context) => enforcer = new ListEnforcer(context, list, sightings.isTab) },
     attach
   }
 }

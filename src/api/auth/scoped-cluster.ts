@@ -42,6 +42,7 @@ type Reads =
   | 'graph'
   | 'alerts'
   | 'sync'
+  | 'connection'
   | 'lacking'
   | 'storage'
   | 'repoStat'

@@ -24,8 +24,9 @@ import type { SentEvent } from '../http/sse.ts'
 import { sentEvents } from '../http/sse.ts'
 import { hasStatusLine, statusLineType } from '../http/stream.ts'
 import type { RaftJson } from '../json/raft.ts'
-import type { UploadEntry } from '../multipart/writer.ts'
+import { type AddInput, entriesOf } from './add-input.ts'
 import type { ContentOptions } from './content.ts'
+import type { OnUpload } from './counted-body.ts'
 import type { EditCallOptions, RemovedRequest, RestoreCallOptions } from './editing.ts'
 import { editingCalls, sinceOf } from './editing.ts'
 import { named } from './named.ts'
@@ -36,7 +37,7 @@ import { decoded, requestOf } from './route-call.ts'
 import { selectLines } from './select.ts'
 import type { ClientRequest, ClientResponse, Transport } from './transport.ts'
 import { failingAs, webTransport } from './transport.ts'
-import { uploadCall } from './upload.ts'
+import { checkReadable, uploadCall } from './upload.ts'
 
 export interface ClientOptions {
   /** @default 'http://127.0.0.1:9094' */
@@ -59,11 +60,8 @@ export interface ScopeOptions extends AbortOptions {
 }
 
 export interface AddCallOptions extends AddRequest, AbortOptions {
-  /**
-   * Called with the number of body bytes sent so far. If this callback is set, the request body is streamed, which
-   * browsers support only over HTTP/2.
-   */
-  readonly onUpload?: ((bytes: number) => void) | undefined
+  /** Reports the progress of the upload. */
+  readonly onUpload?: OnUpload | undefined
 }
 
 export type Method = ClientRequest['method']
@@ -432,20 +430,28 @@ export class JsonClient {
     return asText((await this.#value('POST', '/token', options))['token'], 'token')
   }
 
-  /**
-   * Uploads entries, which must be in depth-first order, and yields each entry once it is added. The root is yielded
-   * last. Content is read only as fast as it is sent.
-   */
-  async *add (
-    entries: readonly UploadEntry[] | AsyncIterable<UploadEntry>,
-    { signal, onUpload, ...add }: AddCallOptions = {}
+  /** Uploads files, and yields each entry once it is added. The root is yielded last. */
+  add (input: AddInput, options: AddCallOptions = {}): AsyncGenerator<JsonObject> {
+    return this.#add(entriesOf(input), options)
+  }
+
+  async *#add (
+    given: ReturnType<typeof entriesOf>,
+    { signal, onUpload, ...add }: AddCallOptions
   ): AsyncGenerator<JsonObject> {
+    const entries = await given
     const call: Call = { signal, query: addQuery(add), ...uploadCall(entries, onUpload) }
     const isStreamed = add.streamChannels ?? true
-    for await (const item of isStreamed ? this.#stream('POST', '/add', call) : await this.#list('POST', '/add', call)) {
-      const added = asObject(item, '/add')
-      if (added['existing'] === undefined) yield added
-      else add.onExisting?.(existingFromJson(added['existing']))
+    try {
+      const items = isStreamed ? this.#stream('POST', '/add', call) : await this.#list('POST', '/add', call)
+      for await (const item of items) {
+        const added = asObject(item, '/add')
+        if (added['existing'] === undefined) yield added
+        else add.onExisting?.(existingFromJson(added['existing']))
+      }
+    } catch (error) {
+      if (signal?.aborted !== true) await checkReadable(entries)
+      throw error
     }
   }
 

@@ -12,15 +12,16 @@ import { namesApi } from '../definitions/names.ts'
 import { ApiError } from '../errors.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
 import { clientOf } from './client-of.ts'
+import type { OnUpload } from './counted-body.ts'
 import type { JsonClient } from './json-client.ts'
 import { newRequestId } from './request-id.ts'
 import { valueOf } from './responses.ts'
 import { decoded, requestOf } from './route-call.ts'
-import { uploadCall, type UploadEntries } from './upload.ts'
+import { checkReadable, uploadCall, type UploadEntries } from './upload.ts'
 
 export interface PublishCallOptions extends PublishOptions {
-  /** Receives the number of bytes that have been sent. */
-  readonly onUpload?: ((bytes: number) => void) | undefined
+  /** Reports the progress of the upload. */
+  readonly onUpload?: OnUpload | undefined
 }
 
 export interface NameCalls extends Omit<Names, 'publish'> {
@@ -90,6 +91,7 @@ export function nameCalls (client: JsonClient): NameCalls {
       const send = async (size = options.size, call = upload) =>
         await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)
       const response = await send().catch(async (error: unknown) => {
+        if (source.kind !== 'path' && signal?.aborted !== true) await checkReadable(source.entries)
         const probe = hasStatus(error, 0) ? probeOf(source) : undefined
         if (probe === undefined) throw error
         return await send(probe.size, probe.call).catch((refusal: unknown) => {

@@ -2,7 +2,15 @@
 export type { Added, EntryAttributes, ExistingPin } from '../../content/adder/adder.ts'
 export type { RemoveOptions } from '../../cluster/types.ts'
 export type { VerifyOptions, VerifyStep } from '../../cluster/ipfs/verify.ts'
-export type { ConnectGraph, Lacking, Member, RepoGcOptions, StorageState, SyncState } from '../../cluster/types.ts'
+export type {
+  ConnectGraph,
+  ConnectionState,
+  Lacking,
+  Member,
+  RepoGcOptions,
+  StorageState,
+  SyncState
+} from '../../cluster/types.ts'
 export type { AbortOptions } from '../../base/component.ts'
 export type { Json, JsonObject } from '../../base/encoding/go/json.ts'
 export type { Alert, Metric } from '../../network/monitor/metric.ts'
@@ -18,3 +26,6 @@ export type * from './name-client/public-types.ts'
 export type { Scope, scopes } from '../auth/scopes.ts'
 export type { PrivateLink, PrivateLinkClient, PrivateLinkRequest } from './links.ts'
 export type { TokenClient, TokenInfo, TokenRequest } from './tokens.ts'
+export type { AddInput, AddItem, FileContent } from './add-input.ts'
+export type { DroppedFiles } from './browser/dropped-files.ts'
+export type { OnUpload } from './counted-body.ts'

@@ -1,7 +1,9 @@
 /** Transports that deliver client requests to a peer: fetch, in-process, or a custom one. */
+import { chunksOf } from '../../base/async/stream-chunks.ts'
 import type { Api } from '../api.ts'
 import type { ApiResponse, HeaderList } from '../http/response.ts'
 import { toStream } from '../http/response.ts'
+import { sendWithXhr } from './browser/xhr.ts'
 
 export interface ClientRequest {
   readonly method: 'GET' | 'POST' | 'DELETE'
@@ -23,31 +25,26 @@ export interface ClientResponse {
 /** Sends a request. Rejects only if no response was received. */
 export type Transport = (request: ClientRequest) => Promise<ClientResponse>
 
-async function* chunksOf (stream: ReadableStream<Uint8Array> | null): AsyncGenerator<Uint8Array> {
-  if (stream === null) return
-  const reader = stream.getReader()
-  let isRead = false
-  try {
-    for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value
-    isRead = true
-  } finally {
-    if (!isRead) await reader.cancel().catch(() => {})
-  }
-}
-
-/** Creates a transport based on fetch or a compatible function. It cannot read trailers. */
-export const webTransport =
-  (fetchLike: typeof fetch = globalThis.fetch): Transport => async ({ method, url, headers, body, signal }) => {
+/**
+ * Creates a transport based on fetch. It cannot read trailers. In a browser, an upload that reports its progress or
+ * contains a stream is sent with XMLHttpRequest, unless `fetchLike` replaces fetch.
+ */
+export const webTransport = (fetchLike?: typeof fetch): Transport => {
+  const send = fetchLike ?? globalThis.fetch
+  return async (request) => {
+    const { method, url, headers, body, signal } = request
     const isStream = typeof body === 'object' && !(body instanceof Blob)
+    if (isStream && fetchLike === undefined && 'XMLHttpRequest' in globalThis) return await sendWithXhr(request, body)
     const init = {
       method,
       headers,
       signal,
       ...body === undefined ? {} : isStream ? { body: toStream(body), duplex: 'half' } : { body }
     }
-    const response = await fetchLike(url, init)
+    const response = await send(url, init)
     return { status: response.status, header: (name) => response.headers.get(name), body: chunksOf(response.body) }
   }
+}
 
 /** Passes the body through, converting any error with `toError`. */
 export async function* failingAs (

@@ -1,28 +1,36 @@
 /** Encodes entries as the body of an upload request. */
+import { ApiError } from '../errors.ts'
 import { contentTypeOf, multipartBlob, multipartChunks, newBoundary, type UploadEntry } from '../multipart/writer.ts'
+import { CountedBody, type OnUpload } from './counted-body.ts'
 import type { ClientRequest } from './transport.ts'
 
 export type UploadEntries = readonly UploadEntry[] | AsyncIterable<UploadEntry>
 
-async function* counted (
-  chunks: AsyncIterable<Uint8Array>,
-  onUpload: (bytes: number) => void
-): AsyncGenerator<Uint8Array> {
-  let bytes = 0
-  for await (const chunk of chunks) {
-    yield chunk
-    onUpload(bytes += chunk.length)
-  }
-}
-
-/** Returns the headers and the body. `onUpload` receives the number of bytes that have been sent. */
+/** Returns the headers and the body. */
 export function uploadCall (
   entries: UploadEntries,
-  onUpload: ((bytes: number) => void) | undefined
+  onUpload: OnUpload | undefined
 ): { readonly headers: Readonly<Record<string, string>>, readonly body: ClientRequest['body'] } {
   const boundary = newBoundary()
   const headers = { 'Content-Type': contentTypeOf(boundary) }
-  if (onUpload !== undefined) return { headers, body: counted(multipartChunks(entries, boundary), onUpload) }
-  const blob = Array.isArray(entries) ? multipartBlob(entries as readonly UploadEntry[], boundary) : undefined
-  return { headers, body: blob ?? multipartChunks(entries, boundary) }
+  const blob = Symbol.asyncIterator in entries ? undefined : multipartBlob(entries, boundary)
+  const chunks = multipartChunks(entries, boundary)
+  return { headers, body: onUpload === undefined ? blob ?? chunks : new CountedBody(chunks, blob, onUpload) }
+}
+
+/**
+ * Throws if one of the files can no longer be read. Call it when an upload has failed, because browsers
+ * report an unreadable file as a network error.
+ */
+export async function checkReadable (entries: UploadEntries): Promise<void> {
+  if (Symbol.asyncIterator in entries) return
+  for (const entry of entries) {
+    if (entry.kind !== 'file' || !(entry.content instanceof Blob)) continue
+    const path = entry.path === 'content' && entry.content instanceof File ? entry.content.name : entry.path
+    try {
+      await entry.content.slice(0, 1).arrayBuffer()
+    } catch (cause) {
+      throw new ApiError(400, `could not read ${path} because it was changed or removed. Select it again`, { cause })
+    }
+  }
 }

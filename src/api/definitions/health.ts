@@ -17,7 +17,7 @@ import {
   struct,
   text
 } from '../../base/encoding/json-codec.ts'
-import type { SyncState } from '../../cluster/types.ts'
+import { connectionStates, type SyncState } from '../../cluster/types.ts'
 import { eventTypes } from '../events.ts'
 import { inQuery, jsonResponse } from '../openapi/operation.ts'
 import { ref } from '../openapi/values.ts'
@@ -29,6 +29,9 @@ export const syncJson: Codec<SyncState> = struct({
   ...fieldsOf(['pins', 'pinQueued', 'pinning', 'pinError'], integer),
   lostChanges: mark.about('true if the pinset has lost changes that no other server has supplied')
 }).about({ title: 'SyncState' })
+
+export const connectionJson = choice(connectionStates)
+  .about('`offline`: no other peer is connected. `revoked`: the member list refuses this peer')
 
 export const readinessConditions = ['consensus', 'ipfs', 'sync'] as const
 const readiness = object({ ready: boolean, missing: listOf(choice(readinessConditions)) }).about({ title: 'Readiness' })
@@ -47,6 +50,13 @@ export const healthApi = define({
     summary: 'Readiness check',
     returns: 'the peer is ready',
     answers: { 503: jsonResponse('the peer is not ready; lists the unmet conditions', readiness.doc) }
+  }),
+  connection: route('GET', '/health/connection', ['read'], {
+    response: object({ state: connectionJson }).about({ title: 'Connection' })
+  }).about({
+    summary: 'Check whether this peer reaches its cluster',
+    returns: 'the state of its connection',
+    failures: { 404: 'this peer does not track its connection' }
   }),
   retained: route('GET', '/health/retained', ['read'], {
     lines: struct({

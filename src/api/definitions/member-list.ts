@@ -1,6 +1,16 @@
 /** The routes of the member list. Only servers have them. */
 import type { Infer } from '../../base/encoding/json-codec.ts'
-import { boolean, choice, integer, listOf, optional, peerId, struct, text } from '../../base/encoding/json-codec.ts'
+import {
+  boolean,
+  choice,
+  int64,
+  integer,
+  listOf,
+  optional,
+  peerId,
+  struct,
+  text
+} from '../../base/encoding/json-codec.ts'
 import { define, flag, route } from './definition.ts'
 
 const mode = choice(['open', 'restricted', 'closed'])
@@ -10,8 +20,9 @@ const listedPeer = struct({
   name: text.about('empty if unknown'),
   role: optional(choice(['manager', 'member', 'reader', 'revoked'])).about('omitted if the peer is not listed'),
   access: choice(['write', 'read', 'none']).about('what the responding peer allows it at present'),
-  kind: optional(choice(['server', 'tab'])).about('omitted if the peer is known only from the list'),
+  kind: optional(choice(['server', 'tab'])).about('omitted if the responding peer has never seen it'),
   online: boolean,
+  lastSeen: optional(int64).about('when the responding peer last saw it, as Unix time in ms; omitted if unknown'),
   list: choice(['current', 'outdated', 'none', 'unknown']).about(
     'its copy of the list. `none`: a Go peer, an earlier release, or a peer that must join again to get the key'
   )
@@ -22,7 +33,7 @@ const status = struct({
   mode,
   isManager: boolean,
   isNew: optional(boolean).about('this server has never met another, so its first invitation creates the list'),
-  peers: listOf(listedPeer).about('this peer, then all other known or listed peers')
+  peers: listOf(listedPeer).about('this peer, then all other known or listed peers, except for forgotten tabs')
 }).about({ title: 'MemberListStatus' })
 
 const decisions = {
@@ -80,6 +91,18 @@ export const memberListApi = define({
     summary: 'Create or replace the key of the member list',
     returns: 'the list with its new key. All other peers must join again',
     failures: { 409: 'the cluster uses Raft, this peer is a follower, or its configuration cannot be edited' }
+  }),
+  memberForget: route('POST', '/members/forget', ['admin'], {
+    needs: 'admin',
+    body: struct({ peers: listOf(peerId) }),
+    maxBody: 1_000_000,
+    response: result
+  }).about({
+    summary: 'Forget closed browser tabs',
+    description:
+      'They are revoked and no longer listed, but can return with a new invitation. The mode does not change.',
+    returns: 'the result',
+    failures: { 409: 'this peer is not a manager, or one of the peers is not a closed tab with a role' }
   }),
   memberSet: route('POST', '/members/:peer', ['admin'], {
     needs: 'admin',

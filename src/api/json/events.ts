@@ -5,7 +5,7 @@ import type { PinProgress } from '../../cluster/tracker/tracker.ts'
 import type { PinInfo } from '../../model/pin/pin-info.ts'
 import { pinFromJson, pinToJson } from '../../model/pin/pin-json.ts'
 import { shortToJson } from '../../model/pin/status-text.ts'
-import { syncJson } from '../definitions/health.ts'
+import { connectionJson, syncJson } from '../definitions/health.ts'
 import { memberJson } from '../definitions/peers.ts'
 import type { ApiEvent } from '../events.ts'
 import { cidOf, optionalPeerIdOf, peerIdOf, withPeerId } from './ids.ts'
@@ -80,6 +80,8 @@ export function eventFromJson (type: string, value: Json): ApiEvent | undefined 
       return { type, data: withPeerId(memberJson.decode(value, type)) }
     case 'sync:progressed':
       return { type, data: syncJson.decode(value, type) }
+    case 'connection:changed':
+      return { type, data: connectionJson.decode(value, type) }
     case 'events:dropped':
       return { type, data: asInteger(value, type) }
     default:

@@ -1,4 +1,5 @@
 /** Writes an upload as `multipart/form-data`. Content may be a Blob, bytes, or a stream. */
+import { chunksOf } from '../../base/async/stream-chunks.ts'
 import { concat } from '../../base/encoding/bytes.ts'
 import { bytesOfName, percentEncode } from '../../base/encoding/file-names.ts'
 import type { EntryAttributes } from '../../content/adder/adder.ts'
@@ -12,6 +13,10 @@ export type Content = Blob | Uint8Array | AsyncIterable<Uint8Array>
  */
 export type UploadEntry =
   & EntryAttributes
+  & {
+    /** True if the path starts with a file or folder that the user has selected or dropped in a browser. */
+    readonly isSelected?: boolean | undefined
+  }
   & (
     | { readonly kind: 'file', readonly path: string, readonly content: Content, readonly source?: string | undefined }
     | { readonly kind: 'directory', readonly path: string }
@@ -93,7 +98,7 @@ export async function* multipartChunks (
       // Send the buffered bytes now, so that they do not have to wait for a slow content stream.
       yield take()
       if (content instanceof Uint8Array) yield content
-      else yield* content instanceof Blob ? content.stream() as unknown as AsyncIterable<Uint8Array> : content
+      else yield* content instanceof Blob ? chunksOf(content.stream()) : content
     }
     if (size >= packet) yield take()
   }

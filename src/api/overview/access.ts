@@ -31,7 +31,7 @@ export const requestChange = async (
     ? await calls.memberMode({ body: { ...decisions, mode: change.mode } })
     : await calls.memberSet({ peer: change.peer, body: { ...decisions, role: change.role } })
 
-const modeEffects: Readonly<Record<Mode, string>> = {
+export const modeEffects: Readonly<Record<Mode, string>> = {
   open: 'any machine with the cluster secret can connect, and roles are not enforced',
   restricted: 'any machine with the cluster secret can read, but only members can change files',
   closed: 'only listed machines can connect, and only members can change files'

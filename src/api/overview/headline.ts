@@ -2,7 +2,7 @@
 import { errorText } from '../../base/component.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
 import { offlineText } from '../../features/alerts/machines.ts'
-import type { Inventory, InventoryPeer } from '../../features/repair/inventory/report.ts'
+import type { FileTotal, Inventory, InventoryPeer } from '../../features/repair/inventory/report.ts'
 import { ApiError } from '../errors.ts'
 import { formatCount, plural } from './format.ts'
 import type { Machine } from './machines.ts'
@@ -54,9 +54,8 @@ function causeOf (peers: readonly InventoryPeer[]): string | undefined {
   return failing.length > 0 ? `${namesOf(failing)} failing to store files` : undefined
 }
 
-function dangerOf ({ states, peers, caveats }: Inventory, noun: Noun): Headline | undefined {
+function dangerOf ({ states, peers }: Inventory, noun: Noun): Headline | undefined {
   const [unavailable, atRisk] = [states.unavailable.files, states.at_risk.files]
-  const notes = caveats.includes('isolated') ? ['No other machine is reachable, so this one may be cut off.'] : []
   if (unavailable > 0) {
     const short = `${files(unavailable, 'has', 'have', noun)} no reachable copy`
     return {
@@ -64,7 +63,7 @@ function dangerOf ({ states, peers, caveats }: Inventory, noun: Noun): Headline 
       sentence: short,
       cause: causeOf(peers.filter((peer) => peer.unavailable.files > 0)),
       short,
-      notes: [...atRisk > 0 ? [`${another(atRisk, 'has', 'have', noun)} too few copies.`] : [], ...notes],
+      notes: atRisk > 0 ? [`${another(atRisk, 'has', 'have', noun)} too few copies.`] : [],
       filter: 'unavailable'
     }
   }
@@ -76,7 +75,7 @@ function dangerOf ({ states, peers, caveats }: Inventory, noun: Noun): Headline 
     sentence: short,
     cause,
     short,
-    notes: ['Each still has a reachable copy.', ...notes],
+    notes: ['Each still has a reachable copy.'],
     filter: 'at-risk'
   }
 }
@@ -110,9 +109,17 @@ function doubtOf ({ states, peers, caveats }: Inventory, noun: Noun): Headline |
   return { tone: 'busy', sentence: short, short, notes, filter: 'pending' }
 }
 
-/** Describes an inventory in which every file has its minimum. A file with one copy is not called safe. */
+/** Describes an inventory in which every file has its minimum. A file on only one computer is not called safe. */
 function safetyOf (
-  { files: count, bytes, single_copy: single, safe_copies: copies = [], unsized, peers }: Inventory,
+  {
+    files: count,
+    bytes,
+    single_copy: single,
+    single_host: local = { files: 0, bytes: 0 },
+    safe_copies: copies = [],
+    unsized,
+    peers
+  }: Inventory,
   noun: Noun
 ): Headline {
   if (count === 0) return { tone: 'idle', sentence: 'No files yet', short: 'No files yet', notes: [] }
@@ -126,15 +133,33 @@ function safetyOf (
       filter: 'one-copy'
     }
   }
-  const safe = { files: count - single, bytes: peers.reduce((left, peer) => left - peer.only_copy.bytes, bytes) }
-  const range = copies.length === 0 ? '' : `, with ${copies.join(' to ')} copies${safe.files === 1 ? '' : ' each'}`
+  const rangeFor = (total: FileTotal): string => `${copies.join(' to ')} copies${total.files === 1 ? '' : ' each'}`
+  if (single > 0) notes.unshift(`${another(single, 'is', 'are', noun)} set to keep only one copy.`)
+  if (single + local.files === count) {
+    return {
+      tone: 'busy',
+      sentence: `${filesWithSize(local, noun)} ${local.files === 1 ? 'has' : 'have'} ${
+        rangeFor(local)
+      }, but all on one computer`,
+      short: `${files(local.files, 'is', 'are', noun)} on one computer`,
+      notes: ['If that computer fails, all of these copies are lost. Add a machine on another computer.', ...notes]
+    }
+  }
+  const safe = {
+    files: count - single - local.files,
+    bytes: peers.reduce((left, peer) => left - peer.only_copy.bytes, bytes - local.bytes)
+  }
+  const range = copies.length === 0 ? '' : `, with ${rangeFor(safe)}`
   return {
     tone: 'good',
     sentence: `${filesWithSize(safe, noun)} ${safe.files === 1 ? 'is' : 'are'} safe${range}`,
-    short: single === 0
+    short: safe.files === count
       ? `${files(count, 'is', 'are', noun)} safe`
       : `${formatCount(safe.files)} of ${plural(count, noun)} safe`,
-    notes: [...single > 0 ? [`${another(single, 'is', 'are', noun)} set to keep only one copy.`] : [], ...notes]
+    notes: [
+      ...local.files > 0 ? [`${another(local.files, 'has', 'have', noun)} all copies on one computer.`] : [],
+      ...notes
+    ]
   }
 }
 

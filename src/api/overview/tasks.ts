@@ -9,6 +9,7 @@ import type { RaftJson } from '../json/raft.ts'
 import { plural } from './format.ts'
 import type { Machine } from './machines.ts'
 import type { Noun } from './phrases.ts'
+import type { Situation } from './situation.ts'
 
 export interface TaskSources {
   readonly machines: readonly Machine[]
@@ -17,6 +18,8 @@ export interface TaskSources {
   readonly report: ReplicationReport | undefined
   readonly alerts: readonly ActiveAlert[]
   readonly raft?: RaftJson | undefined
+  /** If set, only the problems of this machine itself are listed, and the lack of a Raft leader. */
+  readonly situation?: Situation | undefined
   /** Returns the argument that selects a machine in a command. */
   readonly selectorOf?: (machine: Machine) => string
 }
@@ -55,11 +58,17 @@ const isShown = ({ name }: ActiveAlert): boolean =>
 
 /** Returns the problems, the urgent ones first. */
 export function tasksOf (sources: TaskSources, noun: Noun = 'file'): readonly Problem[] {
+  const { alerts, situation } = sources
+  if (situation?.kind === 'revoked') return []
   const facts = factsOf(sources, noun)
-  const found = problemSources.flatMap(({ shownAs, find }) => shownAs === 'task' ? find(facts) : [])
+  const applies = (name: string, peer: string | undefined): boolean =>
+    situation === undefined || peer === situation.self || name === 'no_leader'
+  const found = problemSources.flatMap(({ name, shownAs, find }) =>
+    shownAs === 'task' ? find(facts).filter(({ peer }) => applies(name, peer)) : []
+  )
   return [
     ...found.filter(({ peer }) => peer !== undefined),
-    ...sources.alerts.filter(isShown).map(problemOf),
+    ...alerts.filter((alert) => isShown(alert) && applies(alert.name, alert.peer)).map(problemOf),
     ...found.filter(({ peer }) => peer === undefined)
   ].toSorted((one, other) => Number(other.isUrgent === true) - Number(one.isUrgent === true))
 }

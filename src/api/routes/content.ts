@@ -74,12 +74,12 @@ async function blockResponse (
   format: Format,
   path: string,
   context: RouteContext,
-  { signal, onBytes }: ResolveOptions
+  { signal, ...reading }: ResolveOptions
 ): Promise<ApiResponse> {
   const block = context.cluster.block?.bind(context.cluster)
   if (block === undefined) throw new ApiError(406, `this machine cannot serve the format ${format.name}`)
   const { root } = parsePath(path)
-  const blockGet: BlockGet = async (cid, options) => await block(cid, { ...options, onBytes, root })
+  const blockGet: BlockGet = async (cid, options) => await block(cid, { ...options, ...reading, root })
   const saveAs = (name: string): string => disposition('attachment', context.query.get('filename') ?? name)
   if (format.name === 'car') {
     const { cid, body } = await carOf(path, format, blockGet, { signal })
@@ -153,10 +153,15 @@ export async function serveContent (path: string, context: RouteContext): Promis
       )
     )
   })
+  // A download that began with a connection waits for the next one, because a phone loses it whenever it changes networks.
+  let mayWait = timeout === 0
+  const wasConnected = context.cluster.connection?.() === 'connected'
+  const options = { signal: reading.signal, onBytes, failsOffline: () => !mayWait }
   try {
     const { status, headers, body, trailers } = format === undefined
-      ? await unixFsResponse(path, context, { signal: reading.signal, onBytes })
-      : await blockResponse(format, path, context, { signal: reading.signal, onBytes })
+      ? await unixFsResponse(path, context, options)
+      : await blockResponse(format, path, context, options)
+    mayWait ||= wasConnected
     if (request.method === 'GET' && isStream(body)) {
       return new ApiResponse({ status, headers, body: followedBy(body, end), trailers })
     }

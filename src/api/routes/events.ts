@@ -35,7 +35,8 @@ const eventOf: Listeners = {
   'peer:disconnected': ({ detail }) => ({ type: 'peer:disconnected', data: detail.toString() }),
   'alert:raised': ({ detail }) => ({ type: 'alert:raised', data: detail }),
   'member:changed': ({ detail }) => ({ type: 'member:changed', data: detail }),
-  'sync:progressed': ({ detail }) => ({ type: 'sync:progressed', data: detail })
+  'sync:progressed': ({ detail }) => ({ type: 'sync:progressed', data: detail }),
+  'connection:changed': ({ detail }) => ({ type: 'connection:changed', data: detail })
 }
 
 /** The queue of unread events for one client. */
@@ -112,6 +113,7 @@ function subjectOf (event: ApiEvent, self: PeerId): { readonly cid?: CID | strin
     case 'pin:progressed':
       return { cid: event.data.cid, peer: self }
     case 'sync:progressed':
+    case 'connection:changed':
       return { peer: self }
     case 'peer:connected':
     case 'peer:disconnected':

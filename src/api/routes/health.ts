@@ -46,6 +46,10 @@ export const healthRoutes: readonly RestRoute[] = [
       missing.length === 0 ? 200 : 503
     )
   }),
+  handle(healthApi.connection, ({ cluster }) => {
+    if (cluster.connection === undefined) throw new ApiError(404, 'this machine does not track its connection')
+    return { state: cluster.connection() }
+  }),
   handle(healthApi.retained, ({ cluster }) => mapped(cluster.retained?.() ?? [], withCidText)),
   handle(healthApi.release, async ({ cluster, request }, { cid }) => {
     if (await cluster.release?.(cid, request) !== true) {

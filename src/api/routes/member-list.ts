@@ -5,9 +5,10 @@ import { peerParameter } from '../query.ts'
 import { handle } from './handle.ts'
 import type { RestRoute } from './route.ts'
 
-/** Normalizes the peer IDs in a request. A peer ID has several string forms, and the member list uses only one. */
+/** Normalizes peer IDs. A peer ID has several string forms, and the member list uses only one. */
+const ids = (list: readonly string[] = []): readonly string[] => list.map((id) => peerParameter(id).toString())
+
 function normalized (body: RoleDecisions): RoleDecisions {
-  const ids = (list: readonly string[] = []): readonly string[] => list.map((id) => peerParameter(id).toString())
   return { ...body, members: ids(body.members), readers: ids(body.readers), unlisted: ids(body.unlisted) }
 }
 
@@ -18,6 +19,7 @@ export const memberListRoutes = (manager: ListManager): readonly RestRoute[] => 
     await (ifNew === true ? manager.createIfNew() : manager.replaceKey())
     return await manager.status()
   }),
+  handle(memberListApi.memberForget, async (_, { body }) => await manager.forgetTabs(ids(body.peers))),
   handle(memberListApi.memberSet, async ({ request: { signal } }, { peer, body }) =>
     body.role === 'revoked'
       ? await manager.revoke(peer, normalized(body), { signal })

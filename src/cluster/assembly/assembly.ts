@@ -29,6 +29,7 @@ import { ClusterEmitter } from '../events.ts'
 import { Holders } from '../holders/holders.ts'
 import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
 import { Acceptance } from '../members/acceptance.ts'
+import { ConnectionWatch } from '../members/connection-watch.ts'
 import { Members } from '../members/members.ts'
 import { PeerDiscovery } from '../members/peer-discovery.ts'
 import { onlinePeers, profileOf } from '../members/peer-profile.ts'
@@ -52,6 +53,7 @@ export interface PeerServices<Replication extends ReplicationService> {
   readonly acceptance: Acceptance
   readonly adder: Adder
   readonly background: Background
+  readonly connection: ConnectionWatch
   readonly drains: ReplicationService['drains'] | undefined
   readonly editor: PinEditor | undefined
   readonly events: ClusterEmitter
@@ -104,6 +106,7 @@ export function assemblePeer<Replication extends ReplicationService> (
       events.emit('member:changed', member)
     }
   })
+  const connection = new ConnectionWatch(context, (state) => events.emit('connection:changed', state))
   const acceptance = new Acceptance({ ...context, store: components.store })
   const pipeline: PinPipeline = new PinPipeline({
     ...context,
@@ -129,6 +132,7 @@ export function assemblePeer<Replication extends ReplicationService> (
   const background = new Background({
     context,
     bootstrap,
+    onDialed: () => connection.dialed(),
     discovery: options.lightPeer === undefined || addressBook === undefined
       ? undefined
       : new PeerDiscovery(context, addressBook),
@@ -174,6 +178,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     acceptance,
     adder: components.adder(upload()),
     background,
+    connection,
     drains,
     editor,
     events,
@@ -185,6 +190,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     status,
     startables: [
       transport,
+      connection,
       ...services.map((service) => typeof service === 'function' ? service(context) : service),
       monitor,
       ...replication === undefined ? [] : [replication.drains, replication.copies, replication.pinsetLoss],

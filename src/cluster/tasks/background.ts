@@ -29,6 +29,8 @@ const smallCluster = 10
 export interface BackgroundComponents {
   readonly context: PeerContext
   readonly bootstrap: Bootstrapping | undefined
+  /** Called when the first attempt to dial the known peers has ended. */
+  readonly onDialed: () => void
   /** Only set on a light peer. */
   readonly discovery: PeerDiscovery | undefined
   readonly informers: readonly Informer[]
@@ -106,7 +108,8 @@ export class Background implements Startable {
     this.tasks.spawn('members', async ({ signal }) => {
       await members.run(signal)
     })
-    if (bootstrap !== undefined) {
+    if (bootstrap === undefined) this.#components.onDialed()
+    else {
       this.tasks.spawn('bootstrap', async (abort) => {
         await this.#bootstrap(bootstrap, abort)
       })
@@ -205,6 +208,7 @@ export class Background implements Startable {
     try {
       for (const peer of await bootstrap.bootstrap(options)) this.#components.metrics.logFakePing(peer)
     } finally {
+      this.#components.onDialed()
       // Start the periodic reconnection even if the initial bootstrap failed.
       if (options.signal?.aborted !== true) await bootstrap.start()
     }

@@ -72,6 +72,14 @@ export class ListEnforcer implements Startable, TrustPolicy {
 
   readonly refuses = (peer: PeerId): boolean => this.#list.refuses(peer.toString()) && !peer.equals(this.#context.self)
 
+  get refusesSelf (): boolean {
+    return this.#list.refuses(this.#context.self.toString())
+  }
+
+  onChange (listener: () => void): () => void {
+    return this.#list.onChange(listener)
+  }
+
   holds (peer: PeerId): boolean {
     return this.#hold.holds(peer)
   }
@@ -83,7 +91,7 @@ export class ListEnforcer implements Startable, TrustPolicy {
   requireMember (): void {
     const { self } = this.#context
     if (this.isMember(self) !== false) return
-    const [state, role, next] = this.#list.refuses(self.toString())
+    const [state, role, next] = this.refusesSelf
       ? ['has lost its access to the cluster', 'reader', ', and then make it a member']
       : ['is a reader', 'member', '']
     throw new PinRefusedError(
@@ -102,7 +110,7 @@ export class ListEnforcer implements Startable, TrustPolicy {
     consensus.trust.setPolicy?.(this)
     this.#hold.exchanged(self)
     if (this.#list.mode === 'open') return
-    if (this.#list.refuses(self.toString())) log.warn('this peer has lost its access to the cluster')
+    if (this.refusesSelf) log.warn('this peer has lost its access to the cluster')
     for (const { id } of this.#list.managers()) transport.protect(peerIdFromText(id))
     this.#closing = this.#tasks.track(this.#close())
     for (const { name, peer } of monitor.newest()) {

@@ -16,14 +16,17 @@ import type { Replication } from '../repair/replication.ts'
 import type { ListEnforcer } from './enforcer.ts'
 import type { ListChange, ListSigner } from './list-signer.ts'
 import type { MemberList } from './member-list.ts'
-import { type Mode, modeId } from './records.ts'
+import { forgottenName, type Mode, modeId } from './records.ts'
+import type { Sightings } from './sightings.ts'
 import { mayWrite, remainingAccess, standingsOf } from './standings.ts'
-import type { ChangeResult, Decisions, PeerStanding } from './types.ts'
+import { type ChangeResult, type Decisions, isClosedTab, type PeerStanding } from './types.ts'
 
 export interface ListManagerComponents {
   readonly peer: ClusterPeer<Replication>
   readonly signer: ListSigner
   readonly enforcer: ListEnforcer
+  /** @default only the peers that are online, or were recently, have a known kind and time */
+  readonly sightings?: Sightings
   /** Requests the CRDT heads of a peer that is not trusted. */
   readonly headsOf: (peer: PeerId) => Promise<readonly CID[] | undefined>
   readonly hasPublicInvitation: () => boolean
@@ -115,7 +118,7 @@ export class ListManager implements Startable {
   async listInvited (peer: PeerId, { name, heads }: Introduction, role: 'member' | 'reader'): Promise<void> {
     const { peer: { context: { consensus: { trust }, log } }, signer } = this.#components
     const id = peer.toString()
-    const isKnown = this.#standings().some((standing) => standing.id === id)
+    const isKnown = this.#list.isForgotten(id) || this.#standings().some((standing) => standing.id === id)
     const reason = role === 'reader' || mayWrite(trust, peer)
       ? undefined
       : await this.#whyNotMember(heads ?? (isKnown ? undefined : []))
@@ -174,14 +177,38 @@ export class ListManager implements Startable {
     })
   }
 
+  /**
+   * Revokes closed tabs, and omits them from the status from then on. Unlike `revoke`, this leaves the mode unchanged,
+   * and lets each of them return with a new invitation.
+   */
+  async forgetTabs (ids: readonly string[]): Promise<ChangeResult> {
+    return await this.#command(async () => {
+      const standings = new Map(this.#standings().map((peer) => [peer.id, peer]))
+      const changes = ids.filter((id) => !this.#list.isForgotten(id)).map((id): ListChange => {
+        const standing = standings.get(id)
+        if (standing === undefined || !isClosedTab(standing)) {
+          throw refusal(
+            'conflict',
+            `${standing?.name || id} is not a closed browser on the member list. Nothing was changed`
+          )
+        }
+        return { id, name: forgottenName, value: 'revoked' }
+      })
+      for (const { id } of changes) await this.#components.beforeRevoking?.(id)
+      const { mode } = this.#list
+      const result = { mode, previousMode: mode, undecided: [], demoted: [], unconfirmed: [], warnings: [] }
+      return await this.#commit({ changes, result }, {})
+    })
+  }
+
   #self (): Pick<ListChange, 'id' | 'name'> {
     const { self, options } = this.#components.peer.context
     return { id: self.toString(), name: options.peername }
   }
 
   #standings (): readonly PeerStanding[] {
-    const { peer, enforcer } = this.#components
-    return standingsOf(peer.context, peer.members(), this.#list, enforcer.sync)
+    const { peer, enforcer, sightings } = this.#components
+    return standingsOf(peer.context, peer.members(), this.#list, enforcer.sync, sightings)
   }
 
   async #isNew (peers: readonly PeerStanding[]): Promise<boolean> {

@@ -66,12 +66,13 @@ export class ListSigner {
 
   /**
    * Adds a peer to the list after it has used an invitation, and resolves once the record is stored. The record gets
-   * the lowest sequence number, 0, so it never overrides a role that was set by a command. In open mode, any server can
-   * invite, but only a manager adds the peer to the list.
+   * the lowest sequence number, 0, so it never overrides a role that was set by a command, unless the peer is a forgotten
+   * tab. In open mode, any server can invite, but only a manager adds the peer to the list.
    */
   async listInvited (id: string, name: string, role: 'member' | 'reader'): Promise<void> {
     if (this.list.mode === 'open' && !await this.isManager()) return
-    await this.#sign([{ id, name, value: role }], () => 0)
+    const changes = [{ id, name, value: role }]
+    await (this.list.isForgotten(id) ? this.set(changes) : this.#sign(changes, () => 0))
   }
 
   /** Signs and applies several changes at once. Each one overrides any record that this peer has for the same ID. */

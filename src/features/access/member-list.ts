@@ -3,7 +3,7 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { base64 } from 'multiformats/bases/base64'
 import { Mutex } from '../../base/async/mutex.ts'
 import type { Store } from '../../base/store/store.ts'
-import type { MemberRecord, Mode, Role } from './records.ts'
+import { forgottenName, type MemberRecord, type Mode, type Role } from './records.ts'
 import { decodeRecords, modeId, supersedes, verifyRecord } from './records.ts'
 
 /**
@@ -81,6 +81,10 @@ export class MemberList {
   isMember (peer: string): boolean {
     const role = this.roleOf(peer)
     return role === 'member' || role === 'manager'
+  }
+  /** Returns true if the peer is a forgotten tab. It is revoked, but may return with a new invitation. */
+  isForgotten (peer: string): boolean {
+    return this.roleOf(peer) === 'revoked' && this.get(peer)?.name === forgottenName
   }
   /** Returns true if the peer may not connect. */
   refuses (peer: string): boolean {

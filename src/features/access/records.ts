@@ -12,6 +12,8 @@ export type Mode = typeof modes[number]
 
 /** The `id` of the record that holds the mode. */
 export const modeId = 'mode'
+/** The name in the revocation of a closed tab that a manager has forgotten. Lists omit such a peer. */
+export const forgottenName = '(forgotten)'
 export const maxNameLength = 64
 /** The most records that a decoder accepts. Managers stop adding records well before that. */
 export const maxRecords = 16_384

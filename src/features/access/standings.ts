@@ -6,6 +6,7 @@ import { isTab, onlinePeers, profileOfPing } from '../../cluster/members/peer-pr
 import type { Member } from '../../cluster/types.ts'
 import type { ListSync } from './list-sync.ts'
 import type { MemberList } from './member-list.ts'
+import type { Sightings } from './sightings.ts'
 import type { PeerStanding, RemainingAccess } from './types.ts'
 
 /** Returns true if this peer accepts the changes that a peer sends. */
@@ -16,12 +17,14 @@ export function standingsOf (
   { self, monitor, consensus: { trust } }: PeerContext,
   members: readonly Member[],
   list: MemberList,
-  sync: ListSync
+  sync: ListSync,
+  sightings?: Pick<Sightings, 'isTab' | 'lastSeen'>
 ): readonly PeerStanding[] {
   const known = new Map(members.map((member) => [member.id.toString(), member]))
   // Include every peer that sends pings, because a peer that has just joined is not in `members` yet.
   const pinging = new Set(onlinePeers(monitor).map(String))
-  return Array.from(new Set([...known.keys(), ...pinging, ...list.peers().map(({ id }) => id)]), (id) => {
+  const listed = list.peers().map(({ id }) => id).filter((id) => !list.isForgotten(id))
+  return Array.from(new Set([...known.keys(), ...pinging, ...listed]), (id) => {
     const member = known.get(id)
     const peer = member?.id ?? peerIdFromText(id)
     const ping = monitor.latestPing(peer)
@@ -32,8 +35,9 @@ export function standingsOf (
       name: member?.name || list.get(id)?.name || (ping?.peerName ?? ''),
       role: list.roleOf(id),
       access: list.refuses(id) ? 'none' : mayWrite(trust, peer) ? 'write' : 'read',
-      kind: member?.kind ?? (ping && (isTab(monitor, peer) ? 'tab' : 'server')),
+      kind: member?.kind ?? (sightings?.isTab(id) === true ? 'tab' : ping && (isTab(monitor, peer) ? 'tab' : 'server')),
       online: member === undefined ? pinging.has(id) : member.state === 'present',
+      lastSeen: member?.lastSeen ?? sightings?.lastSeen(id),
       list: list.sharesKeyWith(version) ? withKey : (version ?? ping) === undefined ? 'unknown' : 'none'
     }
   })

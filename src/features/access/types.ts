@@ -10,6 +10,8 @@ export interface PeerStanding {
   readonly access: Access
   readonly kind?: 'server' | 'tab' | undefined
   readonly online: boolean
+  /** Unix time in ms. Undefined if this peer has no record of it. */
+  readonly lastSeen?: number | undefined
   /** The state of the peer's own copy of the list. */
   readonly list: 'current' | 'outdated' | 'none' | 'unknown'
 }
@@ -46,3 +48,7 @@ export interface ChangeResult {
   readonly remaining?: RemainingAccess | undefined
   readonly warnings: readonly string[]
 }
+
+/** Returns true if a manager can forget the peer. A revoked tab stays listed, because a forgotten one may be invited again. */
+export const isClosedTab = ({ kind, online, role }: Pick<PeerStanding, 'kind' | 'online' | 'role'>): boolean =>
+  kind === 'tab' && !online && (role === 'member' || role === 'reader')

@@ -76,8 +76,8 @@ export class InventoryService {
   async summary (): Promise<Inventory> {
     await this.#components.checkPinset()
     const table = await this.#current()
-    const { peers, ...totals } = table.totals()
     const members = new Map(this.#components.members().map((member) => [member.id.toString(), member]))
+    const { peers, ...totals } = table.totals((id) => members.get(id)?.host)
     return {
       source: this.#host.self,
       version: table.version,

@@ -95,6 +95,8 @@ export interface ResolveOptions extends AbortOptions {
   root?: CID | undefined
   /** Called while a slow fetch makes progress, if the connector can observe that. */
   onBytes?: (() => void) | undefined
+  /** Returns true if a browser tab that is offline should fail at once, instead of waiting for a missing block. */
+  failsOffline?: (() => boolean) | undefined
 }
 
 export interface GcOptions extends AbortOptions {

@@ -80,6 +80,11 @@ export interface Transport extends Startable {
   onConnect: (listener: (peer: PeerId) => void) => () => void
   onDisconnect: (listener: (peer: PeerId) => void) => () => void
   /**
+   * Calls the listener when a peer has identified itself, which shows that it has accepted the connection. If this
+   * optional method is missing, every connection counts as accepted.
+   */
+  onIdentify?: (listener: (peer: PeerId) => void) => () => void
+  /**
    * Opens a stream, dialing the peer if needed. Uses a limited (relayed) connection only if no direct one is possible.
    */
   openStream: (peer: PeerId, protocol: string, options?: AbortOptions) => Promise<ByteStream>

@@ -111,6 +111,10 @@ export interface TrustPolicy {
   isMember: (peer: PeerId) => boolean | undefined
   /** Returns true if the peer may not connect. */
   refuses: (peer: PeerId) => boolean
+  /** True if the other peers refuse this one. @default false */
+  readonly refusesSelf?: boolean
+  /** Calls the listener after each change of the member list, until the returned function is called. */
+  onChange?: (listener: () => void) => () => void
   /**
    * Returns true while changes from `peer` must be delayed, because a newer member list, which the local peer has not
    * received yet, may have revoked `peer`.

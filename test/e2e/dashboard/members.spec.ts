@@ -21,6 +21,7 @@ interface Expected {
 }
 
 const name = 'shared.txt'
+const otherComputer = { CLUSTER_HOSTID: 'other' }
 /**
  * After a scan that had to wait for a hung server, the inventory rests for up to 30 s. A page then polls it within
  * 10 s, which together exceeds the default timeout.
@@ -38,7 +39,7 @@ async function expectViews (
     await rowOf(page, name).locator('.c-status').evaluate((cell) => cell.scrollWidth - cell.clientWidth),
     'the status text is clipped'
   ).toBeLessThanOrEqual(0)
-  await expect(page.getByRole('banner').getByRole('link', { name: /file/ })).toHaveText(short)
+  await expect(page.getByRole('banner').getByRole('link', { name: /file|server/ })).toHaveText(short)
   await goTo(page, 'Overview')
   await expect(page.getByRole('heading', { level: 1 })).toHaveText(headline)
   await expect(machineOf(page, 'other').filter({ has: page.getByRole('heading', { name: 'other' }) })).toContainText(
@@ -60,7 +61,7 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
     '--bootstrap',
     addresses.find((address) => address.includes('/tcp/') && !address.includes('/ws')) ?? ''
   ]
-  const other = await cluster.peer('other', { env: fastFailureDetection }, bootstrap)
+  const other = await cluster.peer('other', { env: { ...fastFailureDetection, ...otherComputer } }, bootstrap)
   const address = `${node.base}/webui/#/pins`
   const notFound: string[] = []
   page.on('response', (response) => response.status() === 404 && notFound.push(response.url()))
@@ -106,8 +107,8 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
     row: ['At risk', '1/2'],
     holders: '1 of 2 copies, 1 unreachable',
     other: /Offline.*Last seen.*1 file with no other reachable copy/,
-    headline: /^1 file has no reachable copy: other has been offline since /,
-    short: /1 file has no reachable copy/
+    headline: /^This machine reaches no other server$/,
+    short: /No other server is reachable/
   }
   // Simulates a hung peer, whose connections stay open.
   process.kill(other.pid(), 'SIGSTOP')
@@ -121,6 +122,7 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
   await page.goto(`${node.base}/webui/#/peers`)
   await expect(page.getByRole('list', { name: 'History, newest first' })).toContainText('only.txt')
   await expect(page.locator('.network-node.silent')).toContainText('other')
+  await expect(page.getByRole('main')).toContainText('1 file has no reachable copy: other has been offline since')
   await page.getByRole('button', { name: 'Replace…' }).first().click()
   await expect(page.getByRole('dialog')).toContainText('1 file has no copy on any reachable machine')
   await expectAccessible(page)
@@ -138,7 +140,7 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
 test('a newly joined tab shows the same replica counts as a server', async ({ browser, cluster, tabs }) => {
   const node = await cluster.peer('node')
   const { addresses } = await idOf(node)
-  const other = await cluster.peer('other', {}, [
+  const other = await cluster.peer('other', { env: otherComputer }, [
     '--bootstrap',
     addresses.find((address) => address.includes('/tcp/') && !address.includes('/ws')) ?? ''
   ])

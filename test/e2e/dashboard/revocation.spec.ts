@@ -73,7 +73,7 @@ test('the dashboard asks about unlisted machines, and forces a revocation only o
   await page.getByRole('button', { name: 'Access…' }).click()
   const dialog = page.getByRole('dialog')
   const row = dialog.getByRole('listitem').filter({ hasText: 'laptop' })
-  await expect(dialog).toContainText('The cluster is open')
+  await expect(dialog).toContainText(/open: any machine [^.]*\. current mode/)
   await expectAccessible(page)
   await page.setViewportSize({ width: 360, height: 740 })
   await expectInside(page)

@@ -12,7 +12,7 @@ import { createLibp2p } from 'libp2p'
 import { CID } from 'multiformats/cid'
 import type { ComponentLogger } from '../../../src/base/component.ts'
 import { silentLogger } from '../../../src/base/component.ts'
-import { createWebPeer } from '../../../web/index.ts'
+import { ClusterClient, createWebPeer, readEntries } from '../../../web/index.ts'
 import type { WebPeer, WebPeerOptions } from '../../../web/web-peer.ts'
 
 const logs: string[] = []
@@ -49,6 +49,9 @@ const stranger = async () =>
 
 const lab = {
   CID,
+  ClusterClient,
+  createWebPeer,
+  readEntries,
   multiaddr,
   logs,
   times: { started: 0, connected: 0, first: 0, listed: 0 },

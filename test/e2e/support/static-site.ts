@@ -21,12 +21,14 @@ export interface StaticSite {
   readonly close: () => Promise<void>
 }
 
-export async function serveFolder (folder: string): Promise<StaticSite> {
+/** With `fallback`, a path that does not exist gets that file, as on the host of a single-page app. */
+export async function serveFolder (folder: string, fallback?: string): Promise<StaticSite> {
   const server = createServer((request, response) => {
     void (async () => {
       const path = normalize(decodeURIComponent(new URL(request.url ?? '/', 'http://localhost').pathname))
       let file = join(folder, path)
       const found = await stat(file).catch(() => undefined)
+      if (found === undefined && fallback !== undefined) file = join(folder, fallback)
       if (found?.isDirectory() === true) file = join(file, 'index.html')
       const isFile = await stat(file).then((entry) => entry.isFile(), () => false)
       response.writeHead(isFile ? 200 : 404, {

@@ -76,7 +76,12 @@ test('explains common mistakes', async ({ browser, cluster, tabs }) => {
     return results.map((result) => result.status === 'rejected' ? String(result.reason) : 'no error')
   })
   expect(errors).toEqual(
-    ['no error', 'is a directory', 'put() takes one File', ...Array<string>(7).fill('not available in a browser tab')]
+    [
+      'no error',
+      'is a directory',
+      'the content must be a File',
+      ...Array<string>(7).fill('not available in a browser tab')
+    ]
       .map((text) => expect.stringContaining(text))
   )
 })

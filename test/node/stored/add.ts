@@ -1,6 +1,6 @@
 /** Adds the content of the stored folders to a peer of a released version. */
 import type { CID } from 'multiformats/cid'
-import type { NodePeer } from '../../../node/peer.ts'
+import type { NodePeer } from '../../../node/node-peer.ts'
 import type { AddEntry } from '../../../src/content/adder/adder.ts'
 import { collect } from '../../contract/values.ts'
 import { eventually } from '../../runs/raft/processes.ts'

@@ -1,7 +1,7 @@
 /** The content of the stored folders, and the helpers that both write and open them. */
 import { multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
-import type { NodePeer, NodePeerOptions } from '../../../node/peer.ts'
+import type { NodePeer, NodePeerOptions } from '../../../node/node-peer.ts'
 
 /** The files of the pin named `directory`. Each is one small block. */
 export const smallFiles = Array.from(

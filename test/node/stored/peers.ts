@@ -1,7 +1,8 @@
 /** Runs the current code on a stored folder, and checks its content. */
 import { unixfs } from '@helia/unixfs'
 import { expect, onTestFinished, vi } from 'vitest'
-import { createNodePeer, type NodePeer, type NodePeerOptions } from '../../../node/peer.ts'
+import type { NodePeer, NodePeerOptions } from '../../../node/node-peer.ts'
+import { createNodePeer } from '../../../node/peer.ts'
 import { textOf } from '../../contract/helia.ts'
 import { collect } from '../../contract/values.ts'
 import { isPinned, largeText, metadata, optionsFor, smallFiles } from './content.ts'

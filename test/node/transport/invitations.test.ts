@@ -44,6 +44,7 @@ async function startIssuer (kind: Kind = 'TCP', overrides: Partial<InvitingClust
   const cluster: InvitingCluster = {
     key: 'a'.repeat(16),
     whyNot: async () => undefined,
+    isForgotten: () => false,
     isRevoked: () => false,
     revokedHere: () => [],
     list: async (peer, { name }, role) => void listed.push(`${peer.toString()} ${name} ${role}`),

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest'
-import { type AddInput, type AddItem, entriesOf, warnIfOnlyAwaited } from '../../../src/api/client/add-input.ts'
+import { type AddInput, type AddItem, readEntries, warnIfOnlyAwaited } from '../../../src/api/client/add-input.ts'
 import { systemClock } from '../../../src/base/component.ts'
 
 async function* each<T> (...items: T[]): AsyncGenerator<T> {
@@ -8,7 +8,7 @@ async function* each<T> (...items: T[]): AsyncGenerator<T> {
 
 async function read (input: AddInput): Promise<string> {
   const files: string[] = []
-  for await (const entry of entriesOf(input)) {
+  for (const entry of await readEntries(input)) {
     if (entry.kind === 'file') files.push(`${entry.path}=${await new Blob([entry.content as BlobPart]).text()}`)
   }
   return files.join()
@@ -25,7 +25,7 @@ it('converts files, text, bytes and lists to entries', async () => {
 
 it('explains which inputs are supported', async () => {
   for (const input of [undefined, null, 7, {}, ['a.txt'], [{ path: 'a', content: 'b' }], each(new Uint8Array(1))]) {
-    await expect(read(input as never)).rejects.toThrow('add() takes a File')
+    await expect(read(input as never)).rejects.toThrow('the content must be a File')
   }
   await expect(read({ kind: 'file', path: 'a' } as never)).rejects.toThrow('the content of "a" must be')
 })

@@ -25,6 +25,7 @@ const calls: Readonly<
 > = {
   id: (client) => client.id(),
   version: (client) => client.version(),
+  connection: (client) => client.connection(),
   peers: (client) => client.peers(),
   members: (client) => client.members(),
   peerAdd: (client) => client.peerAdd(beta),

@@ -1,14 +1,14 @@
 /** Tests the parsing of form input, URLs and files in the dashboard. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { mediaOf } from '../../../src/api/client/media/media-type.ts'
 import { defaultPinOptions } from '../../../src/model/pin/pin.ts'
 import { hrefWith, parseRoute } from '../../../web/dashboard/route.ts'
 import { servedBy } from '../../../web/dashboard/session/start.ts'
-import { itemsOfFiles, together } from '../../../web/dashboard/views/add/items.ts'
+import { itemsOf, together } from '../../../web/dashboard/views/add/items.ts'
 import { targetOf } from '../../../web/dashboard/views/add/pin.tsx'
 import { apiAddress } from '../../../web/dashboard/views/connect/connect.tsx'
 import { draftOf, emptyOptions, requestFrom } from '../../../web/dashboard/views/pin-options.tsx'
-import { mediaOf } from '../../../web/media/media-type.ts'
 
 describe('pin options form', () => {
   it('builds a pin request from the form values', () => {
@@ -133,10 +133,10 @@ describe('file handling', () => {
     }))
   })
 
-  it('groups the files of a folder and sorts them by path', () => {
+  it('groups the files of a folder and sorts them by path', async () => {
     const inFolder = (path: string): File =>
       Object.defineProperty(new File(['x'], path.split('/').at(-1) ?? ''), 'webkitRelativePath', { value: path })
-    const [lone, folder] = itemsOfFiles([
+    const [folder, lone] = await itemsOf([
       inFolder('album/z.txt'),
       new File(['four'], 'lone.txt'),
       inFolder('album/b/a.txt'),
@@ -154,7 +154,7 @@ describe('file handling', () => {
     ])
   })
 
-  it('handles a folder of 40,000 files quickly', () => {
+  it('handles a folder of 40,000 files quickly', async () => {
     // Uses fake File objects, because browsers take about 1 ms to create a real in-memory one.
     const files = Array.from(
       { length: 40_000 },
@@ -164,7 +164,7 @@ describe('file handling', () => {
           webkitRelativePath: { value: `album/${99_999 - index}.txt` }
         }) as File
     )
-    const [folder] = itemsOfFiles(files)
+    const [folder] = await itemsOf(files)
     expect([folder?.entries.length, folder?.bytes, folder?.entries[0]?.path, folder?.entries.at(-1)?.path]).toEqual([
       40_000,
       40_000,

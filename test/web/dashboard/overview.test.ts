@@ -70,6 +70,11 @@ describe('the headline', () => {
       '10 files (10.0 MB) are safe, with 2 copies each',
       loaded({ safe: 10 }, { safe_copies: [2], peers: ['a', 'b', 'c'].map((id) => peer(id)) })
     ],
+    [
+      '10 files (10.0 MB) have 2 copies each, but all on one computer',
+      loaded({ safe: 10 }, { safe_copies: [2], single_host: total(10) })
+    ],
+    ['6 files (6.0 MB) are safe', loaded({ safe: 10 }, { safe_copies: [2], single_host: total(4) })],
     ['are safe, with 2 to 3 copies each', loaded({ safe: 10 }, { safe_copies: [2, 3] })],
     [
       '7 files (7.0 MB) are safe:',
@@ -99,6 +104,10 @@ describe('the headline', () => {
     ['while one file is being copied', loaded({ safe: 9, pending: 1 })],
     ['if one file is at risk', loaded({ safe: 9, at_risk: 1 })],
     ['if every file has one copy', loaded({ safe: 10 }, { single_copy: 10 })],
+    [
+      'if all copies are on one computer',
+      loaded({ safe: 10 }, { single_copy: 3, single_host: total(7), safe_copies: [2] })
+    ],
     ['without files', loaded({})]
   ])('does not say "safe" %s', (_, knowledge) => {
     const headline = headlineOf(knowledge)

@@ -1,6 +1,6 @@
 /** A dashboard session backed by an in-memory cluster. Tests emit its events manually. */
 import { createApi } from '../../../src/api/api.ts'
-import { ClusterClient, localTransport } from '../../../src/api/client.ts'
+import { type ClientRequest, ClusterClient, localTransport } from '../../../src/api/client.ts'
 import type { ApiEvent } from '../../../src/api/events.ts'
 import type { Live, Session } from '../../../web/dashboard/session/session.ts'
 import { MemoryCluster } from '../../src/api/memory-cluster.ts'
@@ -13,6 +13,8 @@ export class TestSession implements Session {
   readonly live: Live
   /** Responses whose URL contains `path` are delayed until `until` resolves. */
   held: { readonly path: string, readonly until: Promise<unknown> } | undefined
+  /** Called before each request. If it throws, the request fails like a lost connection. */
+  onRequest: ((request: ClientRequest) => void) | undefined
   /** Number of responses that have been delayed. */
   holding = 0
   readonly #listeners = new Set<(event: ApiEvent) => void>()
@@ -22,6 +24,7 @@ export class TestSession implements Session {
     this.client = new ClusterClient({
       url: 'http://test.invalid',
       transport: async (request) => {
+        this.onRequest?.(request)
         const response = await send(request)
         if (this.held === undefined || !request.url.includes(this.held.path)) return response
         const chunks: Uint8Array[] = []
@@ -64,7 +67,6 @@ export class TestSession implements Session {
   emit (event: ApiEvent): void {
     for (const listener of this.#listeners) listener(event)
   }
-  readonly add: Session['add'] = (entries, options) => this.client.add(entries, options)
   readonly close = async (): Promise<void> => {}
   readonly leave = async (): Promise<void> => {}
 }

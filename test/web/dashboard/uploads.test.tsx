@@ -1,9 +1,8 @@
 /** Tests the dashboard's upload queue and list. */
 import { render } from 'preact'
 import { expect, it, onTestFinished } from 'vitest'
-import { ApiError } from '../../../src/api/errors.ts'
+import type { ClientRequest } from '../../../src/api/client.ts'
 import { pinRunOf } from '../../../web/dashboard/pin-run.ts'
-import type { Session } from '../../../web/dashboard/session/session.ts'
 import type { UploadItem } from '../../../web/dashboard/uploads/uploads.ts'
 import { uploadsOf } from '../../../web/dashboard/uploads/uploads.ts'
 import { endText, percentOf } from '../../../web/dashboard/views/add/uploading.tsx'
@@ -17,36 +16,27 @@ const itemOf = (title: string, content: Blob): UploadItem => ({
   entries: [{ kind: 'file', path: title, content }]
 })
 const promptsOnClose = (): boolean => !dispatchEvent(new Event('beforeunload', { cancelable: true }))
-const broken = (): ApiError =>
-  new ApiError(0, 'POST "/add": connection lost', { cause: new TypeError('connection lost') })
 
 /** A session whose next `breaks` uploads fail with a connection error. */
 class BreakingSession extends TestSession {
   breaks = 0
   tries = 0
-  override readonly add: Session['add'] = (entries, options) => {
+  override onRequest = ({ url }: ClientRequest): void => {
+    if (!url.includes('/add')) return
     this.tries++
-    return this.breaks-- > 0
-      ? {
-        [Symbol.asyncIterator]: () => ({
-          next: async () => {
-            throw broken()
-          }
-        })
-      }
-      : this.client.add(entries, options)
+    if (this.breaks-- > 0) throw new TypeError('connection lost')
   }
 }
 
 it('keeps the options of content that is already stored, and shows its name', async () => {
-  const session = new class extends TestSession {
-    override readonly add: Session['add'] = (entries, options) => {
-      if (options.keepOptions === true) {
-        options.onExisting?.({ cid: '', name: 'www', shared: true, sharded: false, keptExpiry: true })
-      }
-      return this.client.add(entries, options)
+  const session = new TestSession()
+  const add = session.client.add.bind(session.client)
+  session.client.add = (entries, options) => {
+    if (options?.keepOptions === true) {
+      options.onExisting?.({ cid: '', name: 'www', shared: true, sharded: false, keptExpiry: true })
     }
-  }()
+    return add(entries, options)
+  }
   const root = document.createElement('div')
   onTestFinished(() => render(null, root))
   render(<UploadList session={session} />, root)

@@ -1,7 +1,7 @@
 /** Chooses the file name extension for a file, and defines the limits for previews. */
+import { maxBlobSize } from '../../../src/api/client/media/blobs.ts'
+import { type Media, mediaOf, svgType } from '../../../src/api/client/media/media-type.ts'
 import { contentTypeOf } from '../../../src/api/http/media-types.ts'
-import { maxBlobSize } from '../../media/blobs.ts'
-import { type Media, mediaOf, svgType } from '../../media/media-type.ts'
 
 /** Limits SVG images that are shown from a `data:` URL, in bytes. */
 export const maxSvgSize = 2 ** 20

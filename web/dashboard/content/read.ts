@@ -1,8 +1,8 @@
 /** Reads content through the session's client, which works in every kind of session. */
 import type { ClusterClient, DirectoryEntry } from '../../../src/api/client.ts'
+import { headOf } from '../../../src/api/client/media/blobs.ts'
 import type { AbortOptions } from '../../../src/base/component.ts'
 import { bytesOfName } from '../../../src/base/encoding/file-names.ts'
-import { headOf } from '../../media/blobs.ts'
 
 /** The most entries of one folder that the page lists. */
 export const maxEntries = 10_000

@@ -1,9 +1,9 @@
 /** Creates thumbnails in the browser. A peer stores only the original images. */
 import type { ClusterClient } from '../../../src/api/client.ts'
+import { blobOf, dataUrlOf } from '../../../src/api/client/media/blobs.ts'
+import { mediaOf, svgType } from '../../../src/api/client/media/media-type.ts'
 import { Semaphore } from '../../../src/base/async/semaphore.ts'
 import { LruMap } from '../../../src/base/collections/bounded-map.ts'
-import { blobOf, dataUrlOf } from '../../media/blobs.ts'
-import { mediaOf, svgType } from '../../media/media-type.ts'
 import { maxSvgSize } from './media.ts'
 
 /** Width and height of a thumbnail in pixels, enough for a tile on a high-density screen. */

@@ -14,8 +14,8 @@ export interface LiveSource {
   readonly probe: (options: AbortOptions) => Promise<unknown>
   /**
    * How long to wait, in ms, for `probe` to find a connected cluster peer before the page shows that it is offline. If
-   * this is set, `probe` is also called whenever a peer disconnects.
-   * @default disconnects trigger no probe
+   * this is set, `probe` is also called whenever the peer's connection changes.
+   * @default such changes trigger no probe
    */
   readonly recheckAfter?: number | undefined
 }
@@ -153,7 +153,7 @@ export class LiveStream implements Live {
   /**
    * Checks that the peer is still reachable, and rejects once a check fails. A check runs when the network state or
    * page visibility changes, because a network failure does not end the event stream. If the peer runs in this browser,
-   * a check also runs after each disconnect, in case no connection is left.
+   * a check also runs when its connection to the cluster changes.
    */
   async #untilProbeFails (signal: AbortSignal): Promise<never> {
     const { recheckAfter, probe } = this.#source
@@ -166,7 +166,9 @@ export class LiveStream implements Live {
     for (const type of ['online', 'offline', 'visibilitychange']) {
       addEventListener(type, check, { signal, capture: true })
     }
-    const unsubscribe = recheckAfter === undefined ? undefined : this.subscribe(['peer:disconnected'], check)
+    const unsubscribe = recheckAfter === undefined
+      ? undefined
+      : this.subscribe(['peer:disconnected', 'connection:changed'], check)
     onAbort(signal, (reason) => {
       unsubscribe?.()
       reject(reason)

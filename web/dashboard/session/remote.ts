@@ -1,5 +1,5 @@
 /** A session with a remote peer, using its REST API over HTTP. */
-import type { AddCallOptions, ClientOptions } from '../../../src/api/client.ts'
+import type { Transport } from '../../../src/api/client.ts'
 import { ClusterClient, webTransport } from '../../../src/api/client.ts'
 import type { AbortOptions } from '../../../src/base/component.ts'
 import { httpStatus } from '../problem.ts'
@@ -7,7 +7,6 @@ import { contentLinksAt } from './content-links.ts'
 import { LiveStream } from './event-stream.ts'
 import { forgetLogin, forgetPeer, type Login, rememberedAdminToken, rememberedToken } from './saved-settings.ts'
 import type { Session } from './session.ts'
-import { uploadTransport } from './xhr.ts'
 
 /** Returns true if the error means that the API requires credentials. */
 export const isUnauthorized = (error: unknown): boolean => httpStatus(error) === 401
@@ -21,13 +20,19 @@ export interface RemoteOptions {
 // `credentials: 'omit'` suppresses the browser's own login prompt on a 401, so that the page can handle the error.
 const fetchWithoutPrompt: typeof fetch = async (input, init) => await fetch(input, { ...init, credentials: 'omit' })
 
+/** Only the default transport reports the progress of an upload, whose body is then a stream. */
+const transport: Transport = async (request) => {
+  const isStream = typeof request.body === 'object' && !(request.body instanceof Blob)
+  return await webTransport(isStream ? undefined : fetchWithoutPrompt)(request)
+}
+
 /** Creates a client for a remote API. */
 export const remoteClient = ({ url, login }: RemoteOptions): ClusterClient =>
-  new ClusterClient({ url, credentials: login, transport: webTransport(fetchWithoutPrompt) })
+  new ClusterClient({ url, credentials: login, transport })
 
 /** Creates a client that sends a token instead of the session's credentials. */
 export const tokenClient = (url: string, token: string): ClusterClient =>
-  new ClusterClient({ url, credentials: { token }, transport: webTransport(fetchWithoutPrompt) })
+  new ClusterClient({ url, credentials: { token }, transport })
 
 export interface RemoteHooks {
   /** Called when the user leaves the session. */
@@ -47,9 +52,6 @@ export function remoteSession (options: RemoteOptions, { onLeft, onRefused }: Re
   }
   const live = new LiveStream({ events: (given) => client.events(given), probe })
   const running = live.run()
-  const base: ClientOptions = { url: options.url, credentials: options.login }
-  const uploader = (onUpload: AddCallOptions['onUpload']): ClusterClient =>
-    new ClusterClient({ ...base, transport: uploadTransport(onUpload) })
   const close = async (): Promise<void> => {
     live.stop()
     await running
@@ -69,8 +71,6 @@ export function remoteSession (options: RemoteOptions, { onLeft, onRefused }: Re
         : tokenClient(options.url, token)
     },
     title: new URL(options.url).host,
-    add: (entries, { onUpload, ...add }) => uploader(onUpload).add(entries, add),
-    uploader,
     contentLinks: contentLinksAt(options.url, options.login, fetchWithoutPrompt),
     leave: async () => {
       await close()

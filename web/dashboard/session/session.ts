@@ -1,7 +1,6 @@
 /** The interface that all dashboard views build on: an API client for a peer, and the peer's event stream. */
-import type { AddCallOptions, ClusterClient, UploadEntry } from '../../../src/api/client.ts'
+import type { ClusterClient } from '../../../src/api/client.ts'
 import type { ApiEvent } from '../../../src/api/events.ts'
-import type { Added } from '../../../src/content/adder/adder.ts'
 import type { WebPeer } from '../../web-peer.ts'
 
 /**
@@ -51,13 +50,6 @@ export interface Session {
   readonly peer?: WebPeer | undefined
   /** Name of the cluster or host, for headings. */
   readonly title: string
-  /** Adds files and reports the number of bytes sent. Works in every browser. */
-  readonly add: (entries: readonly UploadEntry[], options: AddCallOptions) => AsyncIterable<Added>
-  /**
-   * Returns a client that reports its upload progress to `onUpload`. If this method is absent, pass `onUpload` as an
-   * option to the calls of `client` instead.
-   */
-  readonly uploader?: ((onUpload: AddCallOptions['onUpload']) => ClusterClient) | undefined
   /**
    * Returns URLs for a file or folder, which are valid for an hour. `cid` is the CID of that file or folder, and `path`
    * is its path, starting with the CID of the pin that contains it. If this method is absent, content can be read only

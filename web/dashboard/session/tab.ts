@@ -8,33 +8,11 @@ import { LiveStream } from './event-stream.ts'
 import { forgetTab, rememberPeer } from './saved-settings.ts'
 import type { Session } from './session.ts'
 
-/** Returns user-facing names of the features that this browser lacks to run a peer. */
-export function missingFeatures (): readonly string[] {
-  const scope = globalThis as Partial<Pick<typeof globalThis, 'indexedDB' | 'isSecureContext' | 'BroadcastChannel'>> & {
-    readonly navigator: { readonly locks?: unknown },
-    readonly crypto: { readonly subtle?: unknown }
-  }
-  const needs: ReadonlyArray<readonly [string, boolean]> = [
-    ['a secure context (HTTPS or localhost)', scope.isSecureContext === true],
-    ['the Web Crypto API, for cryptography', scope.crypto.subtle !== undefined],
-    ['the Web Locks API, to run pinswarm only once per browser', scope.navigator.locks !== undefined],
-    ['IndexedDB, for storage', scope.indexedDB !== undefined],
-    ['BroadcastChannel, for communication between tabs', scope.BroadcastChannel !== undefined]
-  ]
-  return needs.filter(([, has]) => !has).map(([name]) => name)
-}
-
 /** Starts the peer or connects to the tab that runs it. The peer's code is loaded lazily here. */
 export async function startTabPeer (options: WebPeerOptions): Promise<WebPeer> {
   const { createWebPeer } = await import('../../index.ts')
   const peer = await createWebPeer(options)
-  const { promise: failed, reject } = Promise.withResolvers<never>()
-  peer.addEventListener('peer:failed', ({ detail }) => {
-    reject(detail)
-  })
-  // Races `start` against the `peer:failed` event, because `start` resolves even if the peer fails while it waits for
-  // the leader tab.
-  await Promise.race([peer.start(), failed])
+  await peer.start()
   return peer
 }
 
@@ -65,6 +43,9 @@ export function tabSession (
   peer.addEventListener('peer:failed', ({ detail }) => {
     live.end(errorText(detail))
   })
+  peer.addEventListener('connection:changed', ({ detail }) => {
+    if (detail === 'connected' && live.state === 'offline') live.retry()
+  })
   const title = peer.joined.clusterName
   rememberPeer({ mode: 'tab', name: title, keepSecret })
   const end = async (): Promise<void> => {
@@ -77,7 +58,6 @@ export function tabSession (
     live,
     peer,
     title,
-    add: (entries, options) => client.add(entries, options),
     close: async () => {
       await end()
       await peer.stop()

@@ -1,6 +1,6 @@
 /** Modal dialogs based on the native `<dialog>` element, which traps the focus and closes on Esc. */
 import type { ComponentChildren, JSX } from 'preact'
-import { useEffect, useId, useRef, useState } from 'preact/hooks'
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { Button } from './button.tsx'
 
 export interface DialogProps {
@@ -12,6 +12,22 @@ export interface DialogProps {
   readonly wide?: boolean | undefined
 }
 
+/** The elements that had the focus when the current dialogs, or the dialogs that they replaced, were opened. */
+const openers: HTMLElement[] = []
+
+/**
+ * Returns the focus to the latest opener that still exists. The browser does not do that for a dialog that is removed
+ * from the page while it is open.
+ */
+function returnFocus (): void {
+  const below = [...document.querySelectorAll('dialog')].at(-1)
+  const opener = openers.findLast((element) => element.isConnected && below?.contains(element) !== false)
+  if (below === undefined) openers.length = 0
+  if (document.activeElement !== document.body) return
+  opener?.focus()
+  if (below === undefined && document.activeElement === document.body) document.querySelector('main')?.focus()
+}
+
 /** A modal dialog that stays open while it is rendered. */
 export function Dialog ({ title, children, onClose, actions, wide = false }: DialogProps): JSX.Element {
   const ref = useRef<HTMLDialogElement>(null)
@@ -21,11 +37,15 @@ export function Dialog ({ title, children, onClose, actions, wide = false }: Dia
    * backdrop, and this target is used to recognize and ignore that click.
    */
   const pressed = useRef<EventTarget>(null)
-  useEffect(() => {
-    const dialog = ref.current
+  useLayoutEffect(() => {
+    const { current: dialog } = ref
+    const { activeElement } = document
+    if (activeElement instanceof HTMLElement && activeElement !== document.body) openers.push(activeElement)
     if (dialog !== null && !dialog.open) dialog.showModal()
     return () => {
       dialog?.close()
+      // Wait until the page has rendered, because another dialog may replace this one.
+      queueMicrotask(returnFocus)
     }
   }, [])
   return (

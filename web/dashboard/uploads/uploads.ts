@@ -54,28 +54,6 @@ const maxTries = 4
 const pollInterval = 1_000
 const probeTimeout = 5_000
 
-/** Returns true if the item can be sent again. Streamed content cannot be resent. */
-const isReplayable = ({ entries }: UploadItem): boolean =>
-  entries.every((entry) =>
-    entry.kind !== 'file' || entry.content instanceof Blob || entry.content instanceof Uint8Array
-  )
-
-/**
- * Returns the path of the first file that cannot be read, if any. This check is needed because browsers report an
- * unreadable file as a connection error.
- */
-async function unreadableIn ({ entries }: UploadItem): Promise<string | undefined> {
-  for (const entry of entries) {
-    if (entry.kind !== 'file' || !(entry.content instanceof Blob)) continue
-    try {
-      await entry.content.slice(0, 1).arrayBuffer()
-    } catch {
-      return entry.path
-    }
-  }
-  return undefined
-}
-
 /** Publishes an upload as a new version of `name`. `publish` must be safe to call again after a failure. */
 interface Publisher {
   readonly name: string
@@ -172,24 +150,20 @@ export class Uploads {
   }
 
   async #send (task: Task): Promise<void> {
-    const { id, item, abort: { signal } } = task
+    const { id, abort: { signal } } = task
     for (let tries = 1; !signal.aborted; tries++) {
       this.#set(id, { state: { kind: 'sending' }, sentBytes: 0, addedEntries: 0 })
       try {
         return this.#set(id, { state: await this.#upload(task) })
       } catch (error) {
-        const unreadable = await unreadableIn(item)
         if (signal.aborted) return
-        if (unreadable !== undefined) {
-          return this.#fail(id, `could not read ${unreadable} because it was changed or removed. Select it again`)
-        }
         if (errorCodeOf(error) === 'heads_changed') {
           // Two errors have this code. HeadsChangedError means that the upload lost a race with another change, so
           // offer a retry. The other error means that the name has changed since the user confirmed the upload, so a
           // retry would be refused again.
           return this.#fail(id, problemText(error), error instanceof Error && error.name === 'HeadsChangedError')
         }
-        if (!isUnreachable(error) || !isReplayable(item) || tries === maxTries) {
+        if (!isUnreachable(error) || tries === maxTries) {
           return this.#fail(id, problemText(error), !isOutOfSpace(error))
         }
         this.#set(id, { state: { kind: 'paused' } })
@@ -241,7 +215,7 @@ export class Uploads {
       onUpload,
       signal: abort.signal
     }
-    for await (const added of this.#session.add(item.entries, options)) {
+    for await (const added of this.#session.client.add(item.entries, options)) {
       if (added.cid === undefined) continue
       cid = added.cid.toString()
       size = added.size

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks'
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { historyApi } from '../../../src/api/definitions/history.ts'
 import { settingsApi } from '../../../src/api/definitions/settings.ts'
+import { readmitCommand } from '../../../src/api/overview/situation.ts'
 import '../styles/overview.css'
 import { tasksOf } from '../../../src/api/overview/tasks.ts'
 import { setQuery } from '../route.ts'
@@ -49,7 +50,7 @@ function WebPageWarning ({ session }: { readonly session: Session }): JSX.Elemen
 }
 
 export function OverviewView (
-  { session, health: { headline, inventory, machines }, showsDetails }: {
+  { session, health: { headline, situation, inventory, machines }, showsDetails }: {
     readonly session: Session,
     readonly health: Health,
     readonly showsDetails: boolean
@@ -66,17 +67,25 @@ export function OverviewView (
   const open = (machine?: string): void => setDialog({ machine })
   const close = (): void => setDialog(undefined)
   const chosen = machines.find(({ id }) => id === dialog?.machine)
-  const tasks = tasksOf({ machines, inventory, report, alerts, raft })
-  const isEmpty = inventory?.files === 0 && !inventory.caveats.includes('pinset_lost')
+  const tasks = tasksOf({ machines, inventory, report, alerts, raft, situation })
+  const isEmpty = situation === undefined && inventory?.files === 0 && !inventory.caveats.includes('pinset_lost')
   return (
     <div class="view overview">
       <Summary headline={headline} isEmpty={isEmpty && mayChange(session)} />
+      {situation?.kind === 'revoked' && (
+        <Notice>
+          <p>To let it back in, run this on a manager, or use Access on a manager’s dashboard:</p>
+          <p>
+            <code>{readmitCommand(situation)}</code>
+          </p>
+        </Notice>
+      )}
       {session.mode === 'remote' && <WebPageWarning session={session} />}
       <Attention session={session} tasks={tasks} onOpen={open} onChanged={reload} />
       {isEmpty && mayChange(session) && (
         <FirstSteps machines={machines} hasAlerts={session.mode === 'remote'} onAddMachine={() => open()} />
       )}
-      {inventory !== undefined && <Repairs inventory={inventory} report={report} />}
+      {inventory !== undefined && situation === undefined && <Repairs inventory={inventory} report={report} />}
       {machines.length > 0 && (
         <MachineCards
           canDrain={session.mode === 'remote'}

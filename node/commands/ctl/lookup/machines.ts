@@ -52,9 +52,10 @@ const goMembers = async ({ client, signal }: NameContext): Promise<readonly Memb
 export function withListed (machines: readonly Machine[], { peers }: MemberListStatus): readonly Machine[] {
   const known = new Set(machines.map(({ id }) => id))
   const members = peers.filter(({ id }) => !known.has(id))
-    .map(({ id, name, kind, online }): Member => ({
+    .map(({ id, name, kind, online, lastSeen }): Member => ({
       id,
       name,
+      lastSeen,
       isTab: kind === 'tab',
       state: online ? 'present' : 'silent'
     }))

@@ -4,6 +4,8 @@ import { type AbortOptions, systemClock } from '../../../base/component.ts'
 import type { Names, NameState, NameVersion, PublishResult } from '../../../content/versions/names.ts'
 import { type ContentOptions, fileOf } from '../content.ts'
 import { escapedPath, type JsonClient } from '../json-client.ts'
+import { blobOf } from '../media/blobs.ts'
+import { inertTypeOf } from '../media/media-type.ts'
 import { nameCalls, type PublishCallOptions } from '../names.ts'
 import { type NameContent, sourceOf } from './content.ts'
 import { type NameUpdateOptions, type NameUpdater, updateName } from './update.ts'
@@ -13,7 +15,10 @@ import { type WatchComponents, watchName } from './watch.ts'
 export interface NameClient extends Omit<Names, 'publish'> {
   /** Publishes a version that replaces the current one. Use `update` if the new content depends on the old. */
   publish: (name: string, content: NameContent, options?: PublishCallOptions) => Promise<PublishResult>
-  /** Downloads a file from a version: its whole content if that is a file, or the file at `path` if it is a folder. */
+  /**
+   * Downloads a file from a version: its whole content if that is a file, or the file at `path` if it is a folder. The
+   * Blob never has a type that browsers run as a page: HTML, XML and SVG are `text/plain`.
+   */
   read: (
     version: Pick<NameVersion, 'cid' | 'name'>,
     options?: ContentOptions & { readonly path?: string | undefined }
@@ -53,7 +58,7 @@ export function nameClient (
   const updating = new KeyedLock()
   return {
     ...calls,
-    publish: async (name, content, options) => await calls.publish(name, sourceOf(content), options),
+    publish: async (name, content, options) => await calls.publish(name, await sourceOf(content), options),
     read: async ({ cid, name }, { path = '', timeout, signal } = {}) => {
       if (typeof cid !== 'string') throw new TypeError('pass a version, such as `current` from the result of `get`')
       const inner = ['content', ...path.split('/').filter((segment) => segment !== '')]
@@ -69,9 +74,9 @@ export function nameClient (
         signal,
         query
       })
-      const chunks: Array<Uint8Array<ArrayBuffer>> = []
-      for await (const chunk of fileOf(response, path || name)) chunks.push(new Uint8Array(chunk))
-      return new Blob(chunks)
+      const blob = await blobOf(fileOf(response, path || name))
+      const head = new Uint8Array(await blob.slice(0, 4096).arrayBuffer())
+      return blob.slice(0, blob.size, inertTypeOf(path || name, head))
     },
     watch: (name, options) => watchName(components, name, options),
     update: async (name, updater, options) => {

@@ -58,7 +58,7 @@ export async function updateName (
   let heads = headsOf(await calls.get(name, { signal }))
   for (let attempt = 1;; attempt++) {
     const replaces = heads.map(({ cid }) => cid)
-    const source = sourceOf(await updater(heads))
+    const source = await sourceOf(await updater(heads))
     try {
       return await calls.publish(name, source, { ...options, replaces, request, attempt })
     } catch (error) {

@@ -9,7 +9,7 @@ import { isLiveRoot, needsReplicas, propagationTime } from '../reconciler/scanne
 import { CopySurvey, type SurveyHost } from './copy-survey.ts'
 import { asOneFile, type AssessedPin } from './named-files.ts'
 import type { InventoryFile } from './report.ts'
-import { type AssessedFile, type Totals, totalsOf } from './totals.ts'
+import { type AssessedFile, type HostOf, type Totals, totalsOf } from './totals.ts'
 
 interface Entry extends Pick<AssessedFile, 'stored'> {
   kind: InventoryFile['kind']
@@ -100,8 +100,8 @@ export class FileTable {
     await this.#sizes.prune((cid) => this.#entries.has(cid) || namesByContent.has(cid), options)
   }
 
-  totals (): Totals {
-    return totalsOf(this.#entries.values())
+  totals (hostOf: HostOf): Totals {
+    return totalsOf(this.#entries.values(), hostOf)
   }
 
   *changedSince (since: number): Generator<InventoryFile> {

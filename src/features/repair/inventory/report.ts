@@ -94,6 +94,8 @@ export interface Inventory extends FileTotal {
   readonly states: Readonly<Record<FileState, FileTotal>>
   /** The number of safe files that have only one copy, which their minimum allows. */
   readonly single_copy: number
+  /** The safe files that have several copies, but all on one computer. Absent before 0.5.0. */
+  readonly single_host?: FileTotal | undefined
   /**
    * The range of copy counts among the safe files that have more than one copy: `[lowest, highest]`, or a single number
    * if both are equal. Absent before 0.4.0.

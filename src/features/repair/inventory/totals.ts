@@ -11,7 +11,7 @@ interface Total {
 export type PeerTotals = Omit<InventoryPeer, 'id' | 'peername' | 'problem' | 'last_seen'>
 
 export interface Totals
-  extends Pick<Inventory, 'files' | 'bytes' | 'unsized' | 'states' | 'single_copy' | 'safe_copies'>
+  extends Pick<Inventory, 'files' | 'bytes' | 'unsized' | 'states' | 'single_copy' | 'single_host' | 'safe_copies'>
 {
   readonly peers: ReadonlyMap<string, PeerTotals>
 }
@@ -39,7 +39,10 @@ export interface AssessedFile extends Measurement {
   readonly stored?: number | undefined
 }
 
-export function totalsOf (files: Iterable<AssessedFile>): Totals {
+/** Returns the ID of the computer on which a peer runs, or undefined if it is unknown. */
+export type HostOf = (peer: string) => string | undefined
+
+export function totalsOf (files: Iterable<AssessedFile>, hostOf: HostOf): Totals {
   const groups = new Map<Assessment, Total & { stored: number }>()
   let unsized = 0
   for (const { assessment, kind, size, stored } of files) {
@@ -56,12 +59,15 @@ export function totalsOf (files: Iterable<AssessedFile>): Totals {
   const states = Object.fromEntries(fileStates.map((state) => [state, zero()])) as Record<Assessment['state'], Total>
   const peers = new Map<string, ReturnType<typeof newPeer>>()
   const counts = new Set<number>()
+  const singleHost = zero()
+  const isOneHost = (holders: readonly string[]): boolean => new Set(holders.map((id) => hostOf(id) ?? id)).size === 1
   let singleCopy = 0
-  for (const [{ state, copies, holders, missing, soleHolders }, group] of groups) {
+  for (const [{ state, copies, holders, missing, soleHolders, locations }, group] of groups) {
     add(all, group)
     add(states[state], group)
     if (state === 'safe' && copies === 1) singleCopy += group.files
     else if (state === 'safe' && group.files > 0) counts.add(copies)
+    if (state === 'safe' && copies > 1 && locations.some(isOneHost)) add(singleHost, group)
     for (const id of holders) {
       const peer = peers.get(id) ?? newPeer()
       const reason = missing[id]
@@ -76,5 +82,5 @@ export function totalsOf (files: Iterable<AssessedFile>): Totals {
     }
   }
   const range = counts.size < 2 ? [...counts] : [Math.min(...counts), Math.max(...counts)]
-  return { ...all, unsized, states, single_copy: singleCopy, safe_copies: range, peers }
+  return { ...all, unsized, states, single_copy: singleCopy, single_host: singleHost, safe_copies: range, peers }
 }

@@ -34,6 +34,8 @@ export interface Assessment {
   readonly missing: Readonly<Record<string, MissingReason>>
   /** The holders of the only reachable copy. A sharded file can have several. */
   readonly soleHolders: readonly string[]
+  /** The holders of the reachable copies. A sharded file has one list for each shard. */
+  readonly locations: ReadonlyArray<readonly string[]>
 }
 
 /**
@@ -70,7 +72,8 @@ export function assess (
     minimum,
     holders,
     missing,
-    soleHolders: copies === 1 ? present : []
+    soleHolders: copies === 1 ? present : [],
+    locations: [present]
   }
 }
 
@@ -98,7 +101,8 @@ export function assessShards (shards: readonly Assessment[]): Assessment {
     key: worstFirst.map(({ key }) => key).join(';'),
     holders: [...new Set(worstFirst.flatMap(({ holders }) => holders))],
     missing: Object.fromEntries(worstFirst.toReversed().flatMap(({ missing }) => Object.entries(missing))),
-    soleHolders: [...new Set(worstFirst.flatMap(({ soleHolders }) => soleHolders))]
+    soleHolders: [...new Set(worstFirst.flatMap(({ soleHolders }) => soleHolders))],
+    locations: worstFirst.flatMap(({ locations }) => locations)
   }
 }
 

@@ -308,6 +308,12 @@ class NodeTransport implements Libp2pTransport {
     return this.#connections.listen('disconnect', listener)
   }
 
+  onIdentify (listener: (peer: PeerId) => void): () => void {
+    const notify = ({ detail }: CustomEvent<{ readonly peerId: PeerId }>): void => listener(detail.peerId)
+    this.node.addEventListener('peer:identify', notify)
+    return () => this.node.removeEventListener('peer:identify', notify)
+  }
+
   onHearer (topic: string, listener: (peer: PeerId) => void): () => void {
     return this.#pubsub.onHearer(topic, listener)
   }

@@ -2,7 +2,7 @@
 import { CID } from 'multiformats/cid'
 import { readFile, writeFile } from 'node:fs/promises'
 import { describe, expect, it, vi } from 'vitest'
-import type { NodePeer } from '../../../../node/peer.ts'
+import type { NodePeer } from '../../../../node/node-peer.ts'
 import { collect } from '../../../contract/values.ts'
 import { metadata, unpinnedText } from '../content.ts'
 import { expectContent, pinNames } from '../peers.ts'

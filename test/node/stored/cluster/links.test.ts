@@ -1,6 +1,6 @@
 /** Opens the private links that a released version has created. */
 import { describe, expect, it, vi } from 'vitest'
-import type { NodePeer } from '../../../../node/peer.ts'
+import type { NodePeer } from '../../../../node/node-peer.ts'
 import { collect } from '../../../contract/values.ts'
 import { smallFiles } from '../content.ts'
 import { hour, lifetime, linkedPath } from './manifest.ts'

@@ -1,6 +1,6 @@
 /** Opens the member lists and the invitation of a closed cluster that a released version has run. */
 import { describe, expect, it, vi } from 'vitest'
-import type { NodePeer } from '../../../../node/peer.ts'
+import type { NodePeer } from '../../../../node/node-peer.ts'
 import { clientOf as routesOf } from '../../../../src/api/client/client-of.ts'
 import { memberListApi } from '../../../../src/api/definitions/member-list.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../../../src/network/join/join-link.ts'

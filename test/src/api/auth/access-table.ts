@@ -59,7 +59,8 @@ export const restTable: readonly Row[] = [
     `
     GET /id, GET /version, GET /peers, GET /members, GET /allocations, GET /allocations/:cid, GET /pins,
     GET /pins/:cid, GET /health/graph, GET /health/alerts, GET /health/bandwidth, GET /monitor/metrics,
-    GET /monitor/metrics/:name, GET /health/retained, GET /sync, GET /storage, GET /openapi.json, GET /events,
+    GET /monitor/metrics/:name, GET /health/retained, GET /health/connection,
+    GET /sync, GET /storage, GET /openapi.json, GET /events,
     GET /ipfs/:path, HEAD /ipfs/:path, GET /pinset/blocks/:cid, GET /pinset/removed, GET /members/list,
     GET /sharing, GET /raft, GET /raft/barrier, GET /health/inventory,
     GET /health/inventory/files, GET /health/replication, GET /health/replication/pins, GET /peers/:peer/drain,
@@ -165,7 +166,8 @@ export const restTable: readonly Row[] = [
   row(
     ['open: admin', 'password', 'admin'],
     `
-    POST /members/mode, POST /members/key, POST /members/:peer, POST /settings, DELETE /settings/bin,
+    POST /members/mode, POST /members/key, POST /members/forget,
+    POST /members/:peer, POST /settings, DELETE /settings/bin,
     POST /settings/webhook/test, GET /settings/tokens, POST /settings/tokens, DELETE /settings/tokens/:id,
     POST /sharing/gateway, DELETE /sharing/gateway, POST /join-page, DELETE /join-page
   `

@@ -5,7 +5,7 @@ import { navigate } from '../../route.ts'
 import { Icon } from '../../ui/icons.tsx'
 import { toastError } from '../../ui/toast.tsx'
 import type { UploadItem } from '../../uploads/uploads.ts'
-import { itemsOfDrop } from './items.ts'
+import { itemsOf } from './items.ts'
 
 let staged: readonly UploadItem[] = []
 const listeners = new Set<() => void>()
@@ -54,8 +54,7 @@ async function stageDropped (transfer: DataTransfer): Promise<void> {
   // Capture the target now, because the user may open another page while a large folder is being read.
   const receiver = target
   try {
-    const items = await itemsOfDrop(transfer)
-    if (items.length === 0) return
+    const items = await itemsOf(transfer)
     if (receiver !== undefined) return receiver.onItems(items)
     stage([...staged, ...items])
     navigate('add')

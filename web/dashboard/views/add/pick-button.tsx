@@ -3,7 +3,7 @@ import type { ComponentChildren, JSX } from 'preact'
 import { useRef } from 'preact/hooks'
 import { Button } from '../../ui/index.ts'
 import type { UploadItem } from '../../uploads/uploads.ts'
-import { itemsOfFiles } from './items.ts'
+import { itemsOf } from './items.ts'
 
 const labels = { file: 'File to add', files: 'Files to add', folder: 'Folder to add' } as const
 
@@ -27,9 +27,9 @@ export function PickButton ({ kind, onItems, children }: Props): JSX.Element {
         aria-label={labels[kind]}
         {...kind === 'folder' && { webkitdirectory: true }}
         onChange={({ currentTarget }) => {
-          const items = itemsOfFiles([...currentTarget.files ?? []])
+          const files = [...currentTarget.files ?? []]
           currentTarget.value = ''
-          if (items.length > 0) onItems(items)
+          if (files.length > 0) void itemsOf(files).then(onItems)
         }}
       />
     </>

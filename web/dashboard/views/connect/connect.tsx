@@ -3,12 +3,12 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { errorText } from '../../../../src/base/component.ts'
 import { decodeJoinLink, noTabsInRaft } from '../../../../src/network/join/join-link.ts'
+import { missingApis } from '../../../check-page.ts'
 import { hrefOf } from '../../route.ts'
 import { rememberedLogin, rememberedPeer, rememberedTab, rememberPeer } from '../../session/saved-settings.ts'
 import type { Session } from '../../session/session.ts'
 import type { Start } from '../../session/start.ts'
 import { probeApi, servedBy } from '../../session/start.ts'
-import { missingFeatures } from '../../session/tab.ts'
 import { Button, Field, LinkButton, Notice, Panel } from '../../ui/index.ts'
 import { ConnectFrame } from './frame.tsx'
 import { MissingFeatures } from './join.tsx'
@@ -32,7 +32,7 @@ export function apiAddress (text: string): string | undefined {
 function JoinForm ({ onStart }: Pick<Props, 'onStart'>): JSX.Element {
   const [text, setText] = useState('')
   const [error, setError] = useState<string>()
-  const missing = missingFeatures()
+  const missing = missingApis()
   const submit = (event: Event): void => {
     event.preventDefault()
     try {

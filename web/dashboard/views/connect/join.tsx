@@ -2,11 +2,12 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { JoinLink } from '../../../../src/network/join/join-link.ts'
+import { missingApis } from '../../../check-page.ts'
 import { defaultCopyMax } from '../../../ipfs/idle-replication.ts'
 import type { WebPeer } from '../../../web-peer.ts'
 import { problemText } from '../../problem.ts'
 import { rememberedTab } from '../../session/saved-settings.ts'
-import { missingFeatures, startTabPeer } from '../../session/tab.ts'
+import { startTabPeer } from '../../session/tab.ts'
 import {
   Button,
   Checkbox,
@@ -121,7 +122,7 @@ export function JoinPage ({ link, onJoined, onCancel }: Props): JSX.Element {
   const [keepSecret, setKeepSecret] = useState(true)
   const [busy, setBusy] = useState(false)
   const [error, setError] = useState<string>()
-  const missing = missingFeatures()
+  const missing = missingApis()
   const tab = rememberedTab()
   const other = tab !== undefined && tab.name !== link.clusterName ? tab.name : undefined
   const needsSecret = link.secret === undefined && link.invitation === undefined

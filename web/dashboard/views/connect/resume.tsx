@@ -1,8 +1,9 @@
 /** The screen that restarts this browser's own peer. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { missingApis } from '../../../check-page.ts'
 import type { WebPeer } from '../../../web-peer.ts'
-import { missingFeatures, startTabPeer } from '../../session/tab.ts'
+import { startTabPeer } from '../../session/tab.ts'
 import { Button, ErrorState, Field, Loading } from '../../ui/index.ts'
 import { ConnectFrame } from './frame.tsx'
 import { isSecret, MissingFeatures } from './join.tsx'
@@ -50,7 +51,7 @@ export function ResumePage ({ name, keepSecret, onJoined, onOther }: Props): JSX
   const [error, setError] = useState<unknown>()
   const [needsSecret, setNeedsSecret] = useState(!keepSecret)
   const [round, setRound] = useState(0)
-  const missing = missingFeatures()
+  const missing = missingApis()
   const isReady = missing.length === 0 && (!needsSecret || secret !== undefined)
   const setProblem = (failure: unknown): void => {
     if (!(failure instanceof Error) || failure.name !== 'SecretNeededError') return setError(failure)

@@ -19,7 +19,18 @@ import {
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import type { Session } from '../../session/session.ts'
 import { Select } from '../../ui/field.tsx'
-import { Button, Checkbox, Dialog, Failure, Loading, Notice, Tag, useLoaded, valueOf } from '../../ui/index.ts'
+import {
+  Button,
+  Checkbox,
+  Dialog,
+  Failure,
+  formatTime,
+  Loading,
+  Notice,
+  Tag,
+  useLoaded,
+  valueOf
+} from '../../ui/index.ts'
 
 export interface Pending {
   /** The client for the member list API, with admin rights. */
@@ -34,11 +45,11 @@ export const Sentences = ({ texts }: { readonly texts: readonly string[] }): JSX
 export function PeerRow (
   { peer, children }: { readonly peer: ListedPeer, readonly children: ComponentChildren }
 ): JSX.Element {
-  const { id, kind, online, list } = peer
+  const { id, kind, online, lastSeen, list } = peer
   const facts = [
     `…${id.slice(-8)}`,
     kind === 'tab' && 'browser',
-    !online && 'offline',
+    online ? 'online' : lastSeen === undefined ? 'offline' : `last seen ${formatTime(lastSeen)}`,
     list === 'none' && 'lacks the list'
   ]
   return (

@@ -3,12 +3,14 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { type ListedPeer, memberListApi, type MemberListStatus } from '../../../../src/api/definitions/member-list.ts'
-import { type AccessChange, keyNotes, nameOf, statusNotes } from '../../../../src/api/overview/access.ts'
+import { type AccessChange, keyNotes, modeEffects, nameOf, statusNotes } from '../../../../src/api/overview/access.ts'
+import { isClosedTab } from '../../../../src/features/access/types.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin } from '../../ui/admin.tsx'
-import { Button, confirm, Dialog, Failure, Loading, Notice, useLoaded, valueOf } from '../../ui/index.ts'
+import { Button, confirm, Dialog, Failure, Loading, Notice, Tag, useLoaded, valueOf } from '../../ui/index.ts'
 import { ChangeDialog, PeerRow, type Pending, Sentences } from './access-change.tsx'
+import { ForgetTabsDialog } from './forget-tabs.tsx'
 
 type OnChange = (change: AccessChange) => void
 
@@ -24,11 +26,26 @@ function RoleButtons ({ peer, onChange }: { readonly peer: ListedPeer, readonly 
   )
 }
 
+/** Explains each mode in one sentence, and marks the current one. */
+function Modes ({ current }: { readonly current: MemberListStatus['mode'] }): JSX.Element {
+  return (
+    <ul class="modes" aria-label="Modes">
+      {Object.entries(modeEffects).map(([mode, effect]) => (
+        <li key={mode} aria-current={mode === current}>
+          <strong>{mode}</strong>: {effect}. {mode === current && <Tag>current mode</Tag>}
+        </li>
+      ))}
+    </ul>
+  )
+}
+
 function Roles ({ list, onChange }: { readonly list: MemberListStatus, readonly onChange: OnChange }): JSX.Element {
   const { key, isManager, peers } = list
   return (
     <>
-      <Sentences texts={statusNotes(list)} />
+      {key !== undefined && <Modes current={list.mode} />}
+      {/* The first note describes the mode. */}
+      <Sentences texts={statusNotes(list).slice(key === undefined ? 0 : 1)} />
       {key !== undefined && !isManager && (
         <Notice>To change roles, open the dashboard of a manager. If all managers are lost, replace the key.</Notice>
       )}
@@ -54,6 +71,7 @@ export function AccessDialog (
   )
   const list = valueOf(loaded)
   const [pending, setPending] = useState<Pending>()
+  const [forgetting, setForgetting] = useState<Pending['calls']>()
   const [failure, setFailure] = useState<unknown>()
   const withCalls = (work: (calls: Pending['calls']) => Promise<void>): void => {
     setFailure(undefined)
@@ -62,6 +80,7 @@ export function AccessDialog (
   const begin: OnChange = (change) => withCalls(async (calls) => setPending({ calls, change }))
   const end = (): void => {
     setPending(undefined)
+    setForgetting(undefined)
     reload()
   }
   const keyAction = list?.key === undefined ? 'Create a member list' : 'Replace the key'
@@ -72,8 +91,15 @@ export function AccessDialog (
       reload()
     })
   if (pending !== undefined) return <ChangeDialog session={session} {...pending} onClose={end} />
+  const closedTabs = list?.isManager === true ? list.peers.filter(isClosedTab) : []
+  if (forgetting !== undefined) return <ForgetTabsDialog calls={forgetting} tabs={closedTabs} onClose={end} />
   const actions = list && (
     <>
+      {closedTabs.length > 0 && (
+        <Button tone="quiet" onClick={() => withCalls(async (calls) => setForgetting(calls))}>
+          Forget closed browsers…
+        </Button>
+      )}
       <Button tone="quiet" onClick={() => createKey(list)}>{keyAction}…</Button>
       {list.isManager
         && (['restricted', 'closed'] as const).filter((mode) => mode !== list.mode).map((mode) => (

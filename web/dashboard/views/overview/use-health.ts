@@ -2,18 +2,23 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import { type Headline, headlineOf, type Knowledge } from '../../../../src/api/overview/headline.ts'
 import { type Machine, machinesOf, type Space, spacesOf } from '../../../../src/api/overview/machines.ts'
+import { type Situation, situationHeadline, situationOf } from '../../../../src/api/overview/situation.ts'
+import type { ConnectionState } from '../../../../src/cluster/types.ts'
 import type { Inventory } from '../../../../src/features/repair/inventory/report.ts'
 import { subscribeTo } from '../../listeners.ts'
 import { problemText } from '../../problem.ts'
 import { inventoryOf } from '../../session/inventory.ts'
+import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { useInterval, useLiveState, useLoaded, useMembers, valueOf } from '../../ui/index.ts'
 
 export interface Health {
   readonly headline: Headline
+  /** Set if the machine is revoked, or reaches nobody. */
+  readonly situation: Situation | undefined
   /** Undefined unless it is current. */
   readonly inventory: Inventory | undefined
-  /** Empty while the dashboard is offline, because their state is then unknown. */
+  /** Empty while the dashboard is offline or its machine is revoked, because their state is then unknown. */
   readonly machines: readonly Machine[]
 }
 
@@ -75,11 +80,41 @@ function useSpaces (session: Session): ReadonlyMap<string, Space> {
   return valueOf(loaded) ?? new Map()
 }
 
+/** Returns whether the session's peer reaches its cluster, or undefined if that is unknown. */
+function useConnection (session: Session): ConnectionState | undefined {
+  const { peer, client } = session
+  const [loaded, reload] = useLoaded(
+    session,
+    'connection',
+    async (signal) => peer?.connection ?? await unlessNotFound(client.connection({ signal })),
+    ['connection:changed']
+  )
+  // The event stream of a tab counts as interrupted while the tab has no connection.
+  useEffect(() => {
+    peer?.addEventListener('connection:changed', reload)
+    return () => peer?.removeEventListener('connection:changed', reload)
+  }, [peer, reload])
+  return peer?.role === 'stopped' ? undefined : valueOf(loaded)
+}
+
 export function useHealth (session: Session): Health {
   const [known, spaces, { self, all: members }] = [useKnowledge(session), useSpaces(session), useMembers(session)]
   const isOffline = useLiveState(session.live) === 'offline'
   const knowledge: Knowledge = isOffline ? { kind: 'outdated' } : known
   const inventory = knowledge.kind === 'loaded' ? knowledge.inventory : undefined
-  const machines = knowledge.kind === 'outdated' ? [] : machinesOf({ self, members, inventory, spaces })
-  return { headline: headlineOf(knowledge, machines, { describe: problemText }), inventory, machines }
+  const connection = useConnection(session)
+  const isTab = session.mode === 'tab'
+  const situation = isOffline && !isTab
+    ? undefined
+    : situationOf({ self: session.peer?.peerId.toString() ?? self, isTab, connection, inventory })
+  const knowsOthers = knowledge.kind !== 'outdated'
+    && (situation === undefined || (situation.kind === 'isolated' && !isTab))
+  const machines = knowsOthers ? machinesOf({ self, members, inventory, spaces }) : []
+  const headline = headlineOf(knowledge, machines, { describe: problemText })
+  return {
+    headline: situation === undefined ? headline : situationHeadline(situation, headline),
+    situation,
+    inventory,
+    machines
+  }
 }

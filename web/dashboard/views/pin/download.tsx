@@ -1,7 +1,7 @@
 /** The button that saves a file or an archive. */
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
-import { blobOf } from '../../../media/blobs.ts'
+import { blobOf } from '../../../../src/api/client/media/blobs.ts'
 import type { Download } from '../../content/read.ts'
 import { Button, formatBytes, Progress, toastError } from '../../ui/index.ts'
 

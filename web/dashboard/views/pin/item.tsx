@@ -1,6 +1,6 @@
 /** Shows one file, folder or symbolic link, with its size and the buttons that open and download it. */
 import type { JSX } from 'preact'
-import { mediaOf } from '../../../media/media-type.ts'
+import { mediaOf } from '../../../../src/api/client/media/media-type.ts'
 import type { Item } from '../../content/location.ts'
 import { blobLimit, fileNameOf } from '../../content/media.ts'
 import type { Content, Folder } from '../../content/read.ts'

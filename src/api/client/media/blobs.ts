@@ -1,4 +1,5 @@
-/** Reads streamed content for display in a page: either its first bytes, or a Blob. */
+/** Reads streamed content for an application: either its first bytes, or a Blob. */
+import { base64pad } from 'multiformats/bases/base64'
 
 /** The maximum size in bytes of a file that is read completely into a Blob in order to display it. */
 export const maxBlobSize = 256_000_000
@@ -32,7 +33,8 @@ export async function blobOf (
   let parts: BlobPart[] = []
   let bytes = 0
   for await (const chunk of chunks) {
-    parts.push(chunk.slice())
+    // Copy the chunk, because its source may reuse the memory. The `slice` of a Node.js Buffer does not copy.
+    parts.push(new Uint8Array(chunk))
     if (parts.length >= partsInMemory) parts = [new Blob(parts)]
     bytes += chunk.length
     onBytes?.(bytes)
@@ -43,11 +45,5 @@ export async function blobOf (
 
 /** Returns a `data:` URL. Unlike a blob URL, it has an origin of its own, so it is safe for SVG. */
 export async function dataUrlOf (blob: Blob): Promise<string> {
-  const reader = new FileReader()
-  await new Promise((resolve, reject) => {
-    reader.addEventListener('load', resolve)
-    reader.addEventListener('error', () => reject(reader.error ?? new Error('could not read the file')))
-    reader.readAsDataURL(blob)
-  })
-  return reader.result as string
+  return `data:${blob.type};base64,${base64pad.baseEncode(new Uint8Array(await blob.arrayBuffer()))}`
 }

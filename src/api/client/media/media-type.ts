@@ -1,4 +1,5 @@
 /** Detects a file's type from its first bytes. */
+import { contentTypeOf } from '../../http/media-types.ts'
 
 export interface Media {
   readonly kind: 'image' | 'text' | 'audio' | 'video' | 'pdf'
@@ -45,4 +46,18 @@ export function mediaOf (head: Uint8Array): Media | undefined {
   const found = signatures.find(([pattern]) => pattern.test(start))
   if (found !== undefined) return { kind: found[1], type: found[2] }
   return isText(head) ? { kind: 'text', type: 'text/plain' } : undefined
+}
+
+/** The types that a browser neither runs as a page of the origin that opens them, nor loads as a script or a style. */
+const inertTypes =
+  /^(?:image\/(?!svg)|audio\/|video\/|font\/|text\/(?:plain|markdown|csv)|application\/(?:json|pdf|g?zip))/
+
+/**
+ * Returns a type for the Blob of an untrusted file, from its name or else from its first bytes. The type is never
+ * empty, because browsers guess the type of such a Blob, and may then run it as HTML.
+ */
+export function inertTypeOf (name: string, head: Uint8Array): string {
+  const [named = ''] = contentTypeOf(name).split(';')
+  return [named, mediaOf(head)?.type, isText(head) ? 'text/plain' : undefined]
+    .find((type) => type !== undefined && inertTypes.test(type)) ?? 'application/octet-stream'
 }

@@ -1,21 +1,24 @@
-/** Uploads with progress reporting. `XMLHttpRequest` can report the bytes sent over HTTP/1.1, but `fetch` cannot. */
-import type { ClientRequest, ClientResponse, Transport } from '../../../src/api/client.ts'
-import { webTransport } from '../../../src/api/client.ts'
-import { onAbort } from '../../../src/base/async/signals.ts'
-
 /**
- * Returns a transport that sends requests with a Blob body through XMLHttpRequest and all other requests through fetch.
- * Responses are streamed in both cases.
+ * Sends an upload with XMLHttpRequest. A browser's fetch reports no progress, and accepts a stream only in Chrome and
+ * only over HTTP/2.
  */
-export function uploadTransport (onUpload: ((bytes: number) => void) | undefined): Transport {
-  const plain = webTransport()
-  return async (request) => request.body instanceof Blob ? await send(request, onUpload) : await plain(request)
+import { onAbort } from '../../../base/async/signals.ts'
+import { chunksOf } from '../../../base/async/stream-chunks.ts'
+import { CountedBody } from '../counted-body.ts'
+import { blobOf } from '../media/blobs.ts'
+
+interface XhrRequest {
+  readonly method: string
+  readonly url: string
+  readonly headers: Readonly<Record<string, string>>
+  readonly signal: AbortSignal
 }
 
-async function send (
-  { method, url, headers, body, signal }: ClientRequest,
-  onUpload: ((bytes: number) => void) | undefined
-): Promise<ClientResponse> {
+/** Sends the body as one Blob, and streams the response. Content that is a stream is read completely first. */
+export async function sendWithXhr ({ method, url, headers, signal }: XhrRequest, body: AsyncIterable<Uint8Array>) {
+  const { chunks = body, blob, onUpload } = body instanceof CountedBody ? body : {}
+  const content = blob ?? await blobOf(chunks, { onBytes: () => signal.throwIfAborted() })
+  signal.throwIfAborted()
   const request = new XMLHttpRequest()
   request.open(method, url)
   for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value)
@@ -37,9 +40,7 @@ async function send (
   const removeListener = onAbort(signal, () => {
     request.abort()
   })
-  request.upload.addEventListener('progress', ({ loaded }) => {
-    onUpload?.(loaded)
-  })
+  request.upload.addEventListener('progress', ({ loaded }) => onUpload?.(loaded, content.size))
   request.addEventListener('readystatechange', () => {
     if (request.readyState === XMLHttpRequest.HEADERS_RECEIVED) resolve(undefined)
   })
@@ -55,11 +56,11 @@ async function send (
     fail(signal.reason)
   })
   request.addEventListener('loadend', removeListener)
-  request.send(body as Blob)
+  request.send(content)
   await opened
   return {
     status: request.status,
-    header: (name) => request.getResponseHeader(name),
-    body: response.readable as unknown as AsyncIterable<Uint8Array>
+    header: (name: string) => request.getResponseHeader(name),
+    body: chunksOf(response.readable)
   }
 }

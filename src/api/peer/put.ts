@@ -1,0 +1,35 @@
+/** Implements `peer.put`, which stores one file or folder and waits for a server's copy. */
+import type { CID } from 'multiformats/cid'
+import type { Added } from '../../content/adder/adder.ts'
+import { type AddInput, singleRootOf, sizeOf } from '../client/add-input.ts'
+import type { PeerApi, PutOptions } from './peer-api.ts'
+
+export async function put (
+  peer: Pick<PeerApi, 'add'>,
+  input: AddInput,
+  { name, onProgress, signal, ...pin }: PutOptions = {}
+): Promise<CID> {
+  const content = await singleRootOf(input)
+  const results = peer.add(content.entries, {
+    pin: { ...pin, name: name ?? content.name },
+    keepName: name === undefined,
+    wrapWithDirectory: content.kind === 'folder',
+    progress: onProgress !== undefined,
+    durable: true,
+    signal
+  })
+  const total = sizeOf(content.entries) ?? 0
+  const read = new Map<string, number>()
+  let loaded = 0
+  let last: Added | undefined
+  onProgress?.({ loaded, total })
+  for await (last of results) {
+    // Count only increases, because `bytes` starts over if another tab takes over the peer and the upload restarts.
+    const increase = (last.bytes ?? 0) - (read.get(last.name) ?? 0)
+    if (increase <= 0) continue
+    read.set(last.name, last.bytes ?? 0)
+    onProgress?.({ loaded: loaded += increase, total })
+  }
+  if (last?.cid === undefined) throw new Error('the upload ended before a server confirmed its copy. Try again')
+  return last.cid
+}
