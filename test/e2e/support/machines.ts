@@ -59,13 +59,17 @@ async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
         child.on('close', (code) => reject(new Error(`${name} exited with ${code}: ${log}`)))
       })
     },
-    /** Runs a command on a terminal, which the `script` program provides, and returns what it shows. */
-    onTerminal: async (line: string, typed = ''): Promise<string> => {
+    /** Runs a command on a terminal, which the `script` program provides, and returns what it shows. With `prompt`, types only once that is shown. */
+    onTerminal: async (line: string, typed = '', prompt?: RegExp): Promise<string> => {
       const command = `stty cols 80; '${process.execPath}' '${programPath('pinswarm')}' ${line}`
       const child = spawn('script', ['-qec', command, '/dev/null'], { env: { ...process.env, ...env } })
       let shown = ''
-      child.stdout.on('data', (data: Buffer) => shown += data.toString())
-      child.stdin.write(typed)
+      child.stdout.on('data', (data: Buffer) => {
+        const wasShown = prompt?.test(shown)
+        shown += data.toString()
+        if (wasShown === false && prompt?.test(shown) === true) child.stdin.write(typed)
+      })
+      if (prompt === undefined) child.stdin.write(typed)
       await once(child, 'close')
       return shown
     },

@@ -9,6 +9,8 @@ export class InventoryFeed {
   /** Sizes in bytes. */
   readonly sizes = new Map<string, number>()
   readonly folders = new Set<string>()
+  /** The pins that are known not to be folders. */
+  readonly nonFolders = new Set<string>()
   readonly health = new Map<string, Health>()
   /**
    * The published names for which some version is less healthy than the current version. Each name is stored as the CID
@@ -102,6 +104,7 @@ export class InventoryFeed {
       else this.degraded.delete(cid)
       if (size !== null) this.sizes.set(cid, size)
       if (kind === 'folder') this.folders.add(cid)
+      else if (kind !== null) this.nonFolders.add(cid)
       if (pacer.isDue()) await pacer.pause()
     }
   }

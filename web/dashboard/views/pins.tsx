@@ -7,12 +7,15 @@ import { pinListOf } from '../pin-list/pin-list.ts'
 import { hrefWith, parseRoute, useRoute } from '../route.ts'
 import type { Session } from '../session/session.ts'
 import { ErrorState, formatBytes, formatCount, LinkButton, Loading, plural, useChanges } from '../ui/index.ts'
+import { lazy } from '../ui/lazy.tsx'
 import { NoMatches, NoPins } from './pins/empty.tsx'
 import { PinFilters, SearchBox } from './pins/filters.tsx'
 import { PinGrid } from './pins/grid.tsx'
 import { RemovedView } from './pins/removed.tsx'
 import { SelectionBar } from './pins/selection.tsx'
 import '../styles/pins.css'
+
+const FolderResults = lazy(async () => (await import('./pins/folder-results.tsx')).FolderResults)
 
 /** Returns the number and the size of the listed files, such as `40 of 5,012 files, 1.2 GB`. */
 function totalsText (list: PinList): string {
@@ -55,6 +58,7 @@ function FilesView ({ session }: { readonly session: Session }): JSX.Element {
     if (parts.join('/') === 'pins') list.show(criteriaOf(query))
   }, [list, route])
   const totals = totalsText(list)
+  const search = list.criteria.search.trim()
   return (
     <div class="pins">
       <header class="pins-head">
@@ -69,6 +73,13 @@ function FilesView ({ session }: { readonly session: Session }): JSX.Element {
           <span class="wide-label">Recently removed</span>
         </LinkButton>
         <PinFilters list={list} />
+        {search !== '' && (
+          <div class="pins-note">
+            <LinkButton icon="folder" href={hrefWith(['pins'], { view: 'folders', q: search })}>
+              Search inside folders
+            </LinkButton>
+          </div>
+        )}
         {list.inventory.isUnavailable && list.table.size > 0 && (
           <p class="pins-note muted">
             No machine is reporting sizes and copies here, so only the files on screen are fully checked.
@@ -84,5 +95,7 @@ function FilesView ({ session }: { readonly session: Session }): JSX.Element {
 }
 
 export function PinsView ({ session }: { readonly session: Session }): JSX.Element {
-  return useRoute().query['view'] === 'removed' ? <RemovedView session={session} /> : <FilesView session={session} />
+  const { view, q: text = '' } = useRoute().query
+  if (view === 'folders' && text.trim() !== '') return <FolderResults session={session} text={text} />
+  return view === 'removed' ? <RemovedView session={session} /> : <FilesView session={session} />
 }

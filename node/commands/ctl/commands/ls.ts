@@ -2,7 +2,7 @@
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
 import { replicationApi } from '../../../../src/api/definitions/replication.ts'
-import { formatBytes } from '../../../../src/api/overview/format.ts'
+import { formatBytes, formatCount, plural } from '../../../../src/api/overview/format.ts'
 import { mapInOrder } from '../../../../src/base/async/concurrently.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { errorText } from '../../../../src/base/component.ts'
@@ -20,6 +20,7 @@ import { type NamedPin, namedPins, pinOf } from '../lookup/named-pins.ts'
 import { explainMissing, isName, matchNames, publishedPrefix, selectorsOf, targetOf } from '../lookup/resolve.ts'
 import { PartlyFailedError } from '../many.ts'
 import { unlessUnsupported } from '../overview.ts'
+import { isInteractive, statusLine } from '../progress.ts'
 
 const flags = {
   search: text('text', 'only names that contain this text, in any letter case', 's'),
@@ -54,6 +55,8 @@ const stateTexts: Readonly<Record<FileState, string>> = {
 const kinds = { file: 'file', raw: 'file', directory: 'folder', symlink: 'symlink' } as const
 /** The number of rows that are aligned and printed together. */
 const pageSize = 10_000
+/** The interval in ms at which the progress of a search through folders is shown. */
+const progressInterval = 500
 const collator = new Intl.Collator(undefined, { numeric: true })
 
 function rowOf ({ name, kind, size, stored, time, conflicts = 0 }: Item): readonly string[] {
@@ -113,11 +116,29 @@ class Listing {
   /** The number of folders that could not be read. */
   failures = 0
   readonly #context: Context
+  readonly #line: ReturnType<typeof statusLine> | undefined
+  #isDrawn = false
+  /** The number of folders that were read. */
+  #folders = 0
+  /** How many pins are done, as the start of the progress line. */
+  #position = ''
   readonly #search: string
 
   constructor (context: Context) {
     this.#context = context
     this.#search = folded(context.flags.search)
+    this.#line = isInteractive() ? statusLine(context.err) : undefined
+  }
+
+  showProgress (): void {
+    this.#line?.update(`${this.#position}${plural(this.#folders, 'folder')} read. Ctrl-C shows the results so far.`)
+    this.#isDrawn = true
+  }
+
+  /** Erases the progress line, so that other output can be printed. */
+  clear (): void {
+    if (this.#isDrawn) this.#line?.clear()
+    this.#isDrawn = false
   }
 
   /** Lists the items that `argument` selects, or all pins if there is no argument. */
@@ -166,7 +187,8 @@ class Listing {
   }
 
   async *#pins (pins: readonly NamedPin[]): AsyncGenerator<Item> {
-    for (const item of await itemsOf(this.#context, pins)) {
+    for (const [index, item] of (await itemsOf(this.#context, pins)).entries()) {
+      this.#position = `${formatCount(index)} of ${plural(pins.length, 'item')}, `
       if (this.#matches(item.name)) yield item
       if (this.#context.flags.recursive && mayBeFolder(item)) yield* this.#descend(item)
     }
@@ -183,6 +205,7 @@ class Listing {
 
   #fail ({ name }: Item, error: unknown): void {
     this.#context.signal.throwIfAborted()
+    this.clear()
     this.#context.err(`${printable(`cannot read the content of ${name}: ${errorText(error)}`)}\n`)
     this.failures++
   }
@@ -198,6 +221,7 @@ class Listing {
       return { ...item, cid: node.cid, kind: node.kind, size }
     }
     const entries = await toArray(node.entries)
+    this.#folders++
     for (const { name, cid, type, size } of entries.sort((one, other) => collator.compare(one.name, other.name))) {
       const isFolder = type === 'directory'
       const entry = {
@@ -216,28 +240,34 @@ class Listing {
 
 const mayBeFolder = ({ kind }: Item): boolean => kind === 'folder' || kind === null
 
-/** Prints the items, and returns their number. */
-async function print ({ out, backup }: Context, items: AsyncIterable<Item>): Promise<number> {
+/** Prints the items, and returns their number. If the listing fails or is cancelled, prints the items found so far. */
+async function print ({ out, backup }: Context, listing: Listing, argument: string | undefined): Promise<number> {
   const rows: Array<readonly string[]> = []
   // The columns COPIES and STATE do not apply to a backup.
   const columnsOf = (row: readonly string[]): readonly string[] => backup === undefined ? row : row.toSpliced(2, 2)
   let count = 0
   const flush = async (): Promise<void> => {
     const lines = [...table(columnsOf(['NAME', 'SIZE', 'COPIES', 'STATE', 'ADDED']), rows.splice(0).map(columnsOf))]
+    listing.clear()
     await out.text(lines.slice(count > pageSize ? 1 : 0).join(''))
   }
-  for await (const item of items) {
-    count++
-    if (out.encoding === 'json') {
-      const { stored, time, ...rest } = item
-      const { copies = null, minimum = null, state = 'unknown' } = stored ?? {}
-      await out.value(
-        { ...rest, copies, minimum, state, added: time > 0 ? new Date(time).toISOString() : null },
-        () => ''
-      )
-    } else if (rows.push(rowOf(item)) === pageSize) await flush()
+  try {
+    for await (const item of listing.of(argument)) {
+      count++
+      if (out.encoding === 'json') {
+        const { stored, time, ...rest } = item
+        const { copies = null, minimum = null, state = 'unknown' } = stored ?? {}
+        listing.clear()
+        await out.value(
+          { ...rest, copies, minimum, state, added: time > 0 ? new Date(time).toISOString() : null },
+          () => ''
+        )
+      } else if (rows.push(rowOf(item)) === pageSize) await flush()
+    }
+  } finally {
+    listing.clear()
+    if (rows.length > 0) await flush()
   }
-  if (rows.length > 0) await flush()
   return count
 }
 
@@ -248,7 +278,9 @@ export const ls = command({
 
 If several files have the same name, each is listed as NAME@TAG, the newest first. The tag of a file never changes.
 
-A published name has one row, which reads /name/NAME if a file has that name too. NAME@VERSION selects a version from \`name log\`.`,
+A published name has one row, which reads /name/NAME if a file has that name too. NAME@VERSION selects a version from \`name log\`.
+
+--search compares the names of whole files and folders. With -r, it also reads every folder, and shows its progress. Ctrl-C then prints the results so far.`,
   examples: [
     ['ls', 'list all files'],
     ['ls photos/2024', 'list a folder'],
@@ -260,13 +292,15 @@ A published name has one row, which reads /name/NAME if a file has that name too
   ...readingBackup<typeof flags>(async (context) => {
     const { args: [argument], flags: { search, recursive }, err, backup } = context
     const listing = new Listing(context)
-    const count = await print(context, listing.of(argument))
+    const readsFolders = recursive || (argument !== undefined && search !== '')
+    const timer = readsFolders ? setInterval(() => listing.showProgress(), progressInterval) : undefined
+    const count = await print(context, listing, argument).finally(() => clearInterval(timer))
     if (listing.failures > 0) {
       throw new PartlyFailedError('the list may be incomplete, because some content could not be read')
     }
     if (backup !== undefined && isForPerson(context)) err(`${backup.hint}\n`)
-    if (count > 0) return
-    const hint = argument === undefined && !recursive ? ' To search inside folders too, add -r.' : ''
+    const hint = search !== '' && argument === undefined && !recursive ? ' To search inside folders too, add -r.' : ''
+    if (count > 0) return hint !== '' && isForPerson(context) ? err(`${hint.trim()}\n`) : undefined
     if (search !== '') err(`No name contains ${JSON.stringify(search)}.${hint}\n`)
     else if (argument === undefined && backup === undefined) err(await noFilesText(context))
   })
