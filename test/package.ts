@@ -11,7 +11,6 @@
  *
  * With `--from-git`, checks the installations from a git URL instead. Each of them builds the package again.
  */
-import { multiaddr } from '@multiformats/multiaddr'
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { tmpdir } from 'node:os'
@@ -19,9 +18,9 @@ import { basename, delimiter, dirname, join, normalize } from 'node:path'
 import { chromium } from 'playwright'
 import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
-import { encodeJoinFragment } from '../src/network/join/join-link.ts'
 import { needBrowser } from './browser.ts'
 import { buildHeliaApp, runHeliaApp } from './helia-app.ts'
+import { joinLinkOf } from './join-link.ts'
 import { checkContents } from './package-contents.ts'
 import {
   checkInstallation,
@@ -145,15 +144,7 @@ async function checkHeliaApp (consumer: string): Promise<void> {
   const browser = await chromium.launch({ executablePath: needBrowser({ prefersShell: true }), args: ['--no-sandbox'] })
   try {
     await peer.start()
-    const { addresses } = await (await fetch(`${peer.base}/id`)).json() as { readonly addresses: readonly string[] }
-    const link = encodeJoinFragment({
-      clusterName: 'ipfs-cluster',
-      secret,
-      addresses: addresses.filter((address) => address.includes('/ws/')).map((address) => multiaddr(address)),
-      role: 'member',
-      trustedPeers: '*',
-      allowLightPeers: false
-    })
+    const link = await joinLinkOf(peer)
     await runHeliaApp(browser, app, link)
   } finally {
     await browser.close()

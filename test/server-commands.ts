@@ -1,7 +1,6 @@
 /** Commands with which the tests in a browser start and stop a server. They run in the process of vitest. */
-import { multiaddr } from '@multiformats/multiaddr'
 import { randomBytes } from 'node:crypto'
-import { encodeJoinFragment } from '../src/network/join/join-link.ts'
+import { joinLinkOf } from './join-link.ts'
 import { createPeerProcess, type PeerProcess } from './processes.ts'
 
 const servers = new Map<string, PeerProcess>()
@@ -12,15 +11,7 @@ export const serverCommands = {
     const secret = randomBytes(32).toString('hex')
     const server = await createPeerProcess({ name: 'server', secret, ipfs: 'helia' })
     await server.start()
-    const { addresses } = await (await fetch(`${server.base}/id`)).json() as { readonly addresses: readonly string[] }
-    const link = encodeJoinFragment({
-      clusterName: 'ipfs-cluster',
-      secret,
-      addresses: addresses.filter((address) => address.includes('/ws/')).map((address) => multiaddr(address)),
-      role: 'member',
-      trustedPeers: '*',
-      allowLightPeers: false
-    })
+    const link = await joinLinkOf(server)
     servers.set(link, server)
     return link
   },

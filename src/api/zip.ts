@@ -1,5 +1,6 @@
 /** Packs a directory into a ZIP archive. A server streams it to the browser, and a tab builds it itself. */
 import { makeZip, predictLength } from 'client-zip'
+import { chunksOf } from '../base/async/stream-chunks.ts'
 import { bytesOfName } from '../base/encoding/file-names.ts'
 import type { ContentNode } from '../content/ipfs/dag/content-reader.ts'
 import { ApiError, badRequest } from './errors.ts'
@@ -94,8 +95,7 @@ export async function zipOf (
     }
   }
   const content = async function* (): AsyncGenerator<Uint8Array> {
-    const reader = makeZip(members()).getReader()
-    for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value
+    yield* chunksOf(makeZip(members()))
   }
   return { size: predictLength(members()), content: content() }
 }

@@ -42,9 +42,9 @@ export const adviceWithoutList =
 
 export const nameOf = ({ id, name }: ListedPeer): string => machineName(id, name)
 
-/** Formats the role of a peer, and adds "(not enforced)" for a reader that can still write. */
+/** Formats the role of a peer, and adds "(not enforced)" for a reader or a forgotten tab that can still write. */
 export const roleText = ({ role, access }: ListedPeer): string =>
-  role === 'reader' && access === 'write' ? 'reader (not enforced)' : role ?? 'unlisted'
+  (role === 'reader' || role === 'revoked') && access === 'write' ? `${role} (not enforced)` : role ?? 'unlisted'
 
 export const managerBackupNote = 'Back up identity.json, service.json, manager.key and members-*.json.'
 

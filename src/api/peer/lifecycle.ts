@@ -80,7 +80,7 @@ export class Lifecycle<Run extends Startable> {
     return this.stop()
   }
 
-  /** Resolves with the current run once it has started. Rejects unless the last call was `start`. */
+  /** Waits for a pending start, and resolves with the current or last run. Rejects if `start` was never called. */
   async started ({ signal }: AbortOptions = {}): Promise<Run> {
     if (this.#isWanted) await this.start({ signal })
     if (this.#attempt === undefined) throw new Error('the peer is not running. Call start() first')

@@ -1,4 +1,5 @@
 /** Implements `peer.get` for a peer that is reached through a client, as in a tab that does not run the peer itself. */
+import { toArray } from '../../base/async/to-array.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { concat } from '../../base/encoding/bytes.ts'
 import { type ContentNode, readContent } from '../../content/ipfs/dag/content-reader.ts'
@@ -11,7 +12,5 @@ export const remoteContent = async (
 ): Promise<ContentNode> =>
   await readContent(path.startsWith('/') ? path : `/ipfs/${path}`, async (cid, abort) => {
     const { body } = await json.requestBytes('GET', `/ipfs/${cid.toString()}?format=raw`, { signal: abort?.signal })
-    const chunks: Uint8Array[] = []
-    for await (const chunk of body) chunks.push(chunk)
-    return concat(chunks)
+    return concat(await toArray(body))
   }, options)
