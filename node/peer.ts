@@ -237,6 +237,7 @@ class ServerPeer implements NodePeer {
   /** Resolves with the cluster API. If the peer is starting, waits for that first. */
   async #started (options?: AbortOptions): Promise<Peer> {
     await this.#lifecycle.started(options)
+    if (this.#lifecycle.isStopped) throw new Error('the peer is stopped. Call start() first')
     return this.#peer
   }
 

@@ -11,6 +11,7 @@
  *
  * With `--from-git`, checks the installations from a git URL instead. Each of them builds the package again.
  */
+import { spawnSync } from 'node:child_process'
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { tmpdir } from 'node:os'
@@ -132,7 +133,15 @@ async function typeCheck (consumer: string, module: 'nodenext' | 'preserve'): Pr
       files: ['use.ts']
     })
   )
-  command(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.json'], consumer)
+  const tsc = [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.json']
+  command(process.execPath, tsc, consumer)
+  // Check the declarations themselves too, but ignore the errors in those of other packages.
+  const { stdout } = spawnSync(process.execPath, [...tsc, '--skipLibCheck', 'false'], {
+    cwd: consumer,
+    encoding: 'utf8'
+  })
+  const errors = stdout.split('\n').filter((line) => line.startsWith('node_modules/pinswarm/dist/'))
+  if (errors.length > 0) throw new Error(`the type declarations have errors:\n${errors.join('\n')}`)
 }
 
 /** Runs the Helia example against a daemon from the same installation. */

@@ -65,6 +65,7 @@ export function peerApiContract (name: string, open: () => Promise<PeerFixture>)
       await Promise.allSettled([peer.stop(), peer.start(), peer.stop(), peer.stop()])
       expect([await isRunning(peer), peer.connection]).toEqual([false, 'offline'])
       await expect(peer.connected()).rejects.toThrow('stopped')
+      await expect(peer.get(cid)).rejects.toThrow('stopped')
 
       states.length = 0
       await peer.start()
@@ -124,6 +125,7 @@ export function peerApiContract (name: string, open: () => Promise<PeerFixture>)
 
     it('accepts the same inputs in put and publish', async () => {
       const { peer } = await connect()
+      await expect(peer.put([])).rejects.toThrow('there are no files')
       const bytes = new TextEncoder().encode('a')
       const inputs: ReadonlyArray<readonly [() => AddInput, string]> = [
         [() => 'a', 'a'],

@@ -47,6 +47,8 @@ for (const [role, isFollower] of [['leader', false], ['follower', true]] as cons
       await expect(peer.names.read(version)).rejects.toMatchObject(offline)
       await expect(peer.get(version.content)).rejects.toMatchObject(offline)
       await expect(peer.url(version.content)).rejects.toMatchObject(offline)
+      await expect(peer.names.publish('later', 'text')).rejects.toMatchObject(offline)
+      await expect(peer.put('waits', { signal: AbortSignal.timeout(3000) })).rejects.toThrow('timed out')
       expect(await (await fetch(await peer.url(own))).text()).toBe('added here')
     })
   })

@@ -8,6 +8,7 @@ import type { AddInput } from '../../src/api/client/add-input.ts'
 import { AddedRoots, untilStored } from '../../src/api/peer/added-roots.ts'
 import { withTimeout } from '../../src/base/async/signals.ts'
 import { systemClock } from '../../src/base/component.ts'
+import { errorCodeOf } from '../../src/base/error-codes.ts'
 import type { Added } from '../../src/content/adder/adder.ts'
 
 /** An entry added in this browser. */
@@ -54,10 +55,17 @@ export class LocalOnlyContent {
     try {
       // Yield each entry only when the next one arrives, so that the last entry is yielded after the pin has been
       // created. The caller can then safely stop iterating at the last entry.
-      for await (const added of this.#client.add(await input, { ...options, keepOptions, onExisting })) {
-        roots.record(added)
-        if (last !== undefined) yield last
-        last = added
+      try {
+        for await (const added of this.#client.add(await input, { ...options, keepOptions, onExisting })) {
+          roots.record(added)
+          if (last !== undefined) yield last
+          last = added
+        }
+      } catch (error) {
+        // A server counts as online for a while after the tab has lost it. The pin then exists, and the server fetches
+        // it when it is back. With several roots, the error may have prevented the later pins.
+        const isPinned = errorCodeOf(error) === 'fewer_copies' && roots.all.length === 1
+        if (!durable || !isPinned || await this.#client.connection(options) === 'connected') throw error
       }
       if (last === undefined) return
       if (durable) await roots.untilStored(this.#client, options)

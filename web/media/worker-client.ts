@@ -68,12 +68,14 @@ async function replyTo (
   { range: header, isFetch = false }: WorkerRequest,
   signal: AbortSignal | undefined
 ): Promise<Reply> {
+  // An element waits for the connection to return, but `fetch` should fail like any other read.
+  const reading = { signal, timeout: isFetch ? undefined : 0 }
   const range = parseRange(header, BigInt(size))
-  if (range === undefined) return { body: await blobOf(client.cat(cid, { signal, timeout: 0 }), { type }) }
+  if (range === undefined) return { body: await blobOf(client.cat(cid, reading), { type }) }
   if (range === 'unsatisfiable') return { status: 416, headers: { 'Content-Range': `bytes */${size}` } }
   const offset = Number(range.offset)
   const limit = Math.min(Number(range.length), isFetch ? Infinity : maxRange)
-  const body = await blobOf(client.cat(cid, { offset, signal, timeout: 0 }), { limit, type })
+  const body = await blobOf(client.cat(cid, { ...reading, offset }), { limit, type })
   const headers = {
     'Accept-Ranges': 'bytes',
     'Content-Length': String(body.size),

@@ -32,7 +32,8 @@ export class AddedRoots {
     if (noPin === true || onlyHash === true) return []
     // The root of a sharded file never gets the status `pinned`, so only its shards count.
     const last = shard === true && this.#pinned.size > 0 ? [] : this.#last ?? []
-    return [...this.#pinned.values(), last].flat().filter((cid) => !this.#sharded.has(cid.toString()))
+    const byText = new Map([...this.#pinned.values(), last].flat().map((cid) => [cid.toString(), cid]))
+    return [...byText].flatMap(([text, cid]) => this.#sharded.has(text) ? [] : cid)
   }
 
   /** Pass this to `add`, in place of the caller's own callback. */

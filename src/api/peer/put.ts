@@ -10,6 +10,7 @@ export async function put (
   { name, onProgress, signal, ...pin }: PutOptions = {}
 ): Promise<CID> {
   const content = await singleRootOf(input)
+  if (Array.isArray(content.entries) && content.entries.length === 0) throw new TypeError('there are no files to store')
   const results = peer.add(content.entries, {
     pin: { ...pin, name: name ?? content.name },
     keepName: name === undefined,

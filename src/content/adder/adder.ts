@@ -44,7 +44,6 @@ export interface AddedPinOptions extends AbortOptions {
   /**
    * True if this server has just created the pin by publishing a new version of a name. Without this flag, a pin that
    * becomes a version, for example through an import, is no longer marked as shared.
-   * @internal
    */
   readonly isPublished?: boolean | undefined
   /** Called after the pin has been committed to the pinset. It is called even if too few peers received the blocks. */

@@ -71,7 +71,12 @@ const refusals = {
 export type Refusal = keyof typeof refusals
 
 export const refusalError = (refusal: Refusal): InvitationError =>
-  new InvitationError('refused', `the invitation was refused: ${refusals[refusal]}. Ask for a new one`)
+  new InvitationError(
+    'refused',
+    `the invitation was refused: ${refusals[refusal]}. Ask for a new one${
+      refusal === 'revoked' ? ' or, if this machine was revoked, ask a manager to admit it again' : ''
+    }`
+  )
 
 /** Encodes a response: either a refusal, or a line with a join link and a line with the member list. */
 export const encodeWelcome = (response: Welcome | Refusal): Uint8Array =>

@@ -36,6 +36,7 @@ test('a revoked tab says so, and recovers when it is admitted again', async ({ b
   for (const name of ['phone', 'app']) await server.pinswarm(`peers rm --revoke --force ${name}`)
   await expect(app.locator('body')).toContainText('revoked')
   await expect(app.evaluate(async () => await lab.peer.connected())).rejects.toThrow('RevokedError')
+  await expect(app.evaluate(async () => await lab.peer.names.publish('a', 'b'))).rejects.toThrow('lost its access')
   for (const _ of ['at once', 'after a reload']) {
     await expectOwnSituation(phone, 'This browser has lost its access to the cluster')
     await expect(phone.getByRole('banner').getByRole('status')).toHaveText('No access')
@@ -62,6 +63,10 @@ test('a tab that was revoked while it was closed never counts as connected', asy
     return seen
   })
   expect(states).toEqual(['connecting', 'offline', 'timed out'])
+  await app.evaluate(async () => void await Promise.all([lab.peer.stop(), lab.peer.start()]))
+  await expect.poll(async () => await app.evaluate(() => lab.peer.connection)).toBe('offline')
+  const put = app.evaluate(async () => await lab.peer.put('text', { signal: AbortSignal.timeout(4000) }))
+  await expect(put).rejects.toThrow('timed out')
 })
 
 test('a server says first that it reaches nobody, or that it was revoked', async ({ machines, page }) => {

@@ -38,7 +38,7 @@ test('finds files inside folders and names, shows its progress, and can be cance
 
   await page.unrouteAll({ behavior: 'ignoreErrors' })
   await page.getByRole('button', { name: 'Search again' }).click()
-  await expect(page.getByRole('main')).toContainText('3 matches among 6 names')
+  await expect(page.getByRole('main')).toContainText('3 matches among 6 items')
   await expectInside(page)
   await expectAccessible(page)
   await page.getByRole('link', { name: 'zurich c.txt' }).click()

@@ -1,5 +1,6 @@
 /** Tests what web apps do beyond the snippets of the guide: folders, upload progress, `fetch`, and repeated starts. */
 import type { Page } from '@playwright/test'
+import { randomBytes } from 'node:crypto'
 import { copyFile, mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { ClusterClient } from '../../../src/api/client.ts'
@@ -134,10 +135,12 @@ test(
   </script>`
     await writeFile(info.outputPath('index.html'), app)
     const site = await serveFolder(info.outputDir, 'index.html')
+    const server = await cluster.peer('server')
     await page.goto(site.url)
     const results = await page.evaluate(async (link) => {
       const peer = await lab.createWebPeer({ join: link, mediaWorker: '/media-worker.js' })
       await peer.start()
+      Object.assign(lab, { peer })
       const code = `postMessage('ran'); document.title = 'ran' //${' '.repeat(3e6)}`
       const url = await peer.url(await peer.put(code))
       const outcome = async (target: EventTarget): Promise<string> =>
@@ -154,8 +157,17 @@ test(
         titles: [document.title, frame.contentDocument?.title],
         worker
       }
-    }, await cluster.link([await cluster.peer('server')]))
+    }, await cluster.link([server]))
     expect(results).toEqual({ isFetched: true, range: 2_500_000, titles: ['app', 'app'], worker: 'error' })
+
+    // The tab reads only the start of this file before it goes offline.
+    await writeFile(info.outputPath('large'), randomBytes(20e6))
+    const large =
+      (await ctl(server, 'add', '-Q', '--replication-min=1', '--replication-max=1', info.outputPath('large'))).trim()
+    const url = await page.evaluate(async (cid) => await lab.peer.url(cid), large)
+    await server.stop()
+    await expect.poll(async () => await page.evaluate(() => lab.peer.connection)).toBe('offline')
+    expect(await page.evaluate(async (given) => (await fetch(given)).status, url)).toBe(502)
     await site.close()
   }
 )

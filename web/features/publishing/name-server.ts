@@ -5,9 +5,9 @@ import { Backoff } from '../../../src/base/async/backoff.ts'
 import { type AbortOptions, errorText } from '../../../src/base/component.ts'
 import { CodedError, errorCodeOf } from '../../../src/base/error-codes.ts'
 import { FollowerModeError } from '../../../src/base/errors.ts'
-import type { PeerContext } from '../../../src/cluster/components.ts'
 import { isAuthorizationError } from '../../../src/cluster/errors.ts'
 import { isTab, onlinePeers } from '../../../src/cluster/members/peer-profile.ts'
+import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import { timedCall } from '../../../src/network/rpc/timed-call.ts'
 
 /** Returns an error that explains why no server can be used. `failures` has the error of each server that was tried. */
@@ -24,7 +24,7 @@ function noServer (self: PeerId, failures: readonly unknown[]): Error {
       errorCode: 'unknown_method'
     })
   }
-  const reason = cause === undefined ? 'none is connected' : errorText(cause)
+  const reason = cause === undefined ? 'this tab is offline, or connected only to other tabs' : errorText(cause)
   return new ApiError(503, `changing a name needs a server: ${reason}. Try again later`, {
     errorCode: 'peer_unreachable'
   })
@@ -34,11 +34,14 @@ function noServer (self: PeerId, failures: readonly unknown[]): Error {
  * Returns a function that finds the usable server with the lowest peer ID. All tabs thus use the same server, which
  * orders their updates. A server that has failed recently is tried last, so that it does not delay every change.
  */
-export function nameServer (context: PeerContext): (options: AbortOptions) => Promise<PeerId> {
+export function nameServer (tab: ClusterPeer): (options: AbortOptions) => Promise<PeerId> {
+  const { context } = tab
   const { self, options, transport, monitor, consensus: { trust }, clock } = context
   const backoff = new Backoff(clock, 5000, 300_000)
   return async ({ signal }) => {
     if (options.followerMode) throw new FollowerModeError()
+    if (tab.connection() === 'revoked') trust.policy?.requireMember()
+    if (tab.connection() === 'offline') throw noServer(self, [])
     // Include the connected peers, because a tab that has just connected has no pings yet to show who is online.
     const servers = [...transport.connectedPeers(), ...onlinePeers(monitor)]
       .filter((peer) => !peer.equals(self) && trust.isTrusted(peer) && !isTab(monitor, peer))

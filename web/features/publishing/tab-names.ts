@@ -34,7 +34,7 @@ function failure (cause: unknown, isSent: boolean): unknown {
 
 export function tabNames (peer: ClusterPeer): Names {
   const { rpc } = peer.context
-  const findServer = nameServer(peer.context)
+  const findServer = nameServer(peer)
   const { record, ...reader } = ownChanges(peer)
 
   const changedBy = async (call: Promise<readonly string[]>, isRemoval: boolean): Promise<readonly NameVersion[]> => {

@@ -136,7 +136,7 @@ it('reports a dead machine, and removes it by the name that it suggests', async 
   })
   await cluster.clock.advance(60_000)
   const before = await run('status', '--summary')
-  expect(before.stderr + before.stdout).toMatch(/^1 file .*has 2 copies, but all on one computer\.\n/)
+  expect(before.stderr + before.stdout).toMatch(/^1 file .*is safe, with 2 copies\.\n/)
   await dead.peer.stop()
   await cluster.clock.advance(60_000)
   const { stdout } = await run('status', '--summary')

@@ -30,7 +30,9 @@ export function MissingFeatures ({ missing }: { readonly missing: readonly strin
   return (
     <Notice tone="warning">
       <p>You cannot join from this page. It needs:</p>
-      <ul class="bullets">{missing.map((name) => <li key={name}>{name}</li>)}</ul>
+      <ul class="bullets">
+        {missing.map((name) => <li key={name}>{name}{name === 'a secure context' && ' (HTTPS or localhost)'}</li>)}
+      </ul>
       {!isSecureContext && (
         <p>
           Ask for a link from <code>pinswarm invite --phone</code>. On the machine that runs pinswarm, you can use{' '}

@@ -42,8 +42,8 @@ export function ForgetTabsDialog ({ calls, tabs, onClose }: Props): JSX.Element 
   return (
     <Dialog title="Forget closed browsers" onClose={onClose} actions={actions}>
       <p>
-        A forgotten browser loses its role, and leaves this list. It needs a new invitation to get a role again. Files
-        that only it stores stay unavailable until then.
+        A forgotten browser is revoked, and leaves this list. It can return with a new invitation. Files that only it
+        stores stay unavailable until then.
       </p>
       {tabs.toSorted((one, other) => (one.lastSeen ?? 0) - (other.lastSeen ?? 0)).map((tab) => (
         <Checkbox

@@ -57,7 +57,7 @@ const columns: ReadonlyArray<Column<Match>> = [
 
 function outcomeText ({ state, matches, searched, roots, compared }: FolderSearch): string {
   const found = plural(matches.length, 'match', 'matches')
-  if (state === 'complete') return `${found} among ${plural(compared, 'name')}.`
+  if (state === 'complete') return `${found} among ${plural(compared, 'item')}.`
   if (state === 'truncated') return `These are the first ${formatCount(maxMatches)} matches. Add a word to find fewer.`
   return `The search was cancelled after ${formatCount(searched)} of ${plural(roots.length, 'folder')}, with ${found}.`
 }
@@ -83,13 +83,13 @@ function Results (
       {unreadable.length > 0 && (
         <Notice tone="warning">The results may be incomplete, because {listText(unreadable)} could not be read.</Notice>
       )}
-      <Panel title={`Names with “${text}”`} aside={action}>
+      <Panel title={`Results for “${text}”`} aside={action}>
         <div>
           {state === 'running' && (
             <Progress
               label="Search"
               value={searched / roots.length || 0}
-              text={`${formatCount(searched)} of ${plural(roots.length, 'folder')}, ${plural(compared, 'name')}`}
+              text={`${formatCount(searched)} of ${plural(roots.length, 'folder')}, ${plural(compared, 'item')}`}
             />
           )}
           <p role="status">{state !== 'running' && outcomeText(search)}</p>
