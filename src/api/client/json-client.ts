@@ -440,6 +440,7 @@ export class JsonClient {
     { signal, onUpload, ...add }: AddCallOptions
   ): AsyncGenerator<JsonObject> {
     const entries = await given
+    await checkReadable(entries)
     const call: Call = { signal, query: addQuery(add), ...uploadCall(entries, onUpload) }
     const isStreamed = add.streamChannels ?? true
     try {

@@ -87,6 +87,7 @@ export function nameCalls (client: JsonClient): NameCalls {
         'replication-min': options.replicationFactorMin,
         'replication-max': options.replicationFactorMax
       }
+      if (source.kind !== 'path') await checkReadable(source.entries)
       const upload = source.kind === 'path' ? undefined : uploadCall(partsOf(source), onUpload)
       const send = async (size = options.size, call = upload) =>
         await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)

@@ -19,8 +19,8 @@ export function uploadCall (
 }
 
 /**
- * Throws if one of the files can no longer be read. Call it when an upload has failed, because browsers
- * report an unreadable file as a network error.
+ * Throws if one of the files can no longer be read to its end. Call it before an upload, because Firefox never ends a
+ * request that contains such a file. Call it again after a failure, because Chrome reports it as a network error.
  */
 export async function checkReadable (entries: UploadEntries): Promise<void> {
   if (Symbol.asyncIterator in entries) return
@@ -28,7 +28,8 @@ export async function checkReadable (entries: UploadEntries): Promise<void> {
     if (entry.kind !== 'file' || !(entry.content instanceof Blob)) continue
     const path = entry.path === 'content' && entry.content instanceof File ? entry.content.name : entry.path
     try {
-      await entry.content.slice(0, 1).arrayBuffer()
+      const end = entry.content.slice(-1)
+      if ((await end.arrayBuffer()).byteLength < end.size) throw new Error('the file has become shorter')
     } catch (cause) {
       throw new ApiError(400, `could not read ${path} because it was changed or removed. Select it again`, { cause })
     }

@@ -118,8 +118,11 @@ test(
         return [shares.at(-1), (await names.read(version)).size, await (await names.read(streamed.version)).text()]
       }, { url: server.base, token, name })
     expect(await upload('users/ana/video')).toEqual([1, 8e6, 'streamed'])
+    const unreadable = 'could not read video.bin because it was changed or removed'
+    await writeFile(path, new Uint8Array(4e6))
+    await expect(upload('users/ana/shorter')).rejects.toThrow(unreadable)
     await rm(path)
-    await expect(upload('users/ana/gone')).rejects.toThrow('could not read video.bin because it was changed or removed')
+    await expect(upload('users/ana/gone')).rejects.toThrow(unreadable)
   }
 )
 

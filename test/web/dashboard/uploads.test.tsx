@@ -91,22 +91,26 @@ it('resends an interrupted upload, but gives up if the peer is reachable and kee
   })
 })
 
-it('reports an unreadable file by name and does not retry it', async () => {
-  const session = new BreakingSession()
-  session.breaks = 1
-  const gone = new Blob(['gone'])
-  gone.slice = () => {
-    throw new DOMException('The file could not be read', 'NotReadableError')
+it.each([['before', 0], ['during', 1]])(
+  'names a file that is removed %s its upload, and does not retry',
+  async (_, tries) => {
+    const session = new BreakingSession()
+    session.breaks = 1
+    const gone = new Blob(['gone'])
+    gone.slice = () => {
+      if (session.tries < tries) return new Blob(['e'])
+      throw new DOMException('The file could not be read', 'NotReadableError')
+    }
+    const uploads = uploadsOf(session)
+    uploads.add(itemOf('gone.txt', gone), {})
+    await expect.poll(() => uploads.all[0]?.state).toEqual({
+      kind: 'failed',
+      canRetry: true,
+      error: 'could not read gone.txt because it was changed or removed. Select it again'
+    })
+    expect(session.tries).toBe(tries)
   }
-  const uploads = uploadsOf(session)
-  uploads.add(itemOf('gone.txt', gone), {})
-  await expect.poll(() => uploads.all[0]?.state).toEqual({
-    kind: 'failed',
-    canRetry: true,
-    error: 'could not read gone.txt because it was changed or removed. Select it again'
-  })
-  expect(session.tries).toBe(1)
-})
+)
 
 it('asks for confirmation before closing only while an upload is running', async () => {
   const session = new TestSession()
