@@ -108,7 +108,11 @@ describe.runIf(has('network'))(`a private link${needs('network')}`, () => {
     await using mobile = await launchBrowser(cluster.internet, device)
     const phone = await mobile.newPage(devices['Pixel 7'])
     expect((await phone.goto(new URL(`/ipfs/${cid}`, link).href))?.status()).toBe(404)
-    const status = async (): Promise<number> => await phone.evaluate(async (url) => (await fetch(url)).status, link)
+    const status = async (): Promise<number> => {
+      // The navigation rejects when the browser downloads the file instead of showing it.
+      const [response] = await Promise.all([phone.waitForResponse(link), phone.goto(link).catch(() => {})])
+      return response.status()
+    }
     expect(await status()).toBe(200)
     await click('Revoke')
     await dashboard.getByRole('list', { name: 'Private links' }).waitFor({ state: 'detached' })
