@@ -2,6 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
 import type { Added, AddOptions, ExistingPin } from '../../content/adder/adder.ts'
+import { distinct } from '../../model/blocks/block.ts'
 import { keptExpiryNote } from '../../model/pin/kept-options.ts'
 import type { ClusterClient } from '../client.ts'
 import { hasOwnPin } from '../client/wait.ts'
@@ -32,8 +33,7 @@ export class AddedRoots {
     if (noPin === true || onlyHash === true) return []
     // The root of a sharded file never gets the status `pinned`, so only its shards count.
     const last = shard === true && this.#pinned.size > 0 ? [] : this.#last ?? []
-    const byText = new Map([...this.#pinned.values(), last].flat().map((cid) => [cid.toString(), cid]))
-    return [...byText].flatMap(([text, cid]) => this.#sharded.has(text) ? [] : cid)
+    return distinct([...this.#pinned.values(), last].flat()).filter((cid) => !this.#sharded.has(cid.toString()))
   }
 
   /** Pass this to `add`, in place of the caller's own callback. */

@@ -75,10 +75,6 @@ export async function* inChunks<I, O> (
   }
 }
 
-export const distinct = (cids: readonly CID[]): readonly CID[] => [
-  ...new Map(cids.map((cid) => [cid.toString(), cid])).values()
-]
-
 export const failure = (cid: CID, error: unknown): { cid: CID, outcome: 'failed', error: string } => ({
   cid,
   outcome: 'failed',

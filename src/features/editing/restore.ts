@@ -6,9 +6,10 @@ import { PinRefusedError } from '../../base/errors.ts'
 import type { PinEditorComponents } from '../../cluster/components.ts'
 import { type Copy, HolderQueries } from '../../cluster/holders/holder-queries.ts'
 import { Holders } from '../../cluster/holders/holders.ts'
-import { catchUp, distinct, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
+import { catchUp, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
 import { partsOf } from '../../cluster/pins/shards.ts'
 import { VersionHolders } from '../../content/versions/version-holders.ts'
+import { distinct } from '../../model/blocks/block.ts'
 import type {
   ContentState,
   RemovedPin,

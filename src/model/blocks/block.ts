@@ -89,7 +89,8 @@ function dagJoseLinks (bytes: Uint8Array): CID[] {
   return links
 }
 
-function distinct (cids: readonly CID[]): readonly CID[] {
+/** Removes repeated CIDs, and keeps the order. */
+export function distinct (cids: readonly CID[]): readonly CID[] {
   if (cids.length < 2) return cids
   const seen = new Map<string, CID>()
   for (const cid of cids) seen.set(base32Of(cid.bytes), cid)
