@@ -55,17 +55,10 @@ export class LocalOnlyContent {
     try {
       // Yield each entry only when the next one arrives, so that the last entry is yielded after the pin has been
       // created. The caller can then safely stop iterating at the last entry.
-      try {
-        for await (const added of this.#client.add(await input, { ...options, keepOptions, onExisting })) {
-          roots.record(added)
-          if (last !== undefined) yield last
-          last = added
-        }
-      } catch (error) {
-        // A server counts as online for a while after the tab has lost it. The pin then exists, and the server fetches
-        // it when it is back. With several roots, the error may have prevented the later pins.
-        const isPinned = errorCodeOf(error) === 'fewer_copies' && roots.all.length === 1
-        if (!durable || !isPinned || await this.#client.connection(options) === 'connected') throw error
+      for await (const added of this.#send(await input, { ...options, keepOptions, onExisting }, durable, roots)) {
+        roots.record(added)
+        if (last !== undefined) yield last
+        last = added
       }
       if (last === undefined) return
       if (durable) await roots.untilStored(this.#client, options)
@@ -79,6 +72,18 @@ export class LocalOnlyContent {
       void (async () => {
         for (const cid of roots.all) await this.#untilDurable(cid)
       })().finally(release)
+    }
+  }
+
+  /** Adds the content. If the caller will wait for a server's copy, it is not an error that the tab is offline. */
+  async *#send (input: AddInput, options: AddHereOptions, durable: boolean, roots: AddedRoots): AsyncGenerator<Added> {
+    try {
+      yield* this.#client.add(input, options)
+    } catch (error) {
+      // A server counts as online for a while after the tab has lost it. The pin then exists, and the server fetches
+      // it when it is back. With several roots, the error may have prevented the later pins.
+      const isPinned = errorCodeOf(error) === 'fewer_copies' && roots.all.length === 1
+      if (!durable || !isPinned || await this.#client.connection(options) === 'connected') throw error
     }
   }
 
