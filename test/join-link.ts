@@ -1,17 +1,41 @@
 /** Builds the join link of a test cluster. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { encodeJoinFragment } from '../src/network/join/join-link.ts'
+import { encodeJoinFragment, type JoinRole } from '../src/network/join/join-link.ts'
 import type { PeerProcess } from './processes.ts'
 
-/** Returns a link with which a tab joins as a member, through the WebSocket of a running peer. */
-export async function joinLinkOf ({ base, env }: PeerProcess): Promise<string> {
-  const { addresses } = await (await fetch(`${base}/id`)).json() as { readonly addresses: readonly string[] }
+export interface LinkOptions {
+  /** @default 'member' */
+  readonly role?: JoinRole | undefined
+  /** @default the secret of the first member */
+  readonly secret?: string | undefined
+  /** Selects the peer addresses to include in the link. @default WebSocket addresses only */
+  readonly only?: RegExp | undefined
+  readonly allowLightPeers?: boolean | undefined
+}
+
+/** Returns a link with which a tab joins through these addresses. */
+export function joinLinkTo (
+  addresses: readonly string[],
+  { role = 'member', secret, allowLightPeers = false }: Omit<LinkOptions, 'only'>
+): string {
   return encodeJoinFragment({
     clusterName: 'ipfs-cluster',
-    secret: env['CLUSTER_SECRET'],
-    addresses: addresses.filter((address) => address.includes('/ws/')).map((address) => multiaddr(address)),
-    role: 'member',
+    secret,
+    addresses: addresses.map((address) => multiaddr(address)),
+    role,
     trustedPeers: '*',
-    allowLightPeers: false
+    allowLightPeers
   })
+}
+
+/** Returns a link with which a tab joins through these running peers. */
+export async function joinLinkOf (members: readonly PeerProcess[], options: LinkOptions = {}): Promise<string> {
+  const { only = /\/ws\//, secret = members[0]?.env['CLUSTER_SECRET'] } = options
+  const addresses: string[] = []
+  for (const { base } of members) {
+    const member = await (await fetch(`${base}/id`)).json() as { readonly addresses: readonly string[] }
+    addresses.push(...member.addresses.filter((address) => only.test(address)))
+  }
+  if (addresses.length === 0) throw new Error(`no member has an address that matches ${String(only)}`)
+  return joinLinkTo(addresses, { ...options, secret })
 }

@@ -153,7 +153,7 @@ async function checkHeliaApp (consumer: string): Promise<void> {
   const browser = await chromium.launch({ executablePath: needBrowser({ prefersShell: true }), args: ['--no-sandbox'] })
   try {
     await peer.start()
-    const link = await joinLinkOf(peer)
+    const link = await joinLinkOf([peer])
     await runHeliaApp(browser, app, link)
   } finally {
     await browser.close()

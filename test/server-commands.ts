@@ -11,7 +11,7 @@ export const serverCommands = {
     const secret = randomBytes(32).toString('hex')
     const server = await createPeerProcess({ name: 'server', secret, ipfs: 'helia' })
     await server.start()
-    const link = await joinLinkOf(server)
+    const link = await joinLinkOf([server])
     servers.set(link, server)
     return link
   },

@@ -4,6 +4,7 @@
  */
 import type { Page } from 'playwright'
 import { watchForDirectConnection } from '../../e2e/support/direct-connection.ts'
+import { joinLinkOf } from '../../join-link.ts'
 import { freshBytes } from './bytes.ts'
 import type { Figures } from './figures.ts'
 import { profiled } from './profile.ts'
@@ -55,7 +56,7 @@ export async function benchContent (
 ): Promise<void> {
   for (let round = 0; round < rounds; round++) {
     const peer = await stage.peer({ name: 'content' })
-    const link = await stage.link(peer)
+    const link = await joinLinkOf([peer])
     const browser = await stage.browser()
     const page = await openTab(browser, stage.lab)
     await joined(page, link)
@@ -80,7 +81,7 @@ export async function benchTabs (
 ): Promise<void> {
   for (let round = 0; round < rounds; round++) {
     const relay = await stage.peer({ name: 'relay' })
-    const link = await stage.link(relay)
+    const link = await joinLinkOf([relay])
     const browser = await stage.browser()
     const [one, other] = [await openTab(browser, stage.lab), await openTab(browser, stage.lab)]
     const connectedDirectly = await watchForDirectConnection(one, other)

@@ -1,11 +1,12 @@
 /** Measures the time from page navigation to joining the cluster, with a fresh profile and on reload. */
+import { joinLinkOf } from '../../join-link.ts'
 import type { Figures } from './figures.ts'
 import type { BrowserHarness } from './tabs.ts'
 import { openTab } from './tabs.ts'
 
 export async function benchMember (stage: BrowserHarness, figures: Figures, rounds: number): Promise<void> {
   const peer = await stage.peer({ name: 'entry' })
-  const link = await stage.link(peer)
+  const link = await joinLinkOf([peer])
   for (let round = 0; round < rounds; round++) {
     const browser = await stage.browser()
     const page = await openTab(browser, `${stage.lab}?auto#${link}`)

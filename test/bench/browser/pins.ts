@@ -5,6 +5,7 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { join } from 'node:path'
+import { joinLinkOf } from '../../join-link.ts'
 import { fillStore } from '../components/sync.ts'
 import type { Figures } from './figures.ts'
 import { benchList } from './list.ts'
@@ -37,7 +38,7 @@ export async function benchPins (
     const peer = await stage.peer({ name: 'pins' }, async (folder) => {
       await fillStore(join(folder, 'leveldb'), pins, 1, holder)
     })
-    const link = await stage.link(peer)
+    const link = await joinLinkOf([peer])
     for (let round = 0; round < rounds; round++) {
       const browser = await stage.browser()
       const page = await openTab(browser, stage.lab)

@@ -1,14 +1,12 @@
 /**
  * Chromium helpers for benchmarks: launches a fresh browser per measurement, opens the lab page and reads memory use.
  */
-import { multiaddr } from '@multiformats/multiaddr'
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright'
 import { chromium } from 'playwright'
-import { encodeJoinFragment } from '../../../src/network/join/join-link.ts'
 import { needBrowser } from '../../browser.ts'
 import { buildInto } from '../../e2e/support/build-pages.ts'
 import { serveFolder } from '../../e2e/support/static-site.ts'
@@ -30,8 +28,6 @@ export interface BrowserHarness {
     settings: Partial<PeerSettings> & { readonly name: string },
     beforeStart?: (folder: string) => Promise<void>
   ) => Promise<PeerProcess>
-  /** Returns the URL fragment with which a tab joins through this peer. */
-  readonly link: (peer: PeerProcess) => Promise<string>
 }
 
 /** Builds and serves the pages, runs the benchmark, and then closes everything that it opened. */
@@ -71,17 +67,6 @@ export async function withHarness (minify: boolean, bench: (stage: BrowserHarnes
         await beforeStart?.(peer.folder)
         await peer.start()
         return peer
-      },
-      link: async (peer) => {
-        const { addresses } = await (await fetch(`${peer.base}/id`)).json() as { readonly addresses: readonly string[] }
-        return encodeJoinFragment({
-          clusterName: 'ipfs-cluster',
-          secret,
-          addresses: addresses.filter((address) => address.includes('/ws/')).map((address) => multiaddr(address)),
-          role: 'member',
-          trustedPeers: '*',
-          allowLightPeers: false
-        })
       }
     })
   } finally {

@@ -1,12 +1,10 @@
 /** Playwright fixtures: peer processes, tabs in separate browser profiles, and join links. */
-import { multiaddr } from '@multiformats/multiaddr'
 import type { Browser, Page } from '@playwright/test'
 import { expect, test as base } from '@playwright/test'
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import type { JoinRole } from '../../../src/network/join/join-link.ts'
-import { encodeJoinFragment } from '../../../src/network/join/join-link.ts'
 import type { WebPeerOptions } from '../../../web/web-peer.ts'
+import { joinLinkOf } from '../../join-link.ts'
 import type { PeerProcess, PeerSettings } from '../../processes.ts'
 import { createPeerProcess } from '../../processes.ts'
 import { pagesVariable } from './build-pages.ts'
@@ -15,21 +13,12 @@ import type { StaticSite } from './static-site.ts'
 import { serveFolder } from './static-site.ts'
 import type {} from '../page/main.ts'
 
-export interface LinkOptions {
-  readonly role?: JoinRole | undefined
-  /** @default the secret of the test cluster */
-  readonly secret?: string | undefined
-  /** Selects the peer addresses to include in the link. @default WebSocket addresses only */
-  readonly only?: RegExp | undefined
-  readonly allowLightPeers?: boolean | undefined
-}
-
 export interface Cluster {
   readonly secret: string
   /** Starts a peer process, with the embedded store by default. The peer is removed after the test. */
   readonly peer: (name: string, settings?: Partial<PeerSettings>, args?: readonly string[]) => Promise<PeerProcess>
   /** Returns a join link that connects a tab to the cluster through `members`. */
-  readonly link: (members: readonly PeerProcess[], options?: LinkOptions) => Promise<string>
+  readonly link: typeof joinLinkOf
 }
 
 export interface Tabs {
@@ -92,23 +81,7 @@ export const test = base.extend<{ cluster: Cluster, machines: Machines, tabs: Ta
         await peer.start(args)
         return peer
       },
-      link: async (
-        members,
-        { role = 'member', secret: given = secret, only = /\/ws\//, allowLightPeers = false } = {}
-      ) => {
-        const addresses = (await Promise.all(members.map(idOf))).flatMap((member) => member.addresses).filter((
-          address
-        ) => only.test(address))
-        expect(addresses.length, `addresses like ${only}`).toBeGreaterThan(0)
-        return encodeJoinFragment({
-          clusterName: 'ipfs-cluster',
-          secret: given,
-          addresses: addresses.map((address) => multiaddr(address)),
-          role,
-          trustedPeers: '*',
-          allowLightPeers
-        })
-      }
+      link: joinLinkOf
     })
     for (const peer of peers) await peer.stop()
     for (const peer of peers) await peer.remove()

@@ -1,11 +1,11 @@
 /** Checks that only peers with the cluster secret can connect, on every transport and in both directions. */
-import { multiaddr } from '@multiformats/multiaddr'
 import type { Page } from '@playwright/test'
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { decodeJoinLink, encodeJoinFragment } from '../../../src/network/join/join-link.ts'
+import { joinLinkTo } from '../../join-link.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { expect, idOf, joinTab, root, test } from '../support/fixtures.ts'
 
@@ -121,14 +121,7 @@ for (const [name, only] of transports) {
       const addresses = ((reports[0]?.['addresses'] ?? []) as string[]).filter((text) => only.test(text))
       expect(addresses).toHaveLength(1)
       const page = await tabs.open(browser)
-      const link = encodeJoinFragment({
-        clusterName: 'ipfs-cluster',
-        secret: cluster.secret,
-        addresses: addresses.map((text) => multiaddr(text)),
-        role: 'member',
-        trustedPeers: '*',
-        allowLightPeers: false
-      })
+      const link = joinLinkTo(addresses, { secret: cluster.secret })
       const id = await page.evaluate(async (options) => await lab.join(options), { join: link })
       expect(await connects(page)).toBe(false)
       expect(await page.evaluate(async () => await lab.members())).toEqual([id])

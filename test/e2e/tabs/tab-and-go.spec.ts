@@ -1,13 +1,12 @@
 /** Tests a tab in an unmodified cluster of two Go peers backed by kubo. */
-import { multiaddr } from '@multiformats/multiaddr'
 import { createHash, randomBytes } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { encodeJoinFragment } from '../../../src/network/join/join-link.ts'
 import { buildHeliaApp, exampleFile, runHeliaApp } from '../../helia-app.ts'
 import type { GoPeer, Kubo } from '../../interop/programs.ts'
 import { createGoPeer, createKubo, newSecret } from '../../interop/programs.ts'
+import { joinLinkTo } from '../../join-link.ts'
 import { install, pack } from '../../packed.ts'
 import { freePort } from '../../ports.ts'
 import { needs } from '../../prerequisites.ts'
@@ -48,14 +47,7 @@ test.describe(`a tab among two Go peers${missing}`, () => {
       gos.push(go)
       await go.start()
     }
-    link = encodeJoinFragment({
-      clusterName: 'ipfs-cluster',
-      secret,
-      addresses: gos.map(({ addresses }) => multiaddr(addresses.ws)),
-      role: 'member',
-      trustedPeers: '*',
-      allowLightPeers: false
-    })
+    link = joinLinkTo(gos.map(({ addresses }) => addresses.ws), { secret })
   })
 
   test.afterAll(async () => {
@@ -164,16 +156,7 @@ test.describe(`a tab among two Go peers${missing}`, () => {
     const { Hash: cid } = JSON.parse(await addToKubo(kubos[0], 'before the tab came')) as { Hash: string }
     quiet.ctl('pin', 'add', '--no-status', cid)
     const page = await tabs.open(browser)
-    await joinTab(page, {
-      join: encodeJoinFragment({
-        clusterName: 'ipfs-cluster',
-        secret,
-        addresses: [multiaddr(quiet.addresses.ws)],
-        role: 'member',
-        trustedPeers: '*',
-        allowLightPeers: false
-      })
-    })
+    await joinTab(page, { join: joinLinkTo([quiet.addresses.ws], { secret }) })
     await expect.poll(async () => await page.evaluate(async () => await lab.pins()), { timeout: 35_000 }).toEqual([cid])
   })
 })
