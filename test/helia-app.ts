@@ -100,41 +100,42 @@ export async function buildHeliaApp (project: string): Promise<string> {
 }
 
 /**
+ * Opens a page of the app in a new browser profile, and returns the rest of the first console message that starts with
+ * `prefix`. Throws if the page fails, or if it requests anything outside this machine.
+ */
+async function printedBy (browser: Browser, folder: string, path: string, prefix: string): Promise<string> {
+  await using cleanup = new AsyncDisposableStack()
+  const site = await serveFolder(folder)
+  cleanup.defer(site.close)
+  const context = cleanup.use(await browser.newContext())
+  const { promise: failed, reject } = Promise.withResolvers<never>()
+  const isOutside = ({ hostname }: URL): boolean => hostname !== '127.0.0.1'
+  await context.route(isOutside, (route) => reject(new Error(`the page requested ${route.request().url()}`)))
+  await context.routeWebSocket(isOutside, (socket) => reject(new Error(`the page connected to ${socket.url()}`)))
+  const page = await context.newPage()
+  page.on('pageerror', reject)
+  const message = page.waitForEvent('console', {
+    predicate: (each) => each.text().startsWith(prefix),
+    timeout: 120_000
+  })
+  const [found] = await Promise.race([Promise.all([message, page.goto(`${site.url}${path}`)]), failed])
+  return found.text().slice(prefix.length)
+}
+
+/**
  * Runs the example in one browser profile and closes it. Then reads the file in a second profile, and returns the CID
- * of the directory. Throws if the bytes differ, or if a page requests anything outside this machine.
+ * of the directory. Throws if the bytes differ.
  */
 export async function runHeliaApp (browser: Browser, folder: string, link: string): Promise<string> {
-  const site = await serveFolder(folder)
-  /** Opens a page, and returns the rest of the first console message that starts with `prefix`. */
-  const printed = async (path: string, prefix: string): Promise<string> => {
-    const context = await browser.newContext()
-    try {
-      const { promise: failed, reject } = Promise.withResolvers<never>()
-      const isOutside = ({ hostname }: URL): boolean => hostname !== '127.0.0.1'
-      await context.route(isOutside, (route) => reject(new Error(`${path} requested ${route.request().url()}`)))
-      await context.routeWebSocket(isOutside, (socket) => reject(new Error(`${path} connected to ${socket.url()}`)))
-      const page = await context.newPage()
-      page.on('pageerror', reject)
-      const message = page.waitForEvent('console', {
-        predicate: (each) => each.text().startsWith(prefix),
-        timeout: 120_000
-      })
-      const [found] = await Promise.race([Promise.all([message, page.goto(`${site.url}${path}#${link}`)]), failed])
-      return found.text().slice(prefix.length)
-    } finally {
-      await context.close()
-    }
-  }
-  try {
-    const cid = await printed('write.html', 'pinned ')
-    const text = await printed(`read.html?${cid}`, 'read ')
-    if (text !== exampleFile.text) throw new Error(`the second browser read ${JSON.stringify(text)}`)
-    const modules = await printed('modules.html', 'modules ')
-    if (modules !== JSON.stringify({ text, isRouterNeeded: true, isResolved: true, orbit: 'needs libp2p' })) {
-      throw new Error(`the library guide is wrong about a module: ${modules}`)
-    }
-    return cid
-  } finally {
-    await site.close()
-  }
+  const cid = await printedBy(browser, folder, `write.html#${link}`, 'pinned ')
+  const text = await printedBy(browser, folder, `read.html?${cid}#${link}`, 'read ')
+  if (text !== exampleFile.text) throw new Error(`the second browser read ${JSON.stringify(text)}`)
+  return cid
+}
+
+/** Throws if the library guide is wrong about a module. The page publishes a name, so Go peers are not enough. */
+export async function checkHeliaModules (browser: Browser, folder: string, link: string): Promise<void> {
+  const modules = await printedBy(browser, folder, `modules.html#${link}`, 'modules ')
+  const expected = { text: exampleFile.text, isRouterNeeded: true, isResolved: true, orbit: 'needs libp2p' }
+  if (modules !== JSON.stringify(expected)) throw new Error(`the library guide is wrong about a module: ${modules}`)
 }

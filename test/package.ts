@@ -20,7 +20,7 @@ import { chromium } from 'playwright'
 import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
 import { needBrowser } from './browser.ts'
-import { buildHeliaApp, runHeliaApp } from './helia-app.ts'
+import { buildHeliaApp, checkHeliaModules, runHeliaApp } from './helia-app.ts'
 import { joinLinkOf } from './join-link.ts'
 import { checkContents } from './package-contents.ts'
 import {
@@ -155,6 +155,7 @@ async function checkHeliaApp (consumer: string): Promise<void> {
     await peer.start()
     const link = await joinLinkOf([peer])
     await runHeliaApp(browser, app, link)
+    await checkHeliaModules(browser, app, link)
   } finally {
     await browser.close()
     await peer.stop()
