@@ -1,15 +1,17 @@
 /**
  * Finds TCP ports for the programs that tests start. A port must stay free until its program binds it, and while that
- * program restarts. So the ports are below the ephemeral range. Each process reserves a block of them by listening on
- * its first port, so concurrent workers and test runs get different ports.
+ * program restarts. So the ports are below the ephemeral range, and below those that pinswarm selects itself. Each
+ * process reserves a block of them by listening on its first port, so concurrent workers and test runs get different
+ * ports.
  */
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:net'
 
-const [firstPort, lastPort] = [10_240, 32_767]
+const firstPort = 10_240
+export const lastTestPort = 19_967
 const blockSize = 64
-const blockCount = (lastPort + 1 - firstPort) / blockSize
+const blockCount = (lastTestPort + 1 - firstPort) / blockSize
 /** A process releases older blocks, because no test has this many blocks' worth of ports in use. */
 const maxBlocks = 8
 
@@ -26,7 +28,7 @@ async function reserveBlock (): Promise<{ readonly start: number, readonly lock:
     const lock = await bind(start)
     if (lock !== undefined) return { start, lock: lock.unref() }
   }
-  throw new Error(`no block of ports between ${firstPort} and ${lastPort} is free. Run fewer tests at once`)
+  throw new Error(`no block of ports between ${firstPort} and ${lastTestPort} is free. Run fewer tests at once`)
 }
 
 async function* freePorts (): AsyncGenerator<number, never> {

@@ -1,6 +1,7 @@
 /** Finds free ports, and detects configured ports that are already in use. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { multiaddr } from '@multiformats/multiaddr'
+import { randomInt } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
@@ -10,47 +11,28 @@ import { codeOf } from '../system/files.ts'
 import { defaultPeerName } from './folder.ts'
 
 interface Binding {
-  readonly host: string | undefined
+  readonly host: string
   readonly port: number
   readonly isUdp: boolean
 }
-interface BoundPort {
-  readonly port: number
-  readonly release: () => Promise<void>
-}
 
-/** Binds a port as a peer would; port 0 selects a free one. Rejects if binding fails. */
-async function bindPort ({ host, port, isUdp }: Binding): Promise<BoundPort> {
-  if (isUdp) {
-    const socket = createSocket(host?.includes(':') === true ? 'udp6' : 'udp4').bind({
-      port,
-      address: host,
-      exclusive: true
-    })
-    // Close the socket on failure, because even an unbound socket keeps the process alive.
-    try {
-      await once(socket, 'listening')
-    } catch (error) {
-      socket.close()
-      throw error
-    }
-    return {
-      port: socket.address().port,
-      release: async () => {
-        socket.close()
-        await once(socket, 'close')
-      }
-    }
-  }
-  const server = createServer().listen({ port, host, exclusive: true })
-  await once(server, 'listening')
-  const address = server.address()
-  return {
-    port: typeof address === 'object' && address !== null ? address.port : 0,
-    release: async () => {
-      server.close()
-      await once(server, 'close')
-    }
+/**
+ * The range from which free ports are selected. They are saved in the configuration, and must still be free at later
+ * starts. So the range is below the ephemeral ports, which the operating system assigns to other sockets at any time.
+ */
+const freePortRange = { first: 20_000, last: 29_999 } as const
+const maxAttempts = 1000
+
+/** Binds a port as a peer would, and releases it. Rejects if binding fails. */
+async function probe ({ host, port, isUdp }: Binding): Promise<void> {
+  const socket = isUdp
+    ? createSocket(host.includes(':') ? 'udp6' : 'udp4').bind({ port, address: host, exclusive: true })
+    : createServer().listen({ port, host, exclusive: true })
+  // Close the socket on failure too, because even an unbound UDP socket keeps the process alive.
+  try {
+    await once(socket, 'listening')
+  } finally {
+    await once(socket.close(), 'close')
   }
 }
 
@@ -70,23 +52,31 @@ async function isInUse (address: Multiaddr): Promise<boolean> {
   const binding = bindingOf(address)
   if (binding === undefined || binding.port === 0) return false
   try {
-    await (await bindPort(binding)).release()
+    await probe(binding)
     return false
   } catch (error) {
     return codeOf(error) === 'EADDRINUSE'
   }
 }
 
-/** Returns `preferred` if that TCP port is free, and otherwise another free one. */
-export async function freePort (preferred: number): Promise<number> {
-  const bind = async (port: number): Promise<BoundPort> => await bindPort({ host: '0.0.0.0', port, isUdp: false })
-  const { port, release } = await bind(preferred).catch(async () => await bind(0))
-  await release()
-  return port
-}
-
 const withPort = (address: Multiaddr, port: number): Multiaddr =>
   multiaddr(address.toString().replace(/\/(tcp|udp)\/\d+/, `/$1/${port}`))
+
+/** Returns a port that is free at the host of `address`, and is not one of `reserved`. */
+async function selectPort (address: Multiaddr, reserved: ReadonlySet<number> = new Set()): Promise<number> {
+  const { first, last } = freePortRange
+  for (let attempt = 0; attempt < maxAttempts; attempt++) {
+    const port = randomInt(first, last + 1)
+    if (!reserved.has(port) && !await isInUse(withPort(address, port))) return port
+  }
+  throw new Error(`found no free port between ${first} and ${last}. Set the listen addresses in service.json`)
+}
+
+/** Returns `preferred` if that TCP port is free, and otherwise another free one. */
+export async function freePort (preferred: number): Promise<number> {
+  const address = multiaddr(`/ip4/0.0.0.0/tcp/${preferred}`)
+  return await isInUse(address) ? await selectPort(address) : preferred
+}
 
 /** Returns the configuration with `change` applied to each list of listen addresses. */
 async function withListeners (
@@ -116,14 +106,23 @@ async function withListeners (
   }
 }
 
-/** Returns the listen addresses whose ports are in use, each with its configuration key. */
-export async function takenAddresses (config: Config): Promise<ReadonlyArray<readonly [key: string, address: string]>> {
-  const found: Array<readonly [string, string]> = []
+/** Returns all listen addresses, each with its configuration key. */
+async function listenAddresses (config: Config): Promise<ReadonlyArray<readonly [key: string, address: Multiaddr]>> {
+  const found: Array<readonly [string, Multiaddr]> = []
   await withListeners(config, async (addresses, key) => {
-    for (const address of addresses) if (await isInUse(address)) found.push([key, address.toString()])
-    return addresses
+    for (const address of addresses) found.push([key, address])
+    return await Promise.resolve(addresses)
   })
   return found
+}
+
+/** Returns the listen addresses whose ports are in use, each with its configuration key. */
+export async function takenAddresses (config: Config): Promise<ReadonlyArray<readonly [key: string, address: string]>> {
+  const taken: Array<readonly [string, string]> = []
+  for (const [key, address] of await listenAddresses(config)) {
+    if (await isInUse(address)) taken.push([key, address.toString()])
+  }
+  return taken
 }
 
 /**
@@ -131,29 +130,25 @@ export async function takenAddresses (config: Config): Promise<ReadonlyArray<rea
  * also appends the first new port to it, so that two peers on one machine have different names.
  */
 async function withFreePorts (config: Config, replace: (address: Multiaddr) => Promise<boolean>): Promise<Config> {
-  // Keep all ports bound until the end, so that they are distinct.
-  const bound: BoundPort[] = []
-  try {
-    const changed = await withListeners(config, async (addresses) => {
-      const result: Multiaddr[] = []
-      for (const address of addresses) {
-        if (!await replace(address)) {
-          result.push(address)
-          continue
-        }
-        const free = await bindPort({ host: undefined, port: 0, isUdp: address.toString().includes('/udp/') })
-        bound.push(free)
-        result.push(withPort(address, free.port))
+  const reserved = new Set((await listenAddresses(config)).flatMap(([, address]) => bindingOf(address)?.port ?? []))
+  let first: number | undefined
+  const changed = await withListeners(config, async (addresses) => {
+    const result: Multiaddr[] = []
+    for (const address of addresses) {
+      if (!await replace(address)) {
+        result.push(address)
+        continue
       }
-      return result
-    })
-    const [first] = bound
-    return first === undefined || config.cluster.peername !== defaultPeerName()
-      ? changed
-      : { ...changed, cluster: { ...changed.cluster, peername: `${defaultPeerName()}-${first.port}` } }
-  } finally {
-    await Promise.all(bound.map(async ({ release }) => await release()))
-  }
+      const port = await selectPort(address, reserved)
+      reserved.add(port)
+      first ??= port
+      result.push(withPort(address, port))
+    }
+    return result
+  })
+  return first === undefined || config.cluster.peername !== defaultPeerName()
+    ? changed
+    : { ...changed, cluster: { ...changed.cluster, peername: `${defaultPeerName()}-${first}` } }
 }
 
 /** Replaces every listen port with a free one. */

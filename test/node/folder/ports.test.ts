@@ -1,5 +1,5 @@
 /** Tests that a second peer on the same machine gets free ports and a distinct name. */
-import { multiaddr } from '@multiformats/multiaddr'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
@@ -8,11 +8,16 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { runService } from '../../../node/commands/service/program.ts'
-import { takenAddresses, withoutTakenPorts, withRandomPorts } from '../../../node/folder/ports.ts'
+import {
+  freePort as freePortOr,
+  takenAddresses,
+  withoutTakenPorts,
+  withRandomPorts
+} from '../../../node/folder/ports.ts'
 import { createNodePeer } from '../../../node/peer.ts'
 import type { Config } from '../../../src/config/config.ts'
 import { defaultConfig } from '../../../src/config/config.ts'
-import { freePort } from '../../ports.ts'
+import { freePort, lastTestPort } from '../../ports.ts'
 import { runInProcess } from '../commands/run-in-process.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
@@ -24,6 +29,9 @@ const listening = (...addresses: string[]): Config => {
     api: {}
   }
 }
+
+const portsOf = (addresses: readonly Multiaddr[]): number[] =>
+  addresses.map((address) => Number(address.toString().split('/')[4]))
 
 async function takeTcp (): Promise<number> {
   const port = await freePort()
@@ -72,8 +80,18 @@ test('switching to random ports keeps a custom peer name and makes the default p
   expect((await withRandomPorts({ ...config, cluster: { ...config.cluster, peername: 'ana' } })).cluster.peername).toBe(
     'ana'
   )
-  const names = await Promise.all([1, 2].map(async () => (await withRandomPorts(config)).cluster.peername))
-  expect(new Set([hostname(), ...names]).size).toBe(3)
+  const { peername, listenMultiaddress } = (await withRandomPorts(config)).cluster
+  expect(peername).toBe(`${hostname()}-${portsOf(listenMultiaddress)[0]}`)
+})
+
+test('selected ports are distinct, and lie between the ports of tests and the ephemeral range of Linux', async () => {
+  // With 500 independent choices among 10,000 ports, a duplicate is almost certain.
+  const many = listening(...Array.from({ length: 500 }, (_, index) => `/ip4/127.0.0.1/${index % 2 ? 'tcp' : 'udp'}/0`))
+  const ports = portsOf((await withRandomPorts(many)).cluster.listenMultiaddress)
+  expect(new Set(ports).size).toBe(500)
+  ports.push(await freePortOr(await takeTcp()))
+  expect(Math.min(...ports)).toBeGreaterThan(lastTestPort)
+  expect(Math.max(...ports)).toBeLessThan(32_768)
 })
 
 test('createNodePeer picks free ports for a new peer if the configured ones are in use', async () => {
