@@ -37,7 +37,7 @@ import { decoded, requestOf } from './route-call.ts'
 import { selectLines } from './select.ts'
 import type { ClientRequest, ClientResponse, Transport } from './transport.ts'
 import { failingAs, webTransport } from './transport.ts'
-import { checkReadable, uploadCall } from './upload.ts'
+import { prepareUpload } from './upload.ts'
 
 export interface ClientOptions {
   /** @default 'http://127.0.0.1:9094' */
@@ -439,9 +439,8 @@ export class JsonClient {
     given: ReturnType<typeof entriesOf>,
     { signal, onUpload, ...add }: AddCallOptions
   ): AsyncGenerator<JsonObject> {
-    const entries = await given
-    await checkReadable(entries)
-    const call: Call = { signal, query: addQuery(add), ...uploadCall(entries, onUpload) }
+    const upload = await prepareUpload(await given, { onUpload, signal })
+    const call: Call = { signal, query: addQuery(add), ...upload.call }
     const isStreamed = add.streamChannels ?? true
     try {
       const items = isStreamed ? this.#stream('POST', '/add', call) : await this.#list('POST', '/add', call)
@@ -451,7 +450,7 @@ export class JsonClient {
         else add.onExisting?.(existingFromJson(added['existing']))
       }
     } catch (error) {
-      if (signal?.aborted !== true) await checkReadable(entries)
+      await upload.explainFailure()
       throw error
     }
   }

@@ -17,7 +17,7 @@ import type { JsonClient } from './json-client.ts'
 import { newRequestId } from './request-id.ts'
 import { valueOf } from './responses.ts'
 import { decoded, requestOf } from './route-call.ts'
-import { checkReadable, uploadCall, type UploadEntries } from './upload.ts'
+import { prepareUpload, type UploadCall, uploadCall, type UploadEntries } from './upload.ts'
 
 export interface PublishCallOptions extends PublishOptions {
   /** Reports the progress of the upload. */
@@ -57,9 +57,9 @@ const probeLength = 16_384
  */
 function probeOf (
   source: NameSource<UploadEntries>
-): { size: number, call: ReturnType<typeof uploadCall> } | undefined {
+): { size: number, call: UploadCall } | undefined {
   if (source.kind === 'path') return undefined
-  const { headers, body } = uploadCall(partsOf(source), undefined)
+  const { headers, body } = uploadCall(partsOf(source))
   const isLarge = body instanceof Blob && body.size > 2 * probeLength
   return isLarge ? { size: body.size, call: { headers, body: body.slice(0, probeLength) } } : undefined
 }
@@ -87,12 +87,11 @@ export function nameCalls (client: JsonClient): NameCalls {
         'replication-min': options.replicationFactorMin,
         'replication-max': options.replicationFactorMax
       }
-      if (source.kind !== 'path') await checkReadable(source.entries)
-      const upload = source.kind === 'path' ? undefined : uploadCall(partsOf(source), onUpload)
-      const send = async (size = options.size, call = upload) =>
+      const upload = source.kind === 'path' ? undefined : await prepareUpload(partsOf(source), { onUpload, signal })
+      const send = async (size = options.size, call = upload?.call) =>
         await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)
       const response = await send().catch(async (error: unknown) => {
-        if (source.kind !== 'path' && signal?.aborted !== true) await checkReadable(source.entries)
+        await upload?.explainFailure()
         const probe = hasStatus(error, 0) ? probeOf(source) : undefined
         if (probe === undefined) throw error
         return await send(probe.size, probe.call).catch((refusal: unknown) => {

@@ -1,4 +1,6 @@
 /** Encodes entries as the body of an upload request. */
+import { mapInOrder } from '../../base/async/concurrently.ts'
+import type { AbortOptions } from '../../base/component.ts'
 import { ApiError } from '../errors.ts'
 import { contentTypeOf, multipartBlob, multipartChunks, newBoundary, type UploadEntry } from '../multipart/writer.ts'
 import { CountedBody, type OnUpload } from './counted-body.ts'
@@ -6,11 +8,18 @@ import type { ClientRequest } from './transport.ts'
 
 export type UploadEntries = readonly UploadEntry[] | AsyncIterable<UploadEntry>
 
-/** Returns the headers and the body. */
-export function uploadCall (
-  entries: UploadEntries,
-  onUpload: OnUpload | undefined
-): { readonly headers: Readonly<Record<string, string>>, readonly body: ClientRequest['body'] } {
+export interface UploadCall {
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: ClientRequest['body']
+}
+
+export interface Upload {
+  readonly call: UploadCall
+  /** Call this after a failed request. Throws a clearer error if the cause is a file that can no longer be read. */
+  readonly explainFailure: () => Promise<void>
+}
+
+export function uploadCall (entries: UploadEntries, onUpload?: OnUpload): UploadCall {
   const boundary = newBoundary()
   const headers = { 'Content-Type': contentTypeOf(boundary) }
   const blob = Symbol.asyncIterator in entries ? undefined : multipartBlob(entries, boundary)
@@ -18,20 +27,35 @@ export function uploadCall (
   return { headers, body: onUpload === undefined ? blob ?? chunks : new CountedBody(chunks, blob, onUpload) }
 }
 
-/**
- * Throws if one of the files can no longer be read to its end. Call it before an upload, because Firefox never ends a
- * request that contains such a file. Call it again after a failure, because Chrome reports it as a network error.
- */
-export async function checkReadable (entries: UploadEntries): Promise<void> {
-  if (Symbol.asyncIterator in entries) return
-  for (const entry of entries) {
-    if (entry.kind !== 'file' || !(entry.content instanceof Blob)) continue
+/** Throws if the entry is a file that can no longer be read to its end. */
+async function checkReadable (entry: UploadEntry): Promise<void> {
+  if (entry.kind !== 'file' || !(entry.content instanceof Blob)) return
+  try {
+    const end = entry.content.slice(-1)
+    if ((await end.arrayBuffer()).byteLength < end.size) throw new Error('the file has become shorter')
+  } catch (cause) {
     const path = entry.path === 'content' && entry.content instanceof File ? entry.content.name : entry.path
-    try {
-      const end = entry.content.slice(-1)
-      if ((await end.arrayBuffer()).byteLength < end.size) throw new Error('the file has become shorter')
-    } catch (cause) {
-      throw new ApiError(400, `could not read ${path} because it was changed or removed. Select it again`, { cause })
+    throw new ApiError(400, `could not read ${path} because it was changed or removed. Select it again`, { cause })
+  }
+}
+
+/**
+ * Checks that the files can be read, and encodes them. Firefox never ends a request that contains an unreadable file,
+ * and Chrome reports such a file as a network error.
+ */
+export async function prepareUpload (
+  entries: UploadEntries,
+  { onUpload, signal }: AbortOptions & { readonly onUpload?: OnUpload | undefined }
+): Promise<Upload> {
+  const checkFiles = async (): Promise<void> => {
+    if (Symbol.asyncIterator in entries) return
+    for await (const _ of mapInOrder(entries, checkReadable)) signal?.throwIfAborted()
+  }
+  await checkFiles()
+  return {
+    call: uploadCall(entries, onUpload),
+    explainFailure: async () => {
+      if (signal?.aborted !== true) await checkFiles()
     }
   }
 }
