@@ -3,11 +3,9 @@
  * that print JSON use this client directly.
  */
 import type { AbortOptions } from '../../base/component.ts'
-import { errorText } from '../../base/component.ts'
-import { basicAuthHeader } from '../../base/encoding/basic-auth.ts'
 import { percentEncode } from '../../base/encoding/file-names.ts'
 import type { Json, JsonObject } from '../../base/encoding/go/json.ts'
-import { asList, asObject, asText } from '../../base/encoding/go/json.ts'
+import { asObject, asText } from '../../base/encoding/go/json.ts'
 import type { VerifyOptions } from '../../cluster/ipfs/verify.ts'
 import type { RemoveOptions } from '../../cluster/types.ts'
 import type { RepoGcOptions } from '../../cluster/types.ts'
@@ -19,10 +17,9 @@ import { healthApi } from '../definitions/health.ts'
 import { peersApi } from '../definitions/peers.ts'
 import { raftApi } from '../definitions/raft.ts'
 import { replicationApi } from '../definitions/replication.ts'
-import { ApiError } from '../errors.ts'
 import type { SentEvent } from '../http/sse.ts'
 import { sentEvents } from '../http/sse.ts'
-import { hasStatusLine, statusLineType } from '../http/stream.ts'
+import { statusLineType } from '../http/stream.ts'
 import type { RaftJson } from '../json/raft.ts'
 import { type AddInput, entriesOf } from './add-input.ts'
 import type { ContentOptions } from './content.ts'
@@ -32,24 +29,11 @@ import { editingCalls, sinceOf } from './editing.ts'
 import { named } from './named.ts'
 import type { AddRequest, EventsRequest, InviteRequest, SelectionRequest } from './query.ts'
 import { addQuery, eventsQuery, pinQuery, selectionQuery } from './query.ts'
-import { checked, existingFromJson, linesOf, valueOf } from './responses.ts'
+import { type Call, type ClientOptions, type Method, RequestSender, unreadable } from './request-sender.ts'
+import { checked, existingFromJson, valueOf } from './responses.ts'
 import { decoded, requestOf } from './route-call.ts'
-import { selectLines } from './select.ts'
-import type { ClientRequest, ClientResponse, Transport } from './transport.ts'
-import { failingAs, webTransport } from './transport.ts'
+import type { ClientResponse } from './transport.ts'
 import { prepareUpload } from './upload.ts'
-
-export interface ClientOptions {
-  /** @default 'http://127.0.0.1:9094' */
-  readonly url?: string | undefined
-  /** Credentials for servers that require authentication. A token takes precedence over a password. @default none */
-  readonly credentials?: { readonly user: string, readonly password: string } | { readonly token: string } | undefined
-  /**
-   * The transport that sends the requests. The default uses fetch. In Node, fetch times out if no response starts
-   * within five minutes, and `repoGc` may take longer than that.
-   */
-  readonly transport?: Transport | undefined
-}
 
 const gcQuery = (local = false, force = false): URLSearchParams =>
   new URLSearchParams({ local: String(local), ...force ? { force: 'true' } : {} })
@@ -62,19 +46,6 @@ export interface ScopeOptions extends AbortOptions {
 export interface AddCallOptions extends AddRequest, AbortOptions {
   /** Reports the progress of the upload. */
   readonly onUpload?: OnUpload | undefined
-}
-
-export type Method = ClientRequest['method']
-interface Call extends AbortOptions {
-  readonly query?: URLSearchParams | undefined
-  readonly headers?: Readonly<Record<string, string>> | undefined
-  readonly body?: ClientRequest['body']
-  /** A JSON body. */
-  readonly json?: Json | undefined
-}
-/** A list request with an optional filter and page selection. */
-interface ListingCall extends Call {
-  readonly selection?: SelectionRequest | undefined
 }
 
 /** Converts a CID, optionally followed by a path, to an `/ipfs/` path. Absolute paths are returned unchanged. */
@@ -91,192 +62,105 @@ async function* batched<I, O> (items: readonly I[], list: (some: readonly I[]) =
   for (let at = 0; at < items.length; at += cidsPerRequest) yield* list(items.slice(at, at + cidsPerRequest))
 }
 
-/**
- * Chooses the error to throw when a response stream fails. An abort reason or an ApiError is returned unchanged. Any
- * other error is wrapped in an ApiError.
- */
-function unreadable (cause: unknown, path: string, signal: AbortSignal | undefined): unknown {
-  if (signal?.aborted === true) return signal.reason
-  return cause instanceof Error && cause.name === 'ApiError'
-    ? cause
-    : new ApiError(0, `${path}: ${errorText(cause)}`, { cause })
-}
-
 export class JsonClient {
   static {
     named(this)
   }
-  readonly #url: string
-  readonly #headers: Readonly<Record<string, string>>
-  readonly #transport: Transport
+  readonly #requests: RequestSender
 
-  constructor ({ url = 'http://127.0.0.1:9094', credentials, transport = webTransport() }: ClientOptions = {}) {
-    this.#url = url.replace(/\/+$/, '')
-    this.#headers = credentials === undefined
-      ? {}
-      : {
-        Authorization: 'token' in credentials
-          ? `Bearer ${credentials.token}`
-          : basicAuthHeader(credentials.user, credentials.password)
-      }
-    this.#transport = transport
-  }
-
-  async #send (
-    method: Method,
-    path: string,
-    {
-      query,
-      headers,
-      json,
-      body = json === undefined ? undefined : JSON.stringify(json),
-      signal = new AbortController().signal
-    }: Call
-  ): Promise<ClientResponse> {
-    signal.throwIfAborted()
-    const url = `${this.#url}${path}${query === undefined || query.size === 0 ? '' : `?${query.toString()}`}`
-    const toError = (cause: unknown): unknown => {
-      const inner = cause instanceof Error && cause.cause !== undefined ? `: ${errorText(cause.cause)}` : ''
-      return signal.aborted
-        ? signal.reason
-        : new ApiError(0, `${method} ${JSON.stringify(url)}: ${errorText(cause)}${inner}`, { cause })
-    }
-    try {
-      const response = await this.#transport({
-        method,
-        url,
-        headers: { ...this.#headers, ...json !== undefined && { 'Content-Type': 'application/json' }, ...headers },
-        body,
-        signal
-      })
-      return {
-        status: response.status,
-        header: (name) => response.header(name),
-        body: failingAs(response.body, toError),
-        trailers: response.trailers
-      }
-    } catch (cause) {
-      throw toError(cause)
-    }
-  }
-
-  async #value (method: Method, path: string, call: Call = {}): Promise<JsonObject> {
-    return asObject(await valueOf(await this.#send(method, path, call)), path)
-  }
-
-  async #list (method: Method, path: string, call: Call = {}): Promise<readonly Json[]> {
-    return asList(await valueOf(await this.#send(method, path, call)), path)
-  }
-
-  async *#stream (
-    method: Method,
-    path: string,
-    { selection = {}, ...call }: ListingCall = {}
-  ): AsyncGenerator<JsonObject> {
-    const selecting = selectionQuery(selection)
-    const query = selecting.size === 0 ? call.query : new URLSearchParams([...call.query ?? [], ...selecting])
-    const response = await this.#send(method, path, {
-      ...call,
-      query,
-      headers: { Accept: statusLineType, ...call.headers }
-    })
-    // Check whether the server has already filtered and paged the list. Go peers ignore those parameters, so the client
-    // must then apply them. A Go peer's content type lacks the `status=line` parameter.
-    const isSelected = selecting.size === 0 || hasStatusLine(response.header('content-type'))
-    try {
-      const lines = isSelected ? linesOf(response) : selectLines(linesOf(response), selection)
-      for await (const line of lines) yield asObject(line, path)
-    } catch (cause) {
-      throw unreadable(cause, path, call.signal)
-    }
+  constructor (options: ClientOptions = {}) {
+    this.#requests = new RequestSender(options)
   }
 
   async id (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', '/id', options)
+    return await this.#requests.value('GET', '/id', options)
   }
   async version (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', '/version', options)
+    return await this.#requests.value('GET', '/version', options)
   }
   peers (options: AbortOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream('GET', '/peers', options)
+    return this.#requests.stream('GET', '/peers', options)
   }
   /** Lists the members. Go peers do not support this route. */
   async members (options: AbortOptions = {}): Promise<readonly Json[]> {
-    return await this.#list(...requestOf(peersApi.members), options)
+    return await this.#requests.list(...requestOf(peersApi.members), options)
   }
   async replication (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value(...requestOf(replicationApi.replication), options)
+    return await this.#requests.value(...requestOf(replicationApi.replication), options)
   }
   replicationPins (state: string, options: AbortOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream(...requestOf(replicationApi.replicationPins, { state }), options)
+    return this.#requests.stream(...requestOf(replicationApi.replicationPins, { state }), options)
   }
   async inventory (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value(...requestOf(replicationApi.inventory), options)
+    return await this.#requests.value(...requestOf(replicationApi.inventory), options)
   }
   inventoryFiles (since = 0, options: AbortOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream(...requestOf(replicationApi.inventoryFiles, { since }), options)
+    return this.#requests.stream(...requestOf(replicationApi.inventoryFiles, { since }), options)
   }
   async removeReappeared (cid: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value(...requestOf(replicationApi.removeReappeared, { cid }), options)
+    return await this.#requests.value(...requestOf(replicationApi.removeReappeared, { cid }), options)
   }
   async giveUpMissing (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value(...requestOf(replicationApi.giveUpMissing), options)
+    return await this.#requests.value(...requestOf(replicationApi.giveUpMissing), options)
   }
   retained (options: AbortOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream(...requestOf(healthApi.retained), options)
+    return this.#requests.stream(...requestOf(healthApi.retained), options)
   }
   async release (cid: Identifier, options: AbortOptions = {}): Promise<void> {
     await this.request(...requestOf(healthApi.release, { cid }), options)
   }
   async peerAdd (peer: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('POST', '/peers', { ...options, json: { peer_id: peer.toString() } })
+    return await this.#requests.value('POST', '/peers', { ...options, json: { peer_id: peer.toString() } })
   }
   async peerRemove (peer: Identifier, { force, ...abort }: RemoveOptions = {}): Promise<void> {
     const options = { ...abort, query: new URLSearchParams(force === true ? { force: 'true' } : {}) }
-    await valueOf(await this.#send('DELETE', `/peers/${encodeURIComponent(peer.toString())}`, options))
+    await valueOf(await this.#requests.send('DELETE', `/peers/${encodeURIComponent(peer.toString())}`, options))
   }
   async peerDrain (peer: Identifier, options: AbortOptions = {}): Promise<void> {
     await this.request(...requestOf(peersApi.peerDrain, { peer }), options)
   }
   async peerDrainStatus (peer: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value(...requestOf(peersApi.peerDrainStatus, { peer }), options)
+    return await this.#requests.value(...requestOf(peersApi.peerDrainStatus, { peer }), options)
   }
   async peerDrainCancel (peer: Identifier, options: AbortOptions = {}): Promise<void> {
     await this.request(...requestOf(peersApi.peerDrainCancel, { peer }), options)
   }
 
   async pin (target: Identifier, pin: PinRequest = {}, options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('POST', `/pins${escapedPath(contentPath(target))}`, { ...options, query: pinQuery(pin) })
+    return await this.#requests.value('POST', `/pins${escapedPath(contentPath(target))}`, {
+      ...options,
+      query: pinQuery(pin)
+    })
   }
   async unpin (target: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('DELETE', `/pins${escapedPath(contentPath(target))}`, options)
+    return await this.#requests.value('DELETE', `/pins${escapedPath(contentPath(target))}`, options)
   }
   async *pinSet (
     pins: readonly Identifier[] | SelectionRequest,
     edit: PinEdit,
     options: EditCallOptions = {}
   ): AsyncGenerator<JsonObject> {
-    for (const call of editingCalls(editingApi.pinSet, pins, options, edit)) yield* this.#stream(...call)
+    for (const call of editingCalls(editingApi.pinSet, pins, options, edit)) yield* this.#requests.stream(...call)
   }
   removedPins ({ signal, ...selection }: RemovedRequest & AbortOptions = {}): AsyncGenerator<JsonObject> {
     const request = requestOf(editingApi.removedPins, { since: sinceOf(selection) }, selectionQuery(selection))
-    return this.#stream(...request, { signal })
+    return this.#requests.stream(...request, { signal })
   }
   async *pinRestore (
     pins: readonly Identifier[] | RemovedRequest,
     options: RestoreCallOptions = {}
   ): AsyncGenerator<JsonObject> {
-    for (const call of editingCalls(editingApi.pinRestore, pins, options)) yield* this.#stream(...call)
+    for (const call of editingCalls(editingApi.pinRestore, pins, options)) yield* this.#requests.stream(...call)
   }
   async *pinErase (pins: readonly Identifier[], options: AbortOptions = {}): AsyncGenerator<JsonObject> {
-    for (const call of editingCalls(editingApi.pinErase, pins, options)) yield* this.#stream(...call)
+    for (const call of editingCalls(editingApi.pinErase, pins, options)) yield* this.#requests.stream(...call)
   }
   orphanedPins ({ drop = false, signal }: OrphanOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream(...requestOf(editingApi.orphans, { drop }), { signal })
+    return this.#requests.stream(...requestOf(editingApi.orphans, { drop }), { signal })
   }
   /** @internal */
   unclaimed ({ signal }: AbortOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream(...requestOf(editingApi.unclaimed, {}), { signal })
+    return this.#requests.stream(...requestOf(editingApi.unclaimed, {}), { signal })
   }
   /** @internal */
   async releaseUnclaimed ({ force = false, signal }: ForceOptions = {}): Promise<void> {
@@ -284,10 +168,13 @@ export class JsonClient {
   }
   /** @internal */
   acceptLoss (cid: Identifier, { force = false, signal }: ForceOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream(...requestOf(editingApi.acceptLoss, { force }), { signal, json: { cid: cid.toString() } })
+    return this.#requests.stream(...requestOf(editingApi.acceptLoss, { force }), {
+      signal,
+      json: { cid: cid.toString() }
+    })
   }
   async allocation (cid: Identifier, options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', `/allocations/${encodeURIComponent(cid.toString())}`, options)
+    return await this.#requests.value('GET', `/allocations/${encodeURIComponent(cid.toString())}`, options)
   }
   /** Lists pins. `filter` is a comma-separated list of pin types. */
   allocations (
@@ -295,11 +182,11 @@ export class JsonClient {
       readonly filter?: string | undefined
     } = {}
   ): AsyncGenerator<JsonObject> {
-    return this.#stream('GET', '/allocations', { signal, selection, query: new URLSearchParams({ filter }) })
+    return this.#requests.stream('GET', '/allocations', { signal, selection, query: new URLSearchParams({ filter }) })
   }
 
   async status (cid: Identifier, { local = false, timeout, ...options }: StatusOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', `/pins/${encodeURIComponent(cid.toString())}`, {
+    return await this.#requests.value('GET', `/pins/${encodeURIComponent(cid.toString())}`, {
       ...options,
       query: new URLSearchParams({ local: String(local), ...timeout === undefined ? {} : { timeout: `${timeout}ms` } })
     })
@@ -315,7 +202,7 @@ export class JsonClient {
     } = {}
   ): AsyncGenerator<JsonObject> {
     const listing = (some: readonly Identifier[]): AsyncGenerator<JsonObject> =>
-      this.#stream('GET', '/pins', {
+      this.#requests.stream('GET', '/pins', {
         signal,
         selection,
         query: new URLSearchParams({ local: String(local), filter, cids: some.map(String).join(',') })
@@ -324,17 +211,20 @@ export class JsonClient {
   }
 
   async recover (cid: Identifier, { local = false, ...options }: ScopeOptions = {}): Promise<JsonObject> {
-    return await this.#value('POST', `/pins/${encodeURIComponent(cid.toString())}/recover`, {
+    return await this.#requests.value('POST', `/pins/${encodeURIComponent(cid.toString())}/recover`, {
       ...options,
       query: new URLSearchParams({ local: String(local) })
     })
   }
   recoverAll ({ local = false, ...options }: ScopeOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream('POST', '/pins/recover', { ...options, query: new URLSearchParams({ local: String(local) }) })
+    return this.#requests.stream('POST', '/pins/recover', {
+      ...options,
+      query: new URLSearchParams({ local: String(local) })
+    })
   }
 
   async repoGc ({ local, force, ...options }: RepoGcOptions = {}): Promise<JsonObject> {
-    return await this.#value('POST', '/ipfs/gc', { ...options, query: gcQuery(local, force) })
+    return await this.#requests.value('POST', '/ipfs/gc', { ...options, query: gcQuery(local, force) })
   }
   /** Like `repoGc`, but streams the raw response, for reports too large to buffer. */
   async repoGcBytes ({ local, force, ...options }: RepoGcOptions = {}): Promise<AsyncIterable<Uint8Array>> {
@@ -343,40 +233,40 @@ export class JsonClient {
 
   /** Yields the pins that fail verification, and a `progress` line once a second. */
   verify ({ full = false, repair = false, signal }: VerifyOptions = {}): AsyncGenerator<JsonObject> {
-    return this.#stream(...requestOf(healthApi.verify, { full, repair }), { signal })
+    return this.#requests.stream(...requestOf(healthApi.verify, { full, repair }), { signal })
   }
 
   async health (options: AbortOptions = {}): Promise<void> {
-    await valueOf(await this.#send('GET', '/health', options))
+    await valueOf(await this.#requests.send('GET', '/health', options))
   }
   /** Returns the readiness report. A 503 response (not ready) is a result, not an error. */
   async ready (options: AbortOptions = {}): Promise<JsonObject> {
-    return asObject(await valueOf(await this.#send(...requestOf(healthApi.ready), options), 503), 'response')
+    return asObject(await valueOf(await this.#requests.send(...requestOf(healthApi.ready), options), 503), 'response')
   }
 
   async openApi (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value(...requestOf(healthApi.openApi), options)
+    return await this.#requests.value(...requestOf(healthApi.openApi), options)
   }
   async graph (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', '/health/graph', options)
+    return await this.#requests.value('GET', '/health/graph', options)
   }
   async alerts (options: AbortOptions = {}): Promise<readonly Json[]> {
-    return await this.#list('GET', '/health/alerts', options)
+    return await this.#requests.list('GET', '/health/alerts', options)
   }
   async bandwidth (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value('GET', '/health/bandwidth', options)
+    return await this.#requests.value('GET', '/health/bandwidth', options)
   }
   async metricNames (options: AbortOptions = {}): Promise<readonly string[]> {
-    return (await this.#list('GET', '/monitor/metrics', options)).map((name) => asText(name, 'metric'))
+    return (await this.#requests.list('GET', '/monitor/metrics', options)).map((name) => asText(name, 'metric'))
   }
   async metrics (name: string, options: AbortOptions = {}): Promise<readonly Json[]> {
-    return await this.#list('GET', `/monitor/metrics/${encodeURIComponent(name)}`, options)
+    return await this.#requests.list('GET', `/monitor/metrics/${encodeURIComponent(name)}`, options)
   }
   async sync (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value(...requestOf(healthApi.sync), options)
+    return await this.#requests.value(...requestOf(healthApi.sync), options)
   }
   async raft (options: AbortOptions = {}): Promise<RaftJson> {
-    return decoded(raftApi.raft, await this.#value(...requestOf(raftApi.raft), options))
+    return decoded(raftApi.raft, await this.#requests.value(...requestOf(raftApi.raft), options))
   }
   /** Calls any route that responds with one JSON value or none. `json` is the request body. */
   async request (
@@ -384,7 +274,7 @@ export class JsonClient {
     path: string,
     { json, signal }: AbortOptions & { readonly json?: Json | undefined } = {}
   ): Promise<Json | undefined> {
-    return await valueOf(await this.#send(method, path, { signal, json }))
+    return await valueOf(await this.#requests.send(method, path, { signal, json }))
   }
   /** Calls any route that responds with one JSON object per line. */
   requestLines (
@@ -392,24 +282,24 @@ export class JsonClient {
     path: string,
     options: AbortOptions & { readonly json?: Json | undefined } = {}
   ): AsyncGenerator<JsonObject> {
-    return this.#stream(method, path, options)
+    return this.#requests.stream(method, path, options)
   }
   /** Calls any route whose request or response is not JSON. @internal */
   async requestBytes (method: Method, path: string, call: Call, alsoAccepted?: number): Promise<ClientResponse> {
-    return await checked(await this.#send(method, path, call), alsoAccepted)
+    return await checked(await this.#requests.send(method, path, call), alsoAccepted)
   }
   /** Calls a route under `/rewards`. */
   async rewards (method: Method, path: string, options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value(method, `/rewards${path}`, options)
+    return await this.#requests.value(method, `/rewards${path}`, options)
   }
   async storage (options: AbortOptions = {}): Promise<JsonObject> {
-    return await this.#value(...requestOf(healthApi.storage), options)
+    return await this.#requests.value(...requestOf(healthApi.storage), options)
   }
   /** Creates a join link. `secret: false` omits the cluster secret. */
   async invite (
     { role, secret = true, ...options }: InviteRequest & AbortOptions = {}
   ): Promise<JsonObject> {
-    return await this.#value(...requestOf(peersApi.invite, { role, secret: `${secret}` }), options)
+    return await this.#requests.value(...requestOf(peersApi.invite, { role, secret: `${secret}` }), options)
   }
   /** Yields server-sent events until the peer closes the stream. */
   async *events ({ signal, ...wanted }: AbortOptions & EventsRequest = {}): AsyncGenerator<SentEvent> {
@@ -427,7 +317,7 @@ export class JsonClient {
   }
 
   async token (options: AbortOptions = {}): Promise<string> {
-    return asText((await this.#value('POST', '/token', options))['token'], 'token')
+    return asText((await this.#requests.value('POST', '/token', options))['token'], 'token')
   }
 
   /** Uploads files, and yields each entry once it is added. The root is yielded last. */
@@ -443,7 +333,9 @@ export class JsonClient {
     const call: Call = { signal, query: addQuery(add), ...upload.call }
     const isStreamed = add.streamChannels ?? true
     try {
-      const items = isStreamed ? this.#stream('POST', '/add', call) : await this.#list('POST', '/add', call)
+      const items = isStreamed
+        ? this.#requests.stream('POST', '/add', call)
+        : await this.#requests.list('POST', '/add', call)
       for await (const item of items) {
         const added = asObject(item, '/add')
         if (added['existing'] === undefined) yield added
