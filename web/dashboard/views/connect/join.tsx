@@ -31,11 +31,12 @@ export function MissingFeatures ({ missing }: { readonly missing: readonly strin
     <Notice tone="warning">
       <p>You cannot join from this page. It needs:</p>
       <ul class="bullets">
-        {missing.map((name) => <li key={name}>{name}{name === 'a secure context' && ' (HTTPS or localhost)'}</li>)}
+        {missing.map((name) => <li key={name}>{name}</li>)}
       </ul>
       {!isSecureContext && (
         <p>
-          Ask for a link from <code>pinswarm invite --phone</code>. On the machine that runs pinswarm, you can use{' '}
+          A page is secure only over HTTPS or on localhost. Ask for a link from{' '}
+          <code>pinswarm invite --phone</code>. On the machine that runs pinswarm, you can use{' '}
           <code>http://127.0.0.1</code>.
         </p>
       )}
