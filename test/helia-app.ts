@@ -110,8 +110,8 @@ async function printedBy (browser: Browser, folder: string, path: string, prefix
   const context = cleanup.use(await browser.newContext())
   const { promise: failed, reject } = Promise.withResolvers<never>()
   const isOutside = ({ hostname }: URL): boolean => hostname !== '127.0.0.1'
-  await context.route(isOutside, (route) => reject(new Error(`the page requested ${route.request().url()}`)))
-  await context.routeWebSocket(isOutside, (socket) => reject(new Error(`the page connected to ${socket.url()}`)))
+  await context.route(isOutside, (route) => reject(new Error(`it requested ${route.request().url()}`)))
+  await context.routeWebSocket(isOutside, (socket) => reject(new Error(`it connected to ${socket.url()}`)))
   const page = await context.newPage()
   page.on('pageerror', reject)
   const message = page.waitForEvent('console', {
@@ -119,6 +119,9 @@ async function printedBy (browser: Browser, folder: string, path: string, prefix
     timeout: 120_000
   })
   const [found] = await Promise.race([Promise.all([message, page.goto(`${site.url}${path}`)]), failed])
+    .catch((cause: unknown) => {
+      throw new Error(`the page ${path.replace(/[?#].*/, '')} failed`, { cause })
+    })
   return found.text().slice(prefix.length)
 }
 

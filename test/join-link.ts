@@ -1,7 +1,7 @@
 /** Builds the join link of a test cluster. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { encodeJoinFragment, type JoinRole } from '../src/network/join/join-link.ts'
-import type { PeerProcess } from './processes.ts'
+import { idOf, type PeerProcess } from './processes.ts'
 
 export interface LinkOptions {
   /** @default 'member' */
@@ -32,10 +32,7 @@ export function joinLinkTo (
 export async function joinLinkOf (members: readonly PeerProcess[], options: LinkOptions = {}): Promise<string> {
   const { only = /\/ws\//, secret = members[0]?.env['CLUSTER_SECRET'] } = options
   const addresses: string[] = []
-  for (const { base } of members) {
-    const member = await (await fetch(`${base}/id`)).json() as { readonly addresses: readonly string[] }
-    addresses.push(...member.addresses.filter((address) => only.test(address)))
-  }
+  for (const member of members) addresses.push(...(await idOf(member)).addresses.filter((each) => only.test(each)))
   if (addresses.length === 0) throw new Error(`no member has an address that matches ${String(only)}`)
   return joinLinkTo(addresses, { ...options, secret })
 }

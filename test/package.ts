@@ -136,10 +136,11 @@ async function typeCheck (consumer: string, module: 'nodenext' | 'preserve'): Pr
   const tsc = [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.json']
   command(process.execPath, tsc, consumer)
   // Check the declarations themselves too, but ignore the errors in those of other packages.
-  const { stdout } = spawnSync(process.execPath, [...tsc, '--skipLibCheck', 'false'], {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [...tsc, '--skipLibCheck', 'false'], {
     cwd: consumer,
     encoding: 'utf8'
   })
+  if (status !== 0 && !/ error TS\d+:/.test(stdout)) throw new Error(`tsc failed without a result: ${stdout}${stderr}`)
   const errors = stdout.split('\n').filter((line) => line.startsWith('node_modules/pinswarm/dist/'))
   if (errors.length > 0) throw new Error(`the type declarations have errors:\n${errors.join('\n')}`)
 }

@@ -84,6 +84,15 @@ export interface PeerProcess {
   readonly remove: () => Promise<void>
 }
 
+interface PeerIdentity {
+  readonly id: string
+  readonly addresses: readonly string[]
+}
+
+/** Returns the ID and the addresses of a running peer. */
+export const idOf = async ({ base }: PeerProcess): Promise<PeerIdentity> =>
+  await (await fetch(`${base}/id`)).json() as PeerIdentity
+
 export interface PeerSettings {
   readonly name: string
   readonly secret: string

@@ -4,8 +4,9 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClusterClient, type UploadEntry } from '../../../src/api/client.ts'
 import { shareKey } from '../../../src/model/pin/sharing.ts'
+import { idOf } from '../../processes.ts'
 import { expectAccessible, expectInside, goTo, isLive, machineOf, rowOf } from '../support/dashboard.ts'
-import { expect, idOf, test } from '../support/fixtures.ts'
+import { expect, test } from '../support/fixtures.ts'
 
 /** Adds a file with one copy, or a folder that holds the file `inner`. Returns its CID. */
 async function add (client: ClusterClient, name: string, inner?: string): Promise<string> {

@@ -5,9 +5,9 @@
 import type { Page } from '@playwright/test'
 import { join } from 'node:path'
 import { ClusterClient } from '../../../src/api/client.ts'
-import { fastFailureDetection } from '../../processes.ts'
+import { fastFailureDetection, idOf } from '../../processes.ts'
 import { addFile, expectAccessible, goTo, isLive, machineOf, rowOf, textFile } from '../support/dashboard.ts'
-import { ctl, expect, idOf, joinTab, root, test } from '../support/fixtures.ts'
+import { ctl, expect, joinTab, root, test } from '../support/fixtures.ts'
 
 interface Expected {
   /** The status and replica count that the pin list should show for the pin. */

@@ -4,9 +4,9 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { PeerProcess } from '../../processes.ts'
+import { idOf, type PeerProcess } from '../../processes.ts'
 import { addFile, expectAccessible, expectInside, goTo, isLive, rowOf, taskOf, textFile } from '../support/dashboard.ts'
-import { ctl, expect, idOf, test } from '../support/fixtures.ts'
+import { ctl, expect, test } from '../support/fixtures.ts'
 
 const png = Buffer.from(
   'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==',

@@ -1,7 +1,7 @@
 /** Browser tests for Raft: a voter's dashboard, and a tab that tries to join. */
-import { run } from '../../processes.ts'
+import { idOf, run } from '../../processes.ts'
 import { errorsOf, expectInside, taskOf } from '../support/dashboard.ts'
-import { expect, idOf, test } from '../support/fixtures.ts'
+import { expect, test } from '../support/fixtures.ts'
 
 test('the dashboard shows the Raft voters, and a tab cannot join a Raft cluster', async ({ page, browser, cluster, tabs }) => {
   const first = await cluster.peer('first', { consensus: 'raft' })

@@ -2,8 +2,9 @@
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { idOf } from '../../processes.ts'
 import { addFile, expectAccessible, expectInside, goTo, taskOf } from '../support/dashboard.ts'
-import { ctl, expect, idOf, test } from '../support/fixtures.ts'
+import { ctl, expect, test } from '../support/fixtures.ts'
 
 const fileOf = (name: string, bytes: number) => ({
   name,

@@ -1,9 +1,9 @@
 /** Tests the dashboard with a peer running in the tab, starting from a join link. */
 import type { Page } from '@playwright/test'
 import { join } from 'node:path'
-import type { PeerProcess } from '../../processes.ts'
+import { idOf, type PeerProcess } from '../../processes.ts'
 import { addFile, drop, errorsOf, expectAccessible, goTo, isLive, rowOf, textFile } from '../support/dashboard.ts'
-import { ctl, expect, idOf, root, statusesOf, test } from '../support/fixtures.ts'
+import { ctl, expect, root, statusesOf, test } from '../support/fixtures.ts'
 import { serveFolder } from '../support/static-site.ts'
 
 /** Opens the dashboard that a peer serves, with a join link. */
@@ -110,7 +110,8 @@ test('lists the missing browser requirements on an insecure origin', async ({ cl
   try {
     const page = await (await browser.newContext()).newPage()
     await page.goto(`${node.base.replace('127.0.0.1', 'cluster.test')}/webui/#${await cluster.link([node])}`)
-    await expect(page.getByText('a secure context (HTTPS or localhost)')).toBeVisible()
+    await expect(page.getByText('a secure context')).toBeVisible()
+    await expect(page.getByText('A page is secure only over HTTPS or on localhost.')).toBeVisible()
     await expect(page.getByRole('button', { name: 'Join' })).toBeHidden()
     await expectAccessible(page)
   } finally {

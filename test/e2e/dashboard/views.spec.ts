@@ -4,8 +4,9 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { testPeer } from '../../contract/values.ts'
 import { freePort } from '../../ports.ts'
+import { idOf } from '../../processes.ts'
 import { addFile, errorsOf, expectAccessible, goTo, isLive, machineOf, textFile } from '../support/dashboard.ts'
-import { expect, idOf, test } from '../support/fixtures.ts'
+import { expect, test } from '../support/fixtures.ts'
 
 const panel = (page: Page, title: string): Locator =>
   page.locator('section.panel').filter({ has: page.getByRole('heading', { level: 2, name: title, exact: true }) })

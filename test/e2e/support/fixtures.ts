@@ -28,11 +28,6 @@ export interface Tabs {
   readonly another: (page: Page) => Promise<Page>
 }
 
-export const idOf = async (
-  peer: PeerProcess
-): Promise<{ readonly id: string, readonly addresses: readonly string[] }> =>
-  await (await fetch(`${peer.base}/id`)).json() as { id: string, addresses: string[] }
-
 /** Runs ipfs-cluster-ctl and returns its stdout. Fails the test if the command fails. */
 export async function ctl (peer: PeerProcess, ...args: string[]): Promise<string> {
   const output = await peer.ctl(...args)

@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { decodeJoinLink, encodeJoinFragment } from '../../../src/network/join/join-link.ts'
 import { joinLinkTo } from '../../join-link.ts'
-import type { PeerProcess } from '../../processes.ts'
-import { expect, idOf, joinTab, root, test } from '../support/fixtures.ts'
+import { idOf, type PeerProcess } from '../../processes.ts'
+import { expect, joinTab, root, test } from '../support/fixtures.ts'
 
 const transports = [['WebSocket', /\/ws\//], ['webrtc-direct', /\/webrtc-direct\//]] as const
 const direct = {

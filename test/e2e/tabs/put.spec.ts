@@ -1,5 +1,6 @@
 /** Tests `peer.put`, `peer.url` without a service worker, and the messages for common mistakes. */
-import { ctl, expect, idOf, joinTab, statusesOf, test } from '../support/fixtures.ts'
+import { idOf } from '../../processes.ts'
+import { ctl, expect, joinTab, statusesOf, test } from '../support/fixtures.ts'
 
 test('put names the pin and waits for a server, in both tabs of a profile', async ({ browser, cluster, tabs }) => {
   const server = await cluster.peer('server')

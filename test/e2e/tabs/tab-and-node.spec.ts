@@ -3,7 +3,8 @@ import { createHash, randomBytes } from 'node:crypto'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { ctl, expect, idOf, joinTab, statusesOf, test } from '../support/fixtures.ts'
+import { idOf } from '../../processes.ts'
+import { ctl, expect, joinTab, statusesOf, test } from '../support/fixtures.ts'
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex')
 

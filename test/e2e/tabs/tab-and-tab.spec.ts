@@ -2,8 +2,9 @@
  * Tests tab-to-tab WebRTC connections set up through a relay peer, also after the relay has failed.
  */
 import { createHash, randomBytes } from 'node:crypto'
+import { idOf } from '../../processes.ts'
 import { watchForDirectConnection } from '../support/direct-connection.ts'
-import { expect, idOf, joinTab, statusesOf, test } from '../support/fixtures.ts'
+import { expect, joinTab, statusesOf, test } from '../support/fixtures.ts'
 
 test('two tabs connect directly and still exchange pins and content after the relay is killed', async ({ browser, cluster, tabs }) => {
   const relay = await cluster.peer('relay')

@@ -3,7 +3,8 @@
  * has a wrong clock.
  */
 import type { CDPSession, Page } from '@playwright/test'
-import { ctl, expect, idOf, joinTab, statusesOf, test } from '../support/fixtures.ts'
+import { idOf } from '../../processes.ts'
+import { ctl, expect, joinTab, statusesOf, test } from '../support/fixtures.ts'
 
 const devtools = async (page: Page): Promise<CDPSession> => await page.context().newCDPSession(page)
 const roleOf = async (page: Page): Promise<string> => await page.evaluate(() => lab.peer.role)

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { startMockKuboProcess } from '../../kubo/mock-process.ts'
 import { has, needs } from '../../prerequisites.ts'
-import type { PeerProcess } from '../../processes.ts'
+import { idOf, type PeerProcess } from '../../processes.ts'
 import { createPeerProcess, fastFailureDetection } from '../../processes.ts'
 import { wait } from '../members.ts'
 import type { Kubo } from '../programs.ts'
@@ -50,8 +50,6 @@ describe.runIf(has('kubo'))(
       if (!response.ok) throw new Error(`GET ${path}: ${response.status} ${text}`)
       return text
     }
-    const idOf = async (one: PeerProcess): Promise<{ readonly id: string, readonly addresses: readonly string[] }> =>
-      JSON.parse(await get('/id', one)) as { id: string, addresses: string[] }
     const addressOf = async (one: PeerProcess): Promise<string> =>
       (await idOf(one)).addresses.find((address) => /\/127\.0\.0\.1\/tcp\/\d+\/p2p\//.test(address)) ?? ''
 
