@@ -5,7 +5,7 @@ type Features = Readonly<Record<string, unknown>>
 
 const absent = (features: Features): readonly string[] => Object.keys(features).filter((name) => !features[name])
 
-/** Returns the missing ones among the newest functions that pinswarm calls. They determine `oldestBrowsers`. */
+/** Returns the names of the required JavaScript functions that are missing. This list determines `oldestBrowsers`. */
 export const missingFunctions = (): readonly string[] =>
   absent({
     'Promise.withResolvers': 'withResolvers' in Promise,
@@ -13,7 +13,7 @@ export const missingFunctions = (): readonly string[] =>
     'AbortSignal.any': 'any' in AbortSignal
   })
 
-/** Returns the missing ones among the web APIs that a peer needs. Browsers hide some outside a secure context. */
+/** Returns the names of the required web APIs that are missing. Browsers hide some outside a secure context. */
 export const missingApis = (scope: typeof globalThis = globalThis): readonly string[] =>
   absent({
     'a secure context': scope.isSecureContext,

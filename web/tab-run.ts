@@ -50,7 +50,8 @@ export class TabRun implements Startable {
     this.#components = components
     this.#channel = tabChannel(shared.channel)
     this.#election = new Election(shared.locks)
-    // Listen before the session does. A new tab then learns the connection state before it learns of the leader.
+    // Register this listener before the session's, so that a new tab receives the connection state before it finds the
+    // leader.
     this.#channel.listen((message) => this.#receive(message))
     this.session = new TabSession({
       channel: this.#channel,

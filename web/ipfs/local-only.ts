@@ -80,8 +80,9 @@ export class LocalOnlyContent {
     try {
       yield* this.#client.add(input, options)
     } catch (error) {
-      // A server counts as online for a while after the tab has lost it. The pin then exists, and the server fetches
-      // it when it is back. With several roots, the error may have prevented the later pins.
+      // The metrics of a server stay valid for a while after the tab has disconnected, so the pin can be allocated to it
+      // and the transfer then fails with `fewer_copies`. The pin remains, and the server fetches it after reconnecting.
+      // If there are several roots, the failure may have prevented the later pins, so it must be reported.
       const isPinned = errorCodeOf(error) === 'fewer_copies' && roots.all.length === 1
       if (!durable || !isPinned || await this.#client.connection(options) === 'connected') throw error
     }

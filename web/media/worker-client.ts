@@ -68,7 +68,8 @@ async function replyTo (
   { range: header, isFetch = false }: WorkerRequest,
   signal: AbortSignal | undefined
 ): Promise<Reply> {
-  // An element waits for the connection to return, but `fetch` should fail like any other read.
+  // Requests from media elements have no timeout, so that they continue when an offline tab reconnects. Requests from
+  // `fetch` get the default timeout, so that the application receives an error.
   const reading = { signal, timeout: isFetch ? undefined : 0 }
   const range = parseRange(header, BigInt(size))
   if (range === undefined) return { body: await blobOf(client.cat(cid, reading), { type }) }

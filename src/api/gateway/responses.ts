@@ -109,7 +109,7 @@ async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiR
   const index = await findTarget(target.cid, ['index.html'], read)
   const page = index && await nodeOf(index, read)
   if (page?.kind === 'file') return serve({ type: await typeOf('index.html', page), etag, body: page }, exchange)
-  // Only a folder that would be listed has this format, because the URLs of files and websites may use `format` too.
+  // `format=zip` applies only to folders without `index.html`, because websites may use that parameter themselves.
   if (query.get('format') === 'zip') return await zipResponse(target, exchange)
   return serve({
     type: htmlType,

@@ -42,7 +42,10 @@ export const adviceWithoutList =
 
 export const nameOf = ({ id, name }: ListedPeer): string => machineName(id, name)
 
-/** Formats the role of a peer, and adds "(not enforced)" for a reader or a forgotten tab that can still write. */
+/**
+ * Formats the role of a peer. Adds "(not enforced)" if the role forbids changes but the cluster still accepts them, as
+ * an open cluster does.
+ */
 export const roleText = ({ role, access }: ListedPeer): string =>
   (role === 'reader' || role === 'revoked') && access === 'write' ? `${role} (not enforced)` : role ?? 'unlisted'
 

@@ -36,7 +36,7 @@ export class AddedRoots {
     return distinct([...this.#pinned.values(), last].flat()).filter((cid) => !this.#sharded.has(cid.toString()))
   }
 
-  /** Pass this to `add`, in place of the caller's own callback. */
+  /** Records content that was already pinned. Pass this to `add` in place of the caller's own callback. */
   readonly onExisting = (existing: ExistingPin): void => {
     if (existing.sharded) this.#sharded.add(existing.cid)
     if (this.#options.onExisting !== undefined) this.#options.onExisting(existing)

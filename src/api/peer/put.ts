@@ -25,7 +25,7 @@ export async function put (
   let last: Added | undefined
   onProgress?.({ loaded, total })
   for await (last of results) {
-    // Count only increases, because `bytes` starts over if another tab takes over the peer and the upload restarts.
+    // Report only increases, because `bytes` starts over if another tab takes over the peer and the upload restarts.
     const increase = (last.bytes ?? 0) - (read.get(last.name) ?? 0)
     if (increase <= 0) continue
     read.set(last.name, last.bytes ?? 0)

@@ -21,7 +21,7 @@ export interface Match {
 
 /** A search ends after this many matches. */
 export const maxMatches = 500
-/** Leaves some of the browser's six connections to the rest of the dashboard. */
+/** The number of concurrent listings. Browsers allow six connections, and the rest of the dashboard needs some. */
 const concurrency = 3
 
 /** One search. Its fields show the progress while `run` is in progress. */

@@ -120,7 +120,7 @@ class Listing {
   #isDrawn = false
   /** The number of folders that were read. */
   #folders = 0
-  /** How many pins are done, as the start of the progress line. */
+  /** The start of the progress line, which counts the pins that have been searched. */
   #position = ''
   readonly #search: string
 

@@ -1,4 +1,4 @@
-/** Reads the files and folders of a drop event. The types are the parts of the DOM's types that this needs. */
+/** Reads the files and folders of a drop event. The interfaces declare the needed parts of the DOM types. */
 import type { UploadEntry } from '../../multipart/writer.ts'
 
 /** The `dataTransfer` of a drop event. */

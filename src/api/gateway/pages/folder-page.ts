@@ -18,7 +18,7 @@ interface Request extends Pick<Visit, 'segments' | 'query' | 'signal'> {
   readonly read: Read
 }
 
-/** Larger images are listed without a preview, in bytes. */
+/** The maximum size in bytes of an image that gets a preview. */
 const maxPreviewSize = 32 * 2 ** 20
 
 const dateFormat = new Intl.DateTimeFormat('en-GB', { dateStyle: 'long', timeStyle: 'short', timeZone: 'UTC' })

@@ -5,9 +5,9 @@
 import type { FolderLink } from '../../../content/ipfs/dag/unixfs-node.ts'
 import { contentTypeOf } from '../../http/media-types.ts'
 
-/** The most previews on a page. The server does not scale images, so a browser downloads each one whole. */
+/** The maximum number of previews on a page. The server does not scale images, so a browser downloads each one whole. */
 export const maxPreviews = 50
-/** The most entries on a page, including the previews. */
+/** The maximum number of entries on a page, including the previews. */
 export const maxEntries = 500
 
 export type PreviewKind = 'image' | 'video'

@@ -12,7 +12,7 @@ const itemOf = (title: string, isFolder: boolean, entries: readonly UploadEntry[
 
 /** Returns one item for each file and for each folder at the top level. */
 export async function itemsOf (input: AddInput): Promise<readonly UploadItem[]> {
-  // Files are grouped by themselves, because two files from different folders may have the same name.
+  // Each top-level file gets its own group, because two files from different folders may have the same name.
   const groups = Map.groupBy(
     await readEntries(input),
     (entry) => entry.kind === 'file' && !entry.path.includes('/') ? entry : entry.path.split('/')[0] ?? ''
