@@ -40,8 +40,14 @@ async function checkReadable (entry: UploadEntry): Promise<void> {
 }
 
 /**
- * Checks that the files can be read, and encodes them. Firefox never ends a request that contains an unreadable file,
- * and Chrome reports such a file as a network error.
+ * Returns true if the browser fails an upload that contains a changed or removed file, as Chromium does. Firefox never
+ * ends such a request.
+ */
+const failsOnChangedFile = (): boolean => typeof navigator === 'object' && /\bChrome\//.test(navigator.userAgent)
+
+/**
+ * Checks that the files can be read, and encodes them. In Chromium, the check is slower than the upload of a small
+ * file, so it runs only after a failure, which Chromium reports as a network error.
  */
 export async function prepareUpload (
   entries: UploadEntries,
@@ -51,7 +57,7 @@ export async function prepareUpload (
     if (Symbol.asyncIterator in entries) return
     for await (const _ of mapInOrder(entries, checkReadable)) signal?.throwIfAborted()
   }
-  await checkFiles()
+  if (!failsOnChangedFile()) await checkFiles()
   return {
     call: uploadCall(entries, onUpload),
     explainFailure: async () => {

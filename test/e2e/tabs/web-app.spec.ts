@@ -1,7 +1,7 @@
 /** Tests what web apps do beyond the snippets of the guide: folders, upload progress, `fetch`, and repeated starts. */
 import type { Page } from '@playwright/test'
 import { randomBytes } from 'node:crypto'
-import { copyFile, mkdir, rm, writeFile } from 'node:fs/promises'
+import { copyFile, mkdir, rm, utimes, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { ClusterClient } from '../../../src/api/client.ts'
 import { decodeJoinLink, type JoinLink } from '../../../src/network/join/join-link.ts'
@@ -125,6 +125,27 @@ test(
     await expect(upload('users/ana/gone')).rejects.toThrow(unreadable)
   }
 )
+
+test('a tab names a file that was changed after its selection, and stores nothing', { tag: '@firefox' }, async (
+  { browser, cluster, tabs },
+  info
+) => {
+  const [server, path] = [await cluster.peer('server'), info.outputPath('notes.txt')]
+  const page = await tabs.open(browser)
+  await joinTab(page, { join: await cluster.link([server]) })
+  await writeFile(path, 'the first, longer text')
+  await select(page, path)
+  // Browsers record the size and the modification time of a file when they first need them.
+  await page.locator('input').evaluate((input: HTMLInputElement) => input.files?.[0]?.size)
+  await writeFile(path, 'shorter')
+  await utimes(path, 0, 0)
+  const errors = await page.locator('input').evaluate(async ({ files }: HTMLInputElement) => {
+    const file = files?.[0] as File
+    return [await lab.peer.put(file).then(String, String), await lab.peer.names.publish('notes', file).catch(String)]
+  })
+  expect(errors).toEqual(Array(2).fill(expect.stringContaining('could not read notes.txt because it was changed')))
+  expect(await ctl(server, 'pin', 'ls')).toBe('')
+})
 
 test(
   'the media worker answers fetch on a single-page host, but nothing that runs code',
