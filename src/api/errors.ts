@@ -24,6 +24,9 @@ export class ApiError extends CodedError {
 }
 
 /** Creates a 400 error for a malformed request. */
+export const hasStatus = (error: unknown, ...codes: readonly number[]): boolean =>
+  error instanceof ApiError && codes.includes(error.code)
+
 export const badRequest = (message: string, cause?: unknown): ApiError => new ApiError(400, message, { cause })
 
 /** Creates a 403 error for a request that the caller's token does not allow. */

@@ -342,7 +342,7 @@ export class JsonClient {
         else add.onExisting?.(existingFromJson(added['existing']))
       }
     } catch (error) {
-      await upload.explainFailure()
+      await upload.explainFailure(error)
       throw error
     }
   }

@@ -9,7 +9,7 @@ import { HeadsChangedError, nameNotFound } from '../../content/versions/names.ts
 import { parseName } from '../../content/versions/syntax.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
 import { namesApi } from '../definitions/names.ts'
-import { ApiError } from '../errors.ts'
+import { ApiError, hasStatus } from '../errors.ts'
 import type { UploadEntry } from '../multipart/writer.ts'
 import { clientOf } from './client-of.ts'
 import type { OnUpload } from './counted-body.ts'
@@ -44,9 +44,6 @@ function partsOf (source: Exclude<NameSource<UploadEntries>, { readonly kind: 'p
   }
   return Symbol.asyncIterator in entries ? all() : [first, ...entries]
 }
-
-const hasStatus = (error: unknown, ...codes: number[]): boolean =>
-  error instanceof ApiError && codes.includes(error.code)
 
 const probeLength = 16_384
 
@@ -91,7 +88,7 @@ export function nameCalls (client: JsonClient): NameCalls {
       const send = async (size = options.size, call = upload?.call) =>
         await client.requestBytes(...requestOf(namesApi.namePublish, { ...input, size }), { signal, ...call }, 409)
       const response = await send().catch(async (error: unknown) => {
-        await upload?.explainFailure()
+        await upload?.explainFailure(error)
         const probe = hasStatus(error, 0) ? probeOf(source) : undefined
         if (probe === undefined) throw error
         return await send(probe.size, probe.call).catch((refusal: unknown) => {

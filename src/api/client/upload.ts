@@ -1,7 +1,7 @@
 /** Encodes entries as the body of an upload request. */
 import { mapInOrder } from '../../base/async/concurrently.ts'
 import type { AbortOptions } from '../../base/component.ts'
-import { ApiError } from '../errors.ts'
+import { ApiError, hasStatus } from '../errors.ts'
 import { contentTypeOf, multipartBlob, multipartChunks, newBoundary, type UploadEntry } from '../multipart/writer.ts'
 import { CountedBody, type OnUpload } from './counted-body.ts'
 import type { ClientRequest } from './transport.ts'
@@ -16,7 +16,7 @@ export interface UploadCall {
 export interface Upload {
   readonly call: UploadCall
   /** Call this after a failed request. Throws a clearer error if the cause is a file that can no longer be read. */
-  readonly explainFailure: () => Promise<void>
+  readonly explainFailure: (error: unknown) => Promise<void>
 }
 
 export function uploadCall (entries: UploadEntries, onUpload?: OnUpload): UploadCall {
@@ -43,7 +43,7 @@ async function checkReadable (entry: UploadEntry): Promise<void> {
  * Returns true if the browser fails an upload that contains a changed or removed file, as Chromium does. Firefox never
  * ends such a request.
  */
-const failsOnChangedFile = (): boolean => typeof navigator === 'object' && /\bChrome\//.test(navigator.userAgent)
+const failsOnChangedFile = (): boolean => typeof navigator === 'object' && /Chrome\//.test(navigator.userAgent)
 
 /**
  * Checks that the files can be read, and encodes them. In Chromium, the check is slower than the upload of a small
@@ -60,8 +60,9 @@ export async function prepareUpload (
   if (!failsOnChangedFile()) await checkFiles()
   return {
     call: uploadCall(entries, onUpload),
-    explainFailure: async () => {
-      if (signal?.aborted !== true) await checkFiles()
+    explainFailure: async (error) => {
+      const isRefused = hasStatus(error, 401, 403, 404, 413, 507)
+      if (signal?.aborted !== true && !isRefused) await checkFiles()
     }
   }
 }

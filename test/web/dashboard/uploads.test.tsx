@@ -1,6 +1,6 @@
 /** Tests the dashboard's upload queue and list. */
 import { render } from 'preact'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import type { ClientRequest } from '../../../src/api/client.ts'
 import { pinRunOf } from '../../../web/dashboard/pin-run.ts'
 import type { UploadItem } from '../../../web/dashboard/uploads/uploads.ts'
@@ -91,14 +91,16 @@ it('resends an interrupted upload, but gives up if the peer is reachable and kee
   })
 })
 
-it.each([['before', 0], ['during', 1]])(
-  'names a file that is removed %s its upload, and does not retry',
-  async (_, tries) => {
+it.each([['Firefox/124.0', 0, 0], ['Firefox/124.0', 1, 1], ['Chrome/119.0', 0, 1]])(
+  'in %s, names a file that is removed after %i attempts, and stops after %i',
+  async (browser, removedAfter, tries) => {
+    const userAgent = vi.spyOn(navigator, 'userAgent', 'get').mockReturnValue(`Mozilla/5.0 ${browser}`)
+    onTestFinished(() => userAgent.mockRestore())
     const session = new BreakingSession()
     session.breaks = 1
     const gone = new Blob(['gone'])
     gone.slice = () => {
-      if (session.tries < tries) return new Blob(['e'])
+      if (session.tries < removedAfter) return new Blob(['e'])
       throw new DOMException('The file could not be read', 'NotReadableError')
     }
     const uploads = uploadsOf(session)
