@@ -1,6 +1,7 @@
 /** Loads the code of a program: its bundle in the built package, or its sources in a clone. */
 import { readFileSync } from 'node:fs'
-import { createRequire, flushCompileCache } from 'node:module'
+// A named import of `flushCompileCache` would fail on old versions of Node.js, before `checkNode` can run.
+import module from 'node:module'
 import { dirname, join } from 'node:path'
 import { packageFolder } from '../package-folder.ts'
 import type * as Client from './client.ts'
@@ -35,9 +36,9 @@ export async function loadBundle<Name extends keyof Bundles> (name: Name): Promi
   if (import.meta.url.endsWith('.ts')) return await import(import.meta.resolve(`./${name}.ts`)) as Bundles[Name]
   const path = join(packageFolder(), `dist/chunks/${name}.cjs`)
   citeSources(path)
-  const bundle = createRequire(import.meta.url)(path) as Bundles[Name]
+  const bundle = module.createRequire(import.meta.url)(path) as Bundles[Name]
   // Write the compile cache now. Node.js would otherwise keep it in memory until exit, and lose it if it is killed.
-  flushCompileCache()
+  module.flushCompileCache()
   return bundle
 }
 

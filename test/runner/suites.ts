@@ -54,7 +54,7 @@ const portable = [
 const withProcesses = [
   'node/{features/repair/drain,features/sharing/sharing,readiness,stop}',
   'node/apis/nftstorage-client',
-  'node/commands/{completion,follow,golden,pinswarm,streams,usage}',
+  'node/commands/{completion,follow,golden,old-node,pinswarm,streams,usage}',
   'node/commands/ctl/{add,add-options,editing,encryption,health-replication,hosts,lists,progress,publish/*}',
   'node/commands/service/{daemon,join,tokens}',
   'node/folder/{lock,no-hard-links,owner}',
