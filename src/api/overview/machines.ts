@@ -80,7 +80,8 @@ export function machinesOf ({ self, members, inventory, spaces }: MachineSources
       name: machineName(id, name === '' ? holdings?.peername ?? '' : name),
       isTab,
       isSelf: id === self,
-      isMember: known.has(id),
+      // A tab does not know a server that has been offline since it joined. The inventory has a time only for members.
+      isMember: known.has(id) || typeof holdings?.last_seen === 'string',
       state: stateOf(member, holdings),
       lastSeen: typeof holdings?.last_seen === 'string' ? Date.parse(holdings.last_seen) : lastSeen,
       space: isTab ? undefined : spaces.get(id),

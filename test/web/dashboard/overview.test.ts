@@ -179,7 +179,11 @@ describe('machines', () => {
   })
 
   it('include a removed peer that files depend on, and get one task per problem', () => {
-    const inventory = inventoryOf({ unavailable: 4, safe: 16 }, { peers: [peer('a'), dead, peer('c', { failed: 2 })] })
+    const removed = { ...dead, last_seen: null }
+    const inventory = inventoryOf(
+      { unavailable: 4, safe: 16 },
+      { peers: [peer('a'), removed, peer('c', { failed: 2 })] }
+    )
     const members = [member('phone', { isTab: true }), member('c'), member('a')]
     const machines = machinesOf({ self: 'a', members, inventory, spaces: new Map([['a', { free: 0 }]]) })
     expect(machines.map(({ name, state }) => `${name} ${state}`))
@@ -190,6 +194,13 @@ describe('machines', () => {
     }
     expect(remedies({})).toEqual(['show-files', 'raise-limit', 'retry', 'enable-repair'])
     expect(remedies({ reconciler: { id: 'c', name: 'c' } })).not.toContain('enable-repair')
+  })
+
+  it('count an offline server as a member in a tab that has never seen it', () => {
+    const inventory = inventoryOf({ at_risk: 4 }, { peers: [peer('a'), dead] })
+    const members = [member('phone', { isTab: true }), member('a')]
+    const machines = machinesOf({ self: 'phone', members, inventory, spaces: new Map() })
+    expect(tasksOf({ machines, inventory, report: undefined, alerts: [] })[0]).toMatchObject({ action: 'replace' })
   })
 
   it.each([
