@@ -66,7 +66,9 @@ export function statusNotes ({ key, mode, peers }: MemberListStatus): readonly s
   return sentences(
     modeText('is', mode),
     lacking.length > 0
-      && `Without this member list: ${namesOf(lacking)}. A current pinswarm gets it by joining again.`
+      && `Without this member list: ${
+        namesOf(lacking)
+      }. A pinswarm server gets it by joining again. Go peers cannot use it.`
   )
 }
 

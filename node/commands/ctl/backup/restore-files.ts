@@ -55,7 +55,7 @@ function versionNotes (
       ? []
       : [`These removed versions are back in the history of their names: ${listed(returned)}`],
     ...skipped.length === 0 ? [] : [
-      `Skipped ${plural(skipped.length, 'version')} that would change a name of the cluster: ${
+      `Skipped ${plural(skipped.length, 'version')} that would change the current version or the sharing of a name: ${
         shortList(skipped.map(labelOf))
       }`,
       `To bring one back, run: ${program} restore ${source} NAME@VERSION`

@@ -83,7 +83,7 @@ export async function verify (context: CtlContext, folder: string, number: numbe
     )
     if (lostFiles.length + lostBlocks > 0 || hasLostList) {
       throw new DamageError(
-        'the backup has lost content. Check its disk, and run it again without --verify to copy what the cluster still has. If the loss remains, start a backup in a new folder'
+        'the backup has lost content. Check the backup disk. Then run `backup` without --verify to copy what the cluster still has. If the loss remains, start a backup in a new folder'
       )
     }
     if (records.length > 0) {

@@ -173,7 +173,9 @@ export function onlyPin (
     // If the text looks like a mistyped CID or path, throw the parse error, which is more helpful than the error below.
     if (/^(?:Qm\w{30}|baf\w{30}|\/ip(?:fs|ns|ld)\/)/i.test(text)) parseTarget(text)
     throw new UsageError(
-      `no file is named ${JSON.stringify(text)}. ${backup?.hint ?? `To search, run: ${program} ls --search TEXT`}`
+      `no file is named ${JSON.stringify(text)}. ${
+        backup?.hint ?? `To search, also inside folders, run: ${program} ls -r --search TEXT`
+      }`
     )
   }
   if (pins.length === 1) return newest

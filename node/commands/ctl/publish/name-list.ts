@@ -70,7 +70,7 @@ function settingsText (state: NameState): string {
   const { keep, keepFor, hidden } = settingsOf(state)
   const period = keepFor % day === 0 ? plural(keepFor / day, 'day') : formatDuration(keepFor)
   return `Keeps ${plural(keep, 'version')}${keepFor === 0 ? '' : `, and each for ${period} after it is replaced`}.\n`
-    + 'Other versions and duplicates are removed after a delay, by default an hour.\n'
+    + 'Versions beyond that, and duplicates, are removed after a delay, by default an hour.\n'
     + (state.current.shared ? `Allows these hidden files: ${printable(hidden.join(', '))}\n` : '')
 }
 

@@ -116,7 +116,7 @@ export class LocalWalk {
       ),
       ...this.#special.size === 0 ? [] : [`warning: skipped sockets, FIFOs and devices: ${shortList(this.#special)}`],
       ...this.#exclusions.unmatched().map((option) =>
-        `warning: ${option} left nothing out. A pattern must match something below the source, but not all of it`
+        `warning: ${option} left nothing out. Check that it names a path inside the source, and not the source itself`
       )
     ].map((line) => `${printable(line.toWellFormed())}\n`).join('')
   }

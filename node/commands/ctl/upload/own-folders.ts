@@ -18,7 +18,7 @@ export interface OwnFolder {
 export const cacheMarker = { name: 'pinswarm-cache', text: 'pinswarm cache. This folder can be deleted.\n' } as const
 
 const ownFolders: readonly OwnFolder[] = [
-  { owner: 'a pinswarm server', hasKey: true, names: ['identity.json', 'service.json'], pattern: /"private_key"/ },
+  { owner: 'a cluster server', hasKey: true, names: ['identity.json', 'service.json'], pattern: /"private_key"/ },
   { owner: 'a kubo node', hasKey: true, names: ['datastore_spec', 'config'], pattern: /"type":/ },
   { owner: 'a pinswarm store', hasKey: false, names: ['store-id'], pattern: /^[\da-f]{32}\b/ },
   { owner: 'a pinswarm backup', hasKey: false, names: ['format'], pattern: /^pinswarm backup \d/ },

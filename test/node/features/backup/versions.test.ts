@@ -38,7 +38,7 @@ it('leaves a withdrawn version out, and brings it back on request without changi
   const { code, stdout, stderr } = await run('restore', backup)
   expect([code, stdout]).toEqual([0, 'Restored 1 file from snapshot 1.\n1 file was already in the cluster.\n'])
   expect(stderr).toContain(
-    `cluster: docs@${bad.id}\nTo bring one back, run: pinswarm restore ${backup} --snapshot 1 NAME@VERSION\n`
+    `of a name: docs@${bad.id}\nTo bring one back, run: pinswarm restore ${backup} --snapshot 1 NAME@VERSION\n`
   )
   expect((await run('restore', backup, `docs@${bad.id}`)).stderr).toContain(
     `publish ${bad.version.content} --name docs --share\n`

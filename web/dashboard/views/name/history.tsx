@@ -146,7 +146,7 @@ export function History ({ shown, ...props }: NameProps & { readonly shown: Name
         {keepFor > 0
           && `, and every version for ${
             keepFor % day === 0 ? plural(keepFor / day, 'day') : formatDuration(keepFor)
-          } after it is replaced`}. Other versions and duplicates are removed after a delay, by default an hour.
+          } after it is replaced`}. Versions beyond that, and duplicates, are removed after a delay, by default an hour.
       </p>
     </Panel>
   )

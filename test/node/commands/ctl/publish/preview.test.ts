@@ -43,7 +43,7 @@ it('skips the folders of peers, their disks and backups, as add does', async () 
   await succeed('backup', join(folder, 'backup'))
   const { changed, stderr } = await publish()
   expect([changed, stderr.match(/[\w.-]+ is the folder of .*/g)]).toEqual([false, [
-    '.ipfs-cluster is the folder of a pinswarm server',
+    '.ipfs-cluster is the folder of a cluster server',
     'backup is the folder of a pinswarm backup',
     'disk is the folder of a pinswarm store'
   ]])
