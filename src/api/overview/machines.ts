@@ -75,15 +75,17 @@ export function machinesOf ({ self, members, inventory, spaces }: MachineSources
   return [...members, ...unlisted].map((member): Machine => {
     const { id, name, isTab, lastSeen } = member
     const holdings = holders.get(id)
+    const lastPing = typeof holdings?.last_seen === 'string' ? Date.parse(holdings.last_seen) : undefined
     return {
       id,
       name: machineName(id, name === '' ? holdings?.peername ?? '' : name),
       isTab,
       isSelf: id === self,
-      // A tab does not know a server that has been offline since it joined. The inventory has a time only for members.
-      isMember: known.has(id) || typeof holdings?.last_seen === 'string',
+      // A tab's `members` omits servers that have been offline since it joined. The inventory comes from a server, which
+      // records the last ping of every current member.
+      isMember: known.has(id) || lastPing !== undefined,
       state: stateOf(member, holdings),
-      lastSeen: typeof holdings?.last_seen === 'string' ? Date.parse(holdings.last_seen) : lastSeen,
+      lastSeen: lastPing ?? lastSeen,
       space: isTab ? undefined : spaces.get(id),
       holdings
     }
