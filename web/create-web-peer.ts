@@ -6,11 +6,12 @@ import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { CID } from 'multiformats/cid'
-import { ApiError, ClusterClient } from '../src/api/client.ts'
+import { ClusterClient } from '../src/api/client.ts'
 import { entriesOf, warnIfOnlyAwaited } from '../src/api/client/add-input.ts'
 import { type NameClient, nameClient } from '../src/api/client/name-client/name-client.ts'
 import { named } from '../src/api/client/named.ts'
 import type { Transport } from '../src/api/client/transport.ts'
+import { hasStatus } from '../src/api/errors.ts'
 import { fileUrl } from '../src/api/peer/file-url.ts'
 import { Lifecycle } from '../src/api/peer/lifecycle.ts'
 import { put } from '../src/api/peer/put.ts'
@@ -230,7 +231,7 @@ class TabPeer implements WebPeer {
   async #askLeader (run: TabRun, { signal }: AbortOptions): Promise<void> {
     try {
       await this.client.connection({ signal }).catch(async (error: unknown) => {
-        if (!(error instanceof ApiError && error.code === 404)) throw error
+        if (!hasStatus(error, 404)) throw error
         for await (const { id, error: failure } of this.client.peers({ signal })) {
           if (failure === '' && !id.equals(this.peerId)) return this.#lifecycle.setConnection(run, 'connected')
         }

@@ -54,7 +54,7 @@ import { editingApi } from './definitions/editing.ts'
 import { healthApi, readinessConditions } from './definitions/health.ts'
 import { peersApi } from './definitions/peers.ts'
 import { replicationApi } from './definitions/replication.ts'
-import { ApiError } from './errors.ts'
+import { hasStatus } from './errors.ts'
 import type { ApiEvent } from './events.ts'
 import { addedFromJson, bandwidthFromJson, graphFromJson, repoGcFromJson } from './json/cluster.ts'
 import { eventFromJson } from './json/events.ts'
@@ -111,7 +111,7 @@ async function kindsOf (client: Pick<ClusterClient, 'members'>, options: AbortOp
     return (peer) => kinds.get(peer)
   } catch (error) {
     // A 404 comes from a Go peer, which has no `/members` route, and does not distinguish browser tabs from servers.
-    if (error instanceof ApiError && error.code === 404) return () => 'server'
+    if (hasStatus(error, 404)) return () => 'server'
     throw error
   }
 }

@@ -23,10 +23,11 @@ export class ApiError extends CodedError {
   }
 }
 
-/** Creates a 400 error for a malformed request. */
+/** Returns true if the error is an ApiError with one of these HTTP status codes. */
 export const hasStatus = (error: unknown, ...codes: readonly number[]): boolean =>
   error instanceof ApiError && codes.includes(error.code)
 
+/** Creates a 400 error for a malformed request. */
 export const badRequest = (message: string, cause?: unknown): ApiError => new ApiError(400, message, { cause })
 
 /** Creates a 403 error for a request that the caller's token does not allow. */

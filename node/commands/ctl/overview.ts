@@ -3,7 +3,7 @@ import { clientOf } from '../../../src/api/client/client-of.ts'
 import { healthApi } from '../../../src/api/definitions/health.ts'
 import { peersApi } from '../../../src/api/definitions/peers.ts'
 import { replicationApi } from '../../../src/api/definitions/replication.ts'
-import { ApiError } from '../../../src/api/errors.ts'
+import { hasStatus } from '../../../src/api/errors.ts'
 import { type Machine, machinesOf, type Member, spacesOf } from '../../../src/api/overview/machines.ts'
 import { asObject, asText } from '../../../src/base/encoding/go/json.ts'
 import type { Inventory } from '../../../src/features/repair/inventory/report.ts'
@@ -14,7 +14,7 @@ type Context = Pick<CtlContext, 'client' | 'signal'>
 /** Resolves to undefined if the peer lacks the route, or the token may not use it. */
 export const unlessUnsupported = async <T>(call: Promise<T>): Promise<T | undefined> =>
   await call.catch((error: unknown) => {
-    if (error instanceof ApiError && [403, 404].includes(error.code)) return undefined
+    if (hasStatus(error, 403, 404)) return undefined
     throw error
   })
 

@@ -3,7 +3,7 @@ import { errorText } from '../../base/component.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
 import { offlineText } from '../../features/alerts/machines.ts'
 import type { FileTotal, Inventory, InventoryPeer } from '../../features/repair/inventory/report.ts'
-import { ApiError } from '../errors.ts'
+import { hasStatus } from '../errors.ts'
 import { formatCount, plural } from './format.ts'
 import type { Machine } from './machines.ts'
 import { files, filesWithSize, machinesAre, type Noun } from './phrases.ts'
@@ -190,7 +190,7 @@ export function headlineOf (
       return unknown('No machine has responded recently.')
     case 'failed':
       return unknown(
-        knowledge.error instanceof ApiError && knowledge.error.code === 503
+        hasStatus(knowledge.error, 503)
           ? 'No machine that can count copies is reachable.'
           : `The check failed: ${describe(knowledge.error)}.`
       )

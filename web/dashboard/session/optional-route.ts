@@ -1,12 +1,12 @@
-import { ApiError } from '../../../src/api/client.ts'
 import { decoded } from '../../../src/api/client/route-call.ts'
+import { hasStatus } from '../../../src/api/errors.ts'
 import type { Codec } from '../../../src/base/encoding/json-codec.ts'
 import type { Session } from './session.ts'
 
 /** Resolves to undefined on a 404, which means that the feature is not configured or the peer is too old. */
 export const unlessNotFound = async <T>(call: Promise<T>): Promise<T | undefined> =>
   await call.catch((error: unknown) => {
-    if (error instanceof ApiError && error.code === 404) return undefined
+    if (hasStatus(error, 404)) return undefined
     throw error
   })
 

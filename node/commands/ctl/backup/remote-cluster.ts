@@ -5,7 +5,7 @@ import { valueOf } from '../../../../src/api/client/responses.ts'
 import { decoded, requestOf } from '../../../../src/api/client/route-call.ts'
 import { backupApi, maxBlocks } from '../../../../src/api/definitions/backup.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
-import { ApiError } from '../../../../src/api/errors.ts'
+import { ApiError, hasStatus } from '../../../../src/api/errors.ts'
 import { carType } from '../../../../src/api/http/media-types.ts'
 import { encodeImport } from '../../../../src/api/pin-import.ts'
 import { Semaphore } from '../../../../src/base/async/semaphore.ts'
@@ -113,7 +113,7 @@ export function remoteCluster (
       } catch (error) {
         signal.throwIfAborted()
         // The caller requests each remaining block alone, which reports any error. Servers up to 0.4.0 lack this route.
-        if (error instanceof ApiError && [404, 405].includes(error.code)) hasBatches = false
+        if (hasStatus(error, 404, 405)) hasBatches = false
       } finally {
         batchDownloads.release()
       }

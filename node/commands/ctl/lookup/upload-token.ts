@@ -4,11 +4,11 @@
  */
 import { escapedPath, type JsonClient } from '../../../../src/api/client/json-client.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
-import { ApiError } from '../../../../src/api/errors.ts'
+import { hasStatus } from '../../../../src/api/errors.ts'
 import { statusLineType } from '../../../../src/api/http/stream.ts'
 import { type NamedPin, type PinSource, storedPath, versionPin } from './named-pins.ts'
 
-export const isForbidden = (error: unknown): boolean => error instanceof ApiError && error.code === 403
+export const isForbidden = (error: unknown): boolean => hasStatus(error, 403)
 
 /** Lists the published names that the token can read. With `filter`, lists only the name that it specifies. */
 export async function* ownNames (

@@ -6,7 +6,7 @@ import {
   memberListApi,
   type MemberListStatus
 } from '../../../../../src/api/definitions/member-list.ts'
-import { ApiError } from '../../../../../src/api/errors.ts'
+import { ApiError, hasStatus } from '../../../../../src/api/errors.ts'
 import {
   type AccessChange,
   adviceWithoutList,
@@ -46,7 +46,7 @@ const hasTerminal = (): boolean => process.stdin.isTTY && process.stderr.isTTY
 
 export async function requireMemberList ({ client, signal }: CtlContext): Promise<MemberListStatus> {
   return await clientOf(memberListApi, client, { signal }).memberList().catch((cause: unknown) => {
-    if (!(cause instanceof ApiError && cause.code === 404)) throw cause
+    if (!hasStatus(cause, 404)) throw cause
     throw new UsageError(
       'this machine has no member list, because it runs Go IPFS Cluster or an older pinswarm. Use --host to contact a manager',
       { cause }

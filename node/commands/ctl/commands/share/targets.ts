@@ -7,7 +7,7 @@ import type { LinkInfo } from '../../../../../src/api/definitions/links.ts'
 import { linksApi } from '../../../../../src/api/definitions/links.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
 import { sharingApi } from '../../../../../src/api/definitions/sharing.ts'
-import { ApiError } from '../../../../../src/api/errors.ts'
+import { hasStatus } from '../../../../../src/api/errors.ts'
 import { toArray } from '../../../../../src/base/async/to-array.ts'
 import { errorText } from '../../../../../src/base/component.ts'
 import { plural } from '../../../../../src/base/encoding/counts.ts'
@@ -76,7 +76,7 @@ export async function attempt ({ err }: CtlContext, subject: string, work: () =>
     return true
   } catch (error) {
     const isRefusal = error instanceof SharingRefusedError
-      || (error instanceof ApiError && [400, 404, 409].includes(error.code))
+      || hasStatus(error, 400, 404, 409)
     if (!isRefusal) throw error
     err(`${printable(`${subject}: ${errorText(error)}`)}\n`)
     return false

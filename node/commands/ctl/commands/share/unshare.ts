@@ -1,6 +1,6 @@
 /** `unshare` and `name unshare`. */
 import { nameCalls } from '../../../../../src/api/client/names.ts'
-import { ApiError } from '../../../../../src/api/errors.ts'
+import { hasStatus } from '../../../../../src/api/errors.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
 import { idOfToken, shortId, tokenIn } from '../../../../../src/features/sharing/private-links/token.ts'
 import { shareableOf } from '../../../../../src/features/sharing/titles.ts'
@@ -71,7 +71,7 @@ With a token that lacks the scope read, it ends only the public link, and prints
   run: async (context) => {
     const [name = ''] = context.args
     const state = await requireName(context, name).catch((error: unknown) => {
-      if (error instanceof ApiError && error.code === 403) return undefined
+      if (hasStatus(error, 403)) return undefined
       throw error
     })
     if (state === undefined) await unshareUnchecked(context, withoutPrefix(name))
