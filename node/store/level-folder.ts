@@ -6,10 +6,11 @@
  * LevelDB also skips unreadable records in a damaged log. Both can lose batches in the middle of the sequence, so the
  * data must be checked.
  */
-import { readdir, rm, stat, statfs } from 'node:fs/promises'
+import { readdir, rm, stat } from 'node:fs/promises'
 import { uptime } from 'node:os'
 import { join } from 'node:path'
 import { bootId } from '../system/boot-id.ts'
+import { diskFree } from '../system/disk-free.ts'
 import { codeOf, readIfExists, writeAtomic } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 import { damagedError, fullError } from './level-errors.ts'
@@ -77,8 +78,8 @@ export async function markClosed (folder: string): Promise<void> {
 
 /** Throws StoreError if there is not enough free space to reopen the store, which rewrites the contents of its logs. */
 export async function checkFreeSpace (folder: string): Promise<void> {
-  const { bavail, bsize } = await statfs(folder)
+  const free = await diskFree(folder) ?? Infinity
   let needed = spareBytes
   for (const name of await namesIn(folder)) if (name.endsWith('.log')) needed += (await stat(join(folder, name))).size
-  if (bavail * bsize < needed) throw fullError(folder, `${bavail * bsize} bytes are free, ${needed} are needed`)
+  if (free < needed) throw fullError(folder, `${free} bytes are free, ${needed} are needed`)
 }

@@ -71,7 +71,7 @@ const withLongWaits = [
   'node/{apis/rest-api,commands/service/service,http/server,ipfs/store-disk}',
   'node/transport/{bitswap,bulk,hostile-member,libp2p,relay,transport,webrtc}'
 ]
-const withModuleMocks = ['node/commands/ctl/get', 'node/ipfs/file-sync']
+const withModuleMocks = ['node/commands/ctl/get', 'node/ipfs/file-sync', 'node/system/disk-free']
 
 /** The longer tests of data safety and access control, most of them with clusters of real daemons. */
 const withServers = [
