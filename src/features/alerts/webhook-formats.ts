@@ -4,6 +4,8 @@ import { escapeMarkup } from '../../base/encoding/html.ts'
 export interface WebhookMessage {
   /** The human-readable text. It contains names that other members choose, so it must not trigger chat mentions. */
   readonly lines: readonly string[]
+  /** Whether the message reports a new problem, or tests how such a report arrives. */
+  readonly isUrgent: boolean
   /** The fields for programs, which only the default format includes. */
   readonly details: object
 }
@@ -46,7 +48,7 @@ function serviceOf ({ hostname, pathname, hash }: URL): string {
 }
 
 /** Encodes a message for the receiver at a URL. */
-export function webhookBody (url: URL, { lines, details }: WebhookMessage): WebhookBody {
+export function webhookBody (url: URL, { lines, isUrgent, details }: WebhookMessage): WebhookBody {
   switch (serviceOf(url)) {
     case 'discord':
       return json({ content: fitted(lines.map(forDiscord), 2000), allowed_mentions: { parse: [] } })
@@ -54,7 +56,8 @@ export function webhookBody (url: URL, { lines, details }: WebhookMessage): Webh
       // Omit `details`, because Google Chat rejects unknown fields.
       return json({ text: fitted(lines.map(forGoogleChat), 4000) })
     case 'gotify':
-      return json({ message: lines.join('\n') })
+      // Gotify's default priority is 0, which is silent. Its Android app plays a sound from 4, and also vibrates from 8.
+      return json({ message: lines.join('\n'), priority: isUrgent ? 8 : 4 })
     case 'ntfy':
       // Stay below 4,096 bytes, the size at which ntfy turns a message into an attachment.
       return { type: 'text/plain; charset=utf-8', body: fitted(lines, 4000) }

@@ -137,6 +137,7 @@ export class Webhook {
     const omitted = events.length > maxLines ? [`${events.length - maxLines} earlier events are in the history`] : []
     const message = {
       lines: [...omitted, ...lines, `Reported by the pinswarm machine ${source.peername}`].map(printable),
+      isUrgent: events.some(({ status }) => status === 'firing' || status === 'test'),
       details: { source, events }
     }
     let failure: string

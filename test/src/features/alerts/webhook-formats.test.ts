@@ -7,18 +7,22 @@ const googleChat = 'https://chat.googleapis.com/v1/spaces/AAA/messages?key=k3y&t
 const gotify = 'https://push.test/message?token=s3cret'
 const ntfy = 'https://ntfy.sh/s3cret'
 
-function sent (url: string, lines: readonly string[]): Record<string, unknown> {
-  const { type, body } = webhookBody(new URL(url), { lines, details: { events: [] } })
+function sent (url: string, lines: readonly string[], isUrgent = true): Record<string, unknown> {
+  const { type, body } = webhookBody(new URL(url), { lines, isUrgent, details: { events: [] } })
   return type === 'application/json' ? JSON.parse(body) as Record<string, unknown> : { plain: body }
 }
 
 it.each([
   [discord, { content: '\\<users/all>\n\\[a\\](b)', allowed_mentions: { parse: [] } }],
   [googleChat, { text: '‹users/all›\n[a](b)' }],
-  [`${gotify}#gotify`, { message: '<users/all>\n[a](b)' }],
+  [`${gotify}#gotify`, { message: '<users/all>\n[a](b)', priority: 8 }],
   [`${ntfy}#ntfy`, { plain: '<users/all>\n[a](b)' }]
 ])('uses the format of %s', (url, body) => {
   expect(sent(url, ['<users/all>', '[a](b)'])).toEqual(body)
+})
+
+it('gives a Gotify message that is not urgent a lower priority, which still makes a sound', () => {
+  expect(sent(`${gotify}#gotify`, ['RESOLVED'], false)).toEqual({ message: 'RESOLVED', priority: 4 })
 })
 
 it.each([`${discord}/slack`, gotify, ntfy, 'https://notdiscord.com/#other'])(
