@@ -7,7 +7,7 @@ import type { AbortOptions, Clock, Logger } from '../../base/component.ts'
 import { errorText, timeSince } from '../../base/component.ts'
 import { canonicalKey } from '../../base/encoding/ipns-key.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
-import { ApiError, badRequest } from '../errors.ts'
+import { ApiError, badRequest, hasStatus } from '../errors.ts'
 import { disposition } from '../http/disposition.ts'
 import { respondWith, seekable } from '../http/representation.ts'
 import type { ApiResponse } from '../http/response.ts'
@@ -33,10 +33,17 @@ export interface IpnsComponents {
   readonly log: Logger
 }
 
-type Outcome = ResolvedName | { readonly failure: string }
+/** The result of a lookup. After a temporary failure, it is the last good result, and `isStale` is set. */
+type Outcome =
+  | ResolvedName & { readonly resolvedAt: number, readonly isStale?: boolean }
+  | { readonly failure: string, readonly isTemporary: boolean }
 
-/** How long the result or failure of a lookup is cached, in ms. */
+/** How long the outcome of a lookup is cached, in ms. */
 const cacheTime = 60_000
+/** How long a temporary failure is cached if there is no result to serve instead, in ms. */
+const retryTime = 5000
+/** How long the last good result is served while lookups fail temporarily, in ms. */
+const staleTime = 24 * 3_600_000
 const lookupTimeout = 60_000
 const recordType = 'application/vnd.ipfs.ipns-record'
 
@@ -87,14 +94,28 @@ export class IpnsNames {
   }
 
   async #current (name: string): Promise<Outcome> {
-    const { clock } = this.#components
     const known = this.#outcomes.get(name)
-    const isFresh = known !== undefined && timeSince(clock, known.at) < cacheTime
-    if (isFresh && ('failure' in known || known.expiresAt > clock.now())) return known
-    // The lookup continues if the request is aborted. Otherwise, a visitor could force new lookups by disconnecting.
+    if (known === undefined) return await this.#refresh(name)
+    const age = timeSince(this.#components.clock, known.at)
+    if ('failure' in known) return age < (known.isTemporary ? retryTime : cacheTime) ? known : await this.#refresh(name)
+    if (!this.#isUsable(known)) return await this.#refresh(name)
+    if (age < cacheTime) return known
+    if (known.isStale !== true) return await this.#refresh(name)
+    // The last lookup failed, so this one will probably time out too. Do not make the visitor wait for it.
+    this.#tasks.spawn(`resolving ${name}`, async () => await this.#refresh(name))
+    return known
+  }
+
+  #isUsable ({ expiresAt, resolvedAt }: Exclude<Outcome, { failure: string }>): boolean {
+    const { clock } = this.#components
+    return expiresAt > clock.now() && timeSince(clock, resolvedAt) < staleTime
+  }
+
+  /** The lookup continues if the request is aborted. Otherwise, a visitor could force new lookups by disconnecting. */
+  async #refresh (name: string): Promise<Outcome> {
     return await this.#tasks.singleFlight(name, async () => {
       const outcome = await this.#lookUp(name)
-      this.#outcomes.set(name, { ...outcome, at: clock.now() })
+      this.#outcomes.set(name, { ...outcome, at: this.#components.clock.now() })
       return outcome
     })
   }
@@ -102,15 +123,22 @@ export class IpnsNames {
   async #lookUp (name: string): Promise<Outcome> {
     const { resolveName, clock, log } = this.#components
     try {
-      return await within(
+      const resolved = await within(
         clock,
         lookupTimeout,
         this.#tasks,
         async (options) => await resolveName(`/ipns/${name}`, options)
       )
+      return { ...resolved, resolvedAt: clock.now() }
     } catch (error) {
-      if (!this.#tasks.signal.aborted) log.warn(`failed to resolve /ipns/${name}:`, errorText(error))
-      return { failure: errorText(error) }
+      // Only an answer, such as NXDOMAIN or an invalid record, shows that the last result no longer holds.
+      const isTemporary = !hasStatus(error, 400, 404)
+      const last = this.#outcomes.get(name)
+      const keepsLast = isTemporary && last !== undefined && 'path' in last && this.#isUsable(last)
+      if (!this.#tasks.signal.aborted) {
+        log.warn(`failed to resolve /ipns/${name}${keepsLast ? ', serving its last result' : ''}:`, errorText(error))
+      }
+      return keepsLast ? { ...last, isStale: true } : { failure: errorText(error), isTemporary }
     }
   }
 }

@@ -4,6 +4,7 @@ import { base36 } from 'multiformats/bases/base36'
 import { CID } from 'multiformats/cid'
 import { sha512 } from 'multiformats/hashes/sha2'
 import { expect, it } from 'vitest'
+import { ApiError } from '../../../../src/api/errors.ts'
 import type { GatewayConfig } from '../../../../src/config/sections/gateway.ts'
 import { collect, testPeer } from '../../../contract/values.ts'
 import { TestContent } from './content.ts'
@@ -68,7 +69,7 @@ it('caches results and failures for a minute, but no record beyond its expiry', 
   const { peer, resolved, visit, headersOf } = await gatewayWith()
   const path = `/ipns/${key}/a.html`
   await Promise.all([visit(path), visit(path)])
-  peer.resolveName.mockRejectedValue(new Error('cannot reach 10.0.0.1'))
+  peer.resolveName.mockRejectedValue(new ApiError(404, '10.0.0.1 has no record'))
   await peer.clock.advance(59_000)
   expect(await visit(path)).toBe('200 page')
   await peer.clock.advance(1000)
@@ -80,6 +81,44 @@ it('caches results and failures for a minute, but no record beyond its expiry', 
   expect(await headersOf(path)).toMatchObject({ 'cache-control': 'public, max-age=10' })
   await peer.clock.advance(10_000)
   expect(await visit(path)).toMatch(/^502/)
+})
+
+const serverFailure = new ApiError(503, 'the DNS query failed (ESERVFAIL)')
+
+it('serves the last result for up to a day while lookups fail, and does not wait for further lookups', async () => {
+  const { peer, resolved, visit } = await gatewayWith()
+  await visit('/a', domain)
+  peer.resolveName.mockRejectedValue(serverFailure)
+  await peer.clock.advance(60_000)
+  expect(await visit('/a', domain)).toBe('200 page')
+  peer.resolveName.mockReturnValueOnce(new Promise(() => {}))
+  await peer.clock.advance(60_000)
+  expect(await visit('/a', domain)).toBe('200 page')
+  expect(peer.resolveName).toHaveBeenCalledTimes(3)
+  await peer.clock.advance(24 * 3_600_000 - 121_000)
+  expect(await visit('/a', domain)).toBe('200 page')
+  await peer.clock.advance(1000)
+  expect(await visit('/a', domain)).toMatch(/^502/)
+  peer.resolveName.mockResolvedValue(resolved)
+  await peer.clock.advance(5000)
+  expect(await visit('/a', domain)).toBe('200 page')
+})
+
+it.each([
+  ['the name no longer exists', Infinity, new ApiError(404, 'no DNSLink record')],
+  ['its IPNS record has expired', 100_000, serverFailure]
+])('stops serving the last result when %s', async (_, lifetime, failure) => {
+  const { peer, resolved, visit } = await gatewayWith()
+  peer.resolveName.mockResolvedValueOnce({ ...resolved, expiresAt: peer.clock.now() + lifetime })
+    .mockRejectedValueOnce(serverFailure).mockRejectedValueOnce(failure).mockRejectedValue(serverFailure)
+  const statuses: string[] = []
+  for (let minute = 0; minute < 4; minute++) {
+    // The first visit starts the lookup, which runs in the background if the result is stale.
+    await visit('/a', domain)
+    statuses.push((await visit('/a', domain)).slice(0, 3))
+    await peer.clock.advance(60_000)
+  }
+  expect(statuses).toEqual(['200', '200', '502', '502'])
 })
 
 it('redirects paths to canonical subdomains, except for requests of IPFS nodes', async () => {
