@@ -24,12 +24,15 @@ export async function chownToFolder (folder: string, names: readonly string[]): 
   }
 }
 
-/** Creates a folder and its missing parents. If run as root, gives them the owner of the nearest existing parent. */
-export async function makeFolder (path: string, mode?: number): Promise<void> {
+/**
+ * Creates a folder and its missing parents. If run as root, gives them the owner of the path `ownedLike`, or else of the
+ * nearest existing parent.
+ */
+export async function makeFolder (path: string, mode?: number, ownedLike?: string): Promise<void> {
   const first = await mkdir(path, { recursive: true, mode })
   if (first === undefined) return
   const top = dirname(resolve(first))
-  const owner = await ownerOf(top)
+  const owner = await ownerOf(ownedLike ?? top)
   if (owner === undefined) return
   for (let made = resolve(path); made !== top; made = dirname(made)) {
     await lchown(made, owner.uid, owner.gid).catch(() => {})

@@ -30,8 +30,19 @@ function reasonOf (error: unknown): string {
   return /^E[A-Z]+$/.exec(codeOf(error) ?? '')?.[0] ?? errorText(error)
 }
 
+/** Returns the remedy if this process is denied access to a folder, by its permissions or by a sandbox. */
+export function accessRemedy (folder: string, cause: unknown): string | undefined {
+  const reason = reasonOf(cause)
+  const sandbox = `Under systemd, the unit needs ReadWritePaths=-${folder}`
+  if (reason === 'EROFS') return `${sandbox}. Otherwise, check the disk and its mount`
+  if (reason !== 'EACCES') return undefined
+  const user = process.getuid?.()
+  return `The server's user must be the owner${user === undefined ? '' : `: run \`chown -R ${user} "${folder}"\``}. `
+    + `${sandbox}, and cannot use a home folder`
+}
+
 export const notWritable = (folder: string, cause: unknown): Error =>
-  new Error(`${folder} is not writable (${reasonOf(cause)}). ${remedy}`, { cause })
+  new Error(`${folder} is not writable (${reasonOf(cause)}). ${accessRemedy(folder, cause) ?? remedy}`, { cause })
 
 const concernsDisk = (error: unknown): boolean =>
   !isDiskFull(error) && !lacksDescriptors(error) && !['ENOENT', 'EEXIST'].includes(codeOf(error) ?? '')

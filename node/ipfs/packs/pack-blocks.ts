@@ -62,7 +62,7 @@ export interface DiskStatus {
   readonly packs: number
   readonly used: number
   readonly free: number
-  /** Why the disk is missing. */
+  /** Why the disk is missing, or takes no writes. */
   readonly error: string | undefined
 }
 
@@ -320,13 +320,13 @@ export class PackBlocks implements BlockStorage {
   }
 
   disks (): readonly DiskStatus[] {
-    return this.#context.disks.all.map(({ folder, failure, settings, totals, isWritable, capacity }) => ({
+    return this.#context.disks.all.map(({ folder, failure, writeFailure, settings, totals, isWritable, capacity }) => ({
       folder,
       state: failure === undefined ? settings.isDraining === true ? 'draining' : 'active' : 'missing',
       packs: totals.packs,
       used: totals.live,
       free: isWritable ? Math.floor(capacity) : 0,
-      error: failure?.message
+      error: (failure ?? writeFailure)?.message
     }))
   }
 

@@ -5,6 +5,7 @@ import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
 import { errorText } from '../../../src/base/component.ts'
 import { isFolderLocked, lockFile } from '../../folder/lock.ts'
 import { namesIn } from '../../store/level-folder.ts'
+import { makeFolder } from '../../system/chown.ts'
 import { diskSpace } from '../../system/disk-free.ts'
 import { markAdopted } from '../disks/counter.ts'
 import { nodeFileSystem } from '../disks/file-system.ts'
@@ -27,12 +28,12 @@ import { identify, readId, requireDisk, writeId } from './store-id.ts'
 
 export interface DiskInfo {
   readonly folder: string
-  readonly state: 'active' | 'emptying' | 'missing'
+  readonly state: 'active' | 'emptying' | 'missing' | 'unwritable'
   readonly packs: number
   /** The bytes of the packs, including deleted blocks that await compaction. */
   readonly size: number
   readonly free?: number | undefined
-  /** Why the disk counts as missing. */
+  /** Why the disk counts as missing or unwritable. */
   readonly error?: string | undefined
 }
 
@@ -89,7 +90,7 @@ export class DiskEditor {
   async #inspect (disk: ListedDisk): Promise<DiskInfo> {
     const folder = pathOfDisk(this.#store, disk)
     try {
-      await this.#requireUsable(folder)
+      const error = await this.#requireUsable(folder)
       const packs = await this.#packsOf(disk)
       let size = 0
       await forEachConcurrently(packs, 8, async (path) => {
@@ -97,8 +98,8 @@ export class DiskEditor {
         size += found?.size ?? 0
       })
       const space = await diskSpace(folder)
-      const state = disk.emptying === true ? 'emptying' : 'active'
-      return { folder, state, packs: packs.length, size, free: space && Number(space.free) }
+      const state = error !== undefined ? 'unwritable' : disk.emptying === true ? 'emptying' : 'active'
+      return { folder, state, packs: packs.length, size, free: space && Number(space.free), error }
     } catch (error) {
       return { folder, state: 'missing', packs: 0, size: 0, error: errorText(error) }
     }
@@ -106,14 +107,22 @@ export class DiskEditor {
 
   /**
    * Throws if the running peer reports the disk as missing, or if the peer is stopped and another process holds the
-   * disk's lock.
+   * disk's lock. If the running peer cannot write to the disk, returns the reason.
    */
-  async #requireUsable (folder: string): Promise<void> {
+  async #requireUsable (folder: string): Promise<string | undefined> {
     const { peer } = this.#folders
-    if (await isFolderLocked(peer)) {
-      const missing = (await readReport(this.#store))?.missing?.find((disk) => disk.folder === folder)
-      if (missing !== undefined) throw new Error(missing.error)
-    } else if (await isDiskLocked(folder)) throw lockedDisk(peer, folder)
+    const isRunning = await isFolderLocked(peer)
+    if (!isRunning && await isDiskLocked(folder)) throw lockedDisk(peer, folder)
+    const report = isRunning ? await readReport(this.#store) : undefined
+    const missing = report?.missing?.find((disk) => disk.folder === folder)
+    if (missing !== undefined) throw new Error(missing.error)
+    return report?.unwritable?.find((disk) => disk.folder === folder)?.error
+  }
+
+  /** Returns the state of the disk at `path`, or undefined if it is not a disk of this store. */
+  async inspect (path: string): Promise<DiskInfo | undefined> {
+    const listed = await this.#find(await readDisks(this.#store), path)
+    return listed && await this.#inspect(listed)
   }
 
   /** Lists the packs of a disk. Checks its store ID before and after listing, because an unmounted disk looks empty. */
@@ -175,6 +184,8 @@ export class DiskEditor {
     }
     if (isForeign && await isDiskLocked(folder)) throw new Error(`another process uses ${folder}. Stop it first`)
     if (isForeign) await markAdopted(nodeFileSystem, folder)
+    // If root runs the command, the new folder must still belong to the server's user.
+    if (await statIfExists(folder) === undefined) await makeFolder(folder, undefined, this.#store)
     await writeId(folder, this.#id)
     return { folder: isFirst ? firstDisk : folder }
   }

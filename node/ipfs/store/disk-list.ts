@@ -5,7 +5,7 @@
 import { join, resolve } from 'node:path'
 import { errorText } from '../../../src/base/component.ts'
 import { checked, type Infer, listOf, mark, optional, struct, text } from '../../../src/base/encoding/json-codec.ts'
-import { readIfExists } from '../../system/files.ts'
+import { fileVersion, readIfExists } from '../../system/files.ts'
 import { writeStoreFile } from './layout.ts'
 
 export const maxDisks = 256
@@ -21,12 +21,15 @@ const diskList = checked(
   ({ length }) => length > 0 && length <= maxDisks,
   `must list 1 to ${maxDisks} disks`
 )
+const failedDisks = optional(listOf(struct({ folder: text, error: text })))
 const diskReport = struct({
   /** The `fileVersion` of the disk list that the store has applied. */
   version: text,
   problems: listOf(text),
   /** The disks that the store counts as missing. Commands do not access them, because the access may hang. */
-  missing: optional(listOf(struct({ folder: text, error: text })))
+  missing: failedDisks,
+  /** The disks that the store can read, but not write. */
+  unwritable: failedDisks
 })
 
 export type ListedDisk = Infer<typeof listedDisk>
@@ -60,7 +63,13 @@ export async function writeDisks (store: string, disks: readonly ListedDisk[]): 
 export const readReport = async (store: string): Promise<DiskReport | undefined> =>
   await readIfExists(diskReportFile(store)).then((json = '') => decodeDiskReport(json)).catch(() => undefined)
 
+/** Like `readReport`, but returns undefined until the store has applied the current list of disks. */
+export async function currentReport (store: string): Promise<DiskReport | undefined> {
+  const report = await readReport(store)
+  return report?.version === await fileVersion(diskListFile(store)) ? report : undefined
+}
+
 export async function writeReport (store: string, report: DiskReport): Promise<void> {
-  const json = JSON.stringify(report)
+  const json = JSON.stringify(diskReport.encode(report))
   if (json !== JSON.stringify(await readReport(store))) await writeStoreFile(diskReportFile(store), json)
 }

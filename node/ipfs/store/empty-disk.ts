@@ -4,12 +4,11 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { asError } from '../../../src/base/component.ts'
 import { isFolderLocked, lockFolder } from '../../folder/lock.ts'
-import { fileVersion } from '../../system/files.ts'
 import { isCounterName } from '../disks/counter.ts'
 import { isDiskLocked, removeLock } from '../disks/lock.ts'
 import { reserveName } from '../packs/disk.ts'
 import { DiskEditor, packsIn } from './disk-editor.ts'
-import { diskListFile, readReport } from './disk-list.ts'
+import { currentReport } from './disk-list.ts'
 import { openStore, type OpenStoreComponents } from './open-store.ts'
 
 const pollInterval = 1000
@@ -38,8 +37,8 @@ export async function moveAllPacks (
   const wait = async (poll: () => Promise<void>): Promise<void> => {
     for (let idle = 0, before: number | undefined;; await sleep(pollInterval)) {
       await poll()
-      const report = await readReport(store)
-      const isSeen = report?.version === await fileVersion(diskListFile(store))
+      const report = await currentReport(store)
+      const isSeen = report !== undefined
       const packs = await editor.packsToMove(path)
       const left = isSeen ? packs : undefined
       // Finish only after two polls in a row find no packs. The store may have been about to create a pack on this disk

@@ -259,8 +259,12 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
     }
     if (version === 'ENOENT') return
     await check()
-    const missing = blocks.disks().flatMap(({ folder, error }) => error === undefined ? [] : { folder, error })
-    await reserves.withRoom(async () => await writeReport(store, { version, problems: problems(), missing }))
+    const failed = blocks.disks().flatMap(({ error, ...disk }) => error === undefined ? [] : { ...disk, error })
+    const missing = failed.filter(({ state }) => state === 'missing')
+    const unwritable = failed.filter(({ state }) => state !== 'missing')
+    await reserves.withRoom(async () =>
+      await writeReport(store, { version, problems: problems(), missing, unwritable })
+    )
   }
   return {
     blocks,

@@ -10,6 +10,7 @@ import { namesIn } from '../../store/level-folder.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { codeOf, lacksDescriptors } from '../../system/files.ts'
 import { syncFolder } from '../../system/fsync-directory.ts'
+import { accessRemedy } from '../disks/health.ts'
 import { packIdOf } from '../packs/records.ts'
 import { hasAddedDisks, type ListedDisk, pathOfDisk, readDisks } from './disk-list.ts'
 import type { StoreFolders, StoreFormat } from './layout.ts'
@@ -96,7 +97,8 @@ export async function requireDisk ({ peer, store }: StoreFolders, disk: ListedDi
   const remedy = `\`${storeCommand(peer)} disk forget "${folder}"\` to give it up`
   const found = await readId(folder).catch((cause: unknown) => {
     if (lacksDescriptors(cause)) throw cause
-    throw new WrongDiskError(`cannot read ${folder} (${codeOf(cause)}). Check the disk, or run ${remedy}`, { cause })
+    const advice = accessRemedy(folder, cause) ?? `Check the disk, or run ${remedy}`
+    throw new WrongDiskError(`cannot read ${folder} (${codeOf(cause)}). ${advice}`, { cause })
   })
   if (found === id) return
   const hasPacks = (await namesIn(folder).catch(() => [])).some(packIdOf)

@@ -19,7 +19,8 @@ const disk = command({
       ...ofFolder,
       flags: { force: toggle('take over the disk of another store, which then loses it'), store },
       notes:
-        'Mount the disk first. The storage limit applies to all disks together. This command also cancels `disk empty`.',
+        `Mount the disk first. A running server must confirm that it can write there; otherwise the disk is not added. The
+storage limit applies to all disks together. This command also cancels \`disk empty\`.`,
       examples: [['store disk add /mnt/second/pinswarm', 'create this folder, and use it']],
       run: async (context) => await (await import('./disks.ts')).addDisk(context, context.args[0] ?? '', context.flags)
     }),

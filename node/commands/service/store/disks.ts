@@ -1,5 +1,6 @@
 /** `store disk`: lists, adds, empties and forgets the disks of a pack store. */
 import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
+import { addConfirmedDisk } from '../../../ipfs/store/add-disk.ts'
 import { DiskEditor } from '../../../ipfs/store/disk-editor.ts'
 import { moveAllPacks } from '../../../ipfs/store/empty-disk.ts'
 import { humanBytes } from '../../ctl/format/humanize.ts'
@@ -30,13 +31,15 @@ export async function listDisks (
 }
 
 export async function addDisk (context: ServiceContext, path: string, flags: ForceFlags): Promise<void> {
-  const isAdded = await doing(
+  const { isChanged, isConfirmed } = await doing(
     'adding the disk',
-    async () => await (await editorOf(context, flags)).add(path, flags.force)
+    async () => await addConfirmedDisk(await locateStore(context, flags), path, flags.force)
   )
-  if (!isAdded) return context.out(wrapped(`Nothing to add: the store already uses ${path}.`))
+  if (!isChanged) return context.out(wrapped(`Nothing to add: the store already uses ${path}.`))
   context.out(wrapped(
-    `Added ${path}. A running server uses it within seconds.`,
+    isConfirmed
+      ? `Added ${path}. The running server uses it.`
+      : `Added ${path}. Start the server, and check with \`pinswarm store disk ls\` that it can write there.`,
     'To raise the limit, run `pinswarm settings set storage-limit=SIZE`.'
   ))
 }
