@@ -106,6 +106,8 @@ export interface PeerSettings {
   readonly env?: NodeJS.ProcessEnv
   /** Path of the daemon program. Defaults to the project's ipfs-cluster-service. */
   readonly program?: string | undefined
+  /** A command that prepares the daemon's process, and then executes its further arguments. */
+  readonly launcher?: readonly [program: string, ...args: string[]] | undefined
 }
 
 /** Creates a peer's folder and configuration. Call `start` to run its daemon. */
@@ -153,11 +155,14 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
       const headers: Record<string, string> = credentials === undefined
         ? {}
         : { Authorization: `Basic ${btoa(credentials)}` }
-      const child = spawn(process.execPath, [
+      const [command, ...words] = [
+        ...settings.launcher ?? [],
+        process.execPath,
         settings.program ?? programPath('ipfs-cluster-service'),
         'daemon',
         ...args
-      ], { env: { ...process.env, ...env }, stdio: ['ignore', 'pipe', 'pipe'] })
+      ]
+      const child = spawn(command, words, { env: { ...process.env, ...env }, stdio: ['ignore', 'pipe', 'pipe'] })
       daemon = child
       for (const stream of [child.stdout, child.stderr]) {
         stream.on('data', (data: Buffer) => {

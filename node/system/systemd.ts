@@ -45,10 +45,10 @@ export function startWatchdog (environment: Environment, log: Logger): () => Pro
 }
 
 /**
- * How long to wait for IPFS or a Raft leader before reporting the service as started, in ms. The wait is limited
- * because the system boot may be waiting for this service.
+ * How long to wait for something that the peer needs before reporting the service as started, in ms. The wait is
+ * limited because the system boot may be waiting for this service.
  */
-const startTimeout = 30_000
+export const startTimeout = 30_000
 
 export interface StartOptions {
   /** Returns the components that are not ready yet. */
@@ -111,5 +111,5 @@ export async function startedService (
     clearInterval(timer)
   }
   await sending
-  await notifyReady(environment, log, reported === undefined ? undefined : 'ready')
+  await notifyReady(environment, log, 'ready')
 }

@@ -101,3 +101,6 @@ export const listenFailureIn = (text: string): { readonly isTaken: boolean, read
   isTaken: text.includes('EADDRINUSE'),
   reason: /listen E\w+.*/.exec(text)?.[0] ?? text
 })
+
+/** Returns true if a listen error of Node.js or libp2p says that the address is not on this machine, or unresolvable. */
+export const isAddressMissing = (text: string): boolean => /\b(?:EADDRNOTAVAIL|ENOTFOUND|EAI_AGAIN)\b/.test(text)

@@ -50,7 +50,15 @@ async function readBounded (response: Response, source: string): Promise<Uint8Ar
 }
 
 /** The server of a remote configuration is unreachable, or responds with an error. */
-export class SourceUnavailableError extends InvalidConfigError {}
+export class SourceUnavailableError extends InvalidConfigError {
+  /** True if the same request may succeed later. */
+  readonly isTemporary: boolean
+  /** `status` is the HTTP status, if the server responded. */
+  constructor (reason: string, { status, ...options }: ErrorOptions & { readonly status?: number }) {
+    super('source', reason, options)
+    this.isTemporary = status === undefined || status === 408 || status === 429 || status >= 500
+  }
+}
 
 /** Fetches the document that `source` names. */
 export async function fetchSource (
@@ -67,14 +75,14 @@ export async function fetchSource (
     })
   } catch (error) {
     if (error instanceof InvalidConfigError) throw error
-    throw new SourceUnavailableError('source', `could not fetch configuration from source: ${address}`, {
+    throw new SourceUnavailableError(`could not fetch configuration from source: ${address}`, {
       cause: error
     })
   }
   if (response.status >= 300) {
     throw new SourceUnavailableError(
-      'source',
-      `unsuccessful request (${response.status}): ${new TextDecoder().decode(bytes.subarray(0, 1000))}`
+      `unsuccessful request (${response.status}): ${new TextDecoder().decode(bytes.subarray(0, 1000))}`,
+      { status: response.status }
     )
   }
   const document = parseDocument(bytes, address)

@@ -71,8 +71,6 @@ test('an unreachable IPFS does not block startup, and the systemd status reports
   ready.resolve()
   await started
   expect((await calls()).split('\n').slice(1)).toEqual(['/run/x --ready --status=ready', ''])
-  await startedService(Promise.resolve(), environment, log, { lacking: () => [], ipfs: '' })
-  expect((await calls()).split('\n').slice(2)).toEqual(['/run/x --ready', ''])
 })
 
 test('notifies systemd while waiting for a Raft leader, and updates the status when the reason for waiting changes', async () => {
@@ -208,7 +206,7 @@ test('a daemon with JSON logging writes one object per line, notifies systemd, a
     private_key: string
   }
   await vi.waitFor(async () => {
-    expect(await calls()).toBe('/run/pinswarm --ready\n')
+    expect(await calls()).toBe('/run/pinswarm --ready --status=ready\n')
   }, waitOptions)
   const ready = await fetch(`${peer.base}/health/ready`)
   expect([ready.status, await ready.json()]).toEqual([200, { ready: true, missing: [] }])

@@ -10,6 +10,7 @@ import { FolderLockedError } from '../../folder/lock.ts'
 import { exists } from '../../folder/setup.ts'
 import type { NodeLogger } from '../../observations/logger.ts'
 import { loggerFromEnvironment, valueOf } from '../../observations/logger.ts'
+import { retryStart } from '../service/retry-start.ts'
 import { runPeer } from '../service/run-peer.ts'
 import type { FollowContext } from './context.ts'
 import { FollowError, notInitialized, programName } from './context.ts'
@@ -85,7 +86,7 @@ export async function run (context: FollowContext, flags: RunFlags): Promise<num
       }
     }
     try {
-      loaded ??= await load()
+      loaded ??= await retryStart({ logger, environment }, load)
     } catch (error) {
       throw new FollowError(`reading the configurations in ${folder.path}: ${errorText(error)}`, { cause: error })
     }

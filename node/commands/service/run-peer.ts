@@ -16,6 +16,7 @@ import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 import { startErrors } from './free-ports.ts'
 import { Reloader } from './reloader.ts'
+import { retryStart } from './retry-start.ts'
 
 export interface RunOptions {
   /**
@@ -61,14 +62,8 @@ async function runUntilStopped (context: ServiceContext, options: RunOptions): P
   context.serving?.()
   const log = logger.forComponent('service')
   log.info('Initializing. For verbose output run with "-l debug". Please wait...')
-  const version = await fileVersion(folder.config)
   const load = options.reload
     ?? (async (abort: AbortOptions = {}) => await loadFolder(folder, environment, logger.forComponent('config'), abort))
-  const { config, identity } = options.loaded ?? await doing('loading configurations', async () => await load())
-  for (const secret of [config.cluster.secret, ...config.cluster.previousSecrets]) logger.hide(secret)
-  if (options.leave === true && config.consensus.raft === undefined) {
-    log.warn('--leave has no effect with CRDT consensus: it applies only to Raft')
-  }
   const abort = new AbortController()
   let reloader: Reloader | undefined
   let first: { readonly signal: string, readonly at: number } | undefined
@@ -88,11 +83,20 @@ async function runUntilStopped (context: ServiceContext, options: RunOptions): P
     abort.abort(new Error(`stopped by ${signal}`))
   })
   try {
-    const peer = await startPeer(context, config, identity, options, abort.signal)
-    if (peer === undefined) return
+    // Each attempt reads the configuration again, so that a corrected address needs no restart.
+    const started = await retryStart(context, async () => {
+      const configVersion = await fileVersion(folder.config)
+      const loaded = options.loaded
+        ?? await doing('loading configurations', async () => await load({ signal: abort.signal }))
+      return { configVersion, peer: await startPeer(context, loaded, options, abort.signal) }
+    }, abort).catch((error: unknown) => {
+      if (!abort.signal.aborted) throw error
+    })
+    if (started === undefined) return
+    const { peer, configVersion } = started
     reloader = new Reloader(
       { peer, path: folder.config, load, environment, log: logger.forComponent('config') },
-      version
+      configVersion
     )
     let end: Error | undefined
     void peer.ended.then((reason) => abort.abort(end = reason))
@@ -125,15 +129,17 @@ const withFlags = (config: Config, { stats, tracing, leave }: RunOptions): Confi
   }
 })
 
-/** Starts the peer. Returns undefined if a signal interrupts the startup. */
 async function startPeer (
   context: ServiceContext,
-  config: Loaded['config'],
-  identity: Loaded['identity'],
+  { config, identity }: Loaded,
   options: RunOptions,
   signal: AbortSignal
-): Promise<NodePeer | undefined> {
+): Promise<NodePeer> {
   const { folder, logger } = context
+  for (const secret of [config.cluster.secret, ...config.cluster.previousSecrets]) logger.hide(secret)
+  if (options.leave === true && config.consensus.raft === undefined) {
+    logger.forComponent('service').warn('--leave has no effect with CRDT consensus: it applies only to Raft')
+  }
   const startError = await startErrors(config, options.command)
   try {
     const peer = await createNodePeer({
@@ -151,7 +157,6 @@ async function startPeer (
     await peer.start({ signal })
     return peer
   } catch (error) {
-    if (signal.aborted) return undefined
     if (error instanceof FolderLockedError) throw new CommandError('obtaining execution lock', error)
     throw startError(error)
   }

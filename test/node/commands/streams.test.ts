@@ -24,8 +24,8 @@ test.runIf(existsSync(full))('a command reports the error and fails if stdout is
 test.runIf(existsSync(full))('a follower continues starting if stdout is on a full disk', async () => {
   const folder = await temporaryFolder()
   await mkdir(join(folder, 'cows'))
-  // Nothing listens at the configuration URL, so the follower exits right after starting.
-  await writeFile(join(folder, 'cows/service.json'), '{"source":"http://127.0.0.1:1/"}')
+  // The configuration URL is invalid, so the follower exits right after starting.
+  await writeFile(join(folder, 'cows/service.json'), '{"source":"http://[/"}')
   const log = openSync(full, 'w')
   const child = spawn(process.execPath, [programPath('ipfs-cluster-follow'), 'cows', 'run', '--ipfs', 'helia'], {
     env: { ...process.env, IPFS_CLUSTER_PATH: folder },
