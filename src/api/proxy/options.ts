@@ -34,8 +34,6 @@ const useKubo = 'add the content directly to kubo on a cluster peer, then `pin a
  */
 const unsupported: ReadonlyArray<readonly [option: string, isUsed: (value: string) => boolean, alternative: string]> = [
   ['inline', isTrue, useKubo],
-  ['preserve-mode', isTrue, useKubo],
-  ['preserve-mtime', isTrue, useKubo],
   ['mode', isNumber, useKubo],
   ['mtime', isNumber, useKubo],
   ['mtime-nsecs', isNumber, useKubo],

@@ -174,8 +174,16 @@ describe.runIf(has('kubo')).each(['helia', 'kubo', 'kubo behind TLS'] as const)(
           )
         }
       }
+      // kubo cannot combine these options with --only-hash.
+      const preserving = ['add', '-Q', '-r', '--pin=false', '--preserve-mode', '--preserve-mtime', folder]
+      const withAttributes = await succeeds(preserving)
+      expect(withAttributes).not.toBe(await succeeds(['add', '-Q', '-r', '--only-hash', folder]))
+      if (upstream !== undefined) {
+        const { stdout } = await runIpfs(`/ip4/127.0.0.1/tcp/${upstream.apiPort}`, preserving, '', peer.folder)
+        expect(withAttributes).toBe(stdout.trim())
+      }
       expect(await succeeds(['pin', 'ls'])).toBe('')
-      for (const option of ['--inline', '--preserve-mode', '--mtime=5', '--to-files=/x', '--max-hamt-fanout=16']) {
+      for (const option of ['--inline', '--mtime=5', '--to-files=/x', '--max-hamt-fanout=16']) {
         expect(await ipfs(['add', '-Q', option], 'x')).toMatchObject({
           code: 1,
           stderr: expect.stringContaining(

@@ -322,8 +322,6 @@ describe('add', () => {
     for (const [query, message] of [
       ...[
         'inline=true&inline-limit=32',
-        'preserve-mode=true',
-        'preserve-mtime=true',
         'mode=420',
         'mtime=1',
         'max-directory-links=5',
