@@ -59,11 +59,16 @@ export const text = (value: string, help: string, ...names: readonly string[]): 
   read: (given) => given
 })
 
-/** Defines a string flag that is undefined if omitted, unlike an empty value. */
-export const optional = (value: string, help: string, ...names: readonly string[]): Flag<string | undefined> => ({
-  ...text(value, help, ...names),
-  initial: undefined
+/** Makes the value of a flag undefined if the flag is omitted. */
+export const ifGiven = <T>(flag: Flag<T>): Flag<T | undefined> => ({
+  ...flag,
+  initial: undefined,
+  read: (given, name, before = flag.initial) => flag.read(given, name, before)
 })
+
+/** Defines a string flag that is undefined if omitted, unlike an empty value. */
+export const optional = (value: string, help: string, ...names: readonly string[]): Flag<string | undefined> =>
+  ifGiven(text(value, help, ...names))
 
 /** Defines a string flag that must be given. */
 export const required = (value: string, help: string): Flag<string> => ({

@@ -10,6 +10,7 @@ export type AddRequest =
   & Pick<
     AddOptions,
     | 'format'
+    | 'profile'
     | 'layout'
     | 'chunker'
     | 'hash'
@@ -60,6 +61,7 @@ export const addQuery = (add: AddRequest): URLSearchParams => new URLSearchParam
   ...pinQuery(add),
   ...defined([
     ['format', add.format],
+    ['profile', add.profile],
     ['layout', add.layout],
     ['chunker', add.chunker],
     ['hash', add.hash],

@@ -1,4 +1,5 @@
 /** OpenAPI parameters shared by several routes. `query.ts` parses them. */
+import { profileNames } from '../../content/adder/profiles.ts'
 import { pinTypes } from '../../model/pin/pin.ts'
 import { trackerStatusBits } from '../../model/pin/status.ts'
 import type { Parameter } from './operation.ts'
@@ -98,6 +99,7 @@ const uploadFlags = {
 
 export const addParameters: readonly Parameter[] = [
   inQuery('format', '`car`: the upload is a CAR file with one root', choice(['', 'unixfs', 'car'])),
+  inQuery('profile', "kubo's import profile, which sets the other defaults", choice(['', ...profileNames])),
   inQuery('layout', 'the DAG layout of files', choice(['', 'balanced', 'trickle'])),
   inQuery('chunker', 'the chunking algorithm: size-N, rabin, rabin-min-avg-max or buzhash', text()),
   inQuery('hash', 'the multihash function name', text()),

@@ -5,6 +5,7 @@ import { encodeJson } from '../../base/encoding/go/json.ts'
 import { DecodeError } from '../../base/errors.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Added, AddEntries, AddEntry, AddOptions } from '../../content/adder/adder.ts'
+import { profileNames } from '../../content/adder/profiles.ts'
 import { badRequest, statusOf } from '../errors.ts'
 import { withKeepAlive } from '../http/keep-alive.ts'
 import type { ApiRequest, ApiResponse, HeaderList } from '../http/response.ts'
@@ -20,9 +21,10 @@ import type { Handler, RestRoute } from './route.ts'
 
 export const uploadHeaders: HeaderList = [['Cache-Control', 'no-cache'], ['Connection', 'close']]
 
-function cidVersion (query: URLSearchParams): 0 | 1 {
+function cidVersion (query: URLSearchParams): AddOptions['cidVersion'] {
   const text = query.get('cid-version') ?? ''
-  if (text === '' || text === '0') return 0
+  if (text === '') return undefined
+  if (text === '0') return 0
   if (text === '1') return 1
   throw badRequest(
     /^-?\d+$/.test(text) ? `bad CID Version: unknown CID version: ${text}` : 'parameter cid-version invalid'
@@ -48,6 +50,7 @@ export function addOptions (
     signal,
     pin: { ...pinOptions(query, now), mode: 'recursive', pinUpdate: undefined },
     format: choice(query, 'format', ['unixfs', 'car']),
+    profile: choice(query, 'profile', profileNames),
     layout: choice(query, 'layout', ['balanced', 'trickle']),
     chunker: nonEmpty(query.get('chunker')),
     hash: nonEmpty(query.get('hash'))?.toLowerCase(),

@@ -122,6 +122,12 @@ export interface AddOptions extends AbortOptions, KeepOptions {
   readonly size?: number | undefined
   /** @default 'unixfs' */
   readonly format?: 'unixfs' | 'car' | undefined
+  /**
+   * Selects the defaults of the options below. `unixfs-v1-2025` has CIDv1, raw leaves, chunks of 1 MiB and 1,024 links
+   * per file node. It also shards a directory by the size of its block.
+   * @default 'unixfs-v0-2015'
+   */
+  readonly profile?: 'unixfs-v0-2015' | 'unixfs-v1-2025' | undefined
   /** @default 'balanced' */
   readonly layout?: 'balanced' | 'trickle' | undefined
   /** size-N, rabin[-min-avg-max] or buzhash. @default 'size-262144' */

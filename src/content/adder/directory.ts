@@ -1,6 +1,6 @@
 /**
- * Builds UnixFS directories as the Go implementation does. A directory is a single node until its entries' names and
- * CIDs exceed 256 KiB. Larger directories become a HAMT.
+ * Builds UnixFS directories as the Go implementation does. A directory is a single node until its size exceeds 256 KiB.
+ * Larger directories become a HAMT.
  */
 import * as dagPb from '@ipld/dag-pb'
 import { murmur3128 } from '@multiformats/murmur3'
@@ -25,6 +25,13 @@ export interface Linked {
  */
 export type PutBlock = (block: Block, size?: number) => Promise<void> | undefined
 
+export interface DirectoryWriter {
+  readonly put: PutBlock
+  readonly cidOf: CidMaker
+  /** Whether a directory's size is that of its encoded block, instead of its entries' names and CIDs. @default false */
+  readonly measuresBlock?: boolean | undefined
+}
+
 const shardingSize = 256 * 1024
 /** Maximum depth of a HAMT. The Go implementation uses the first 64 of the 128 hash bits, eight bits per level. */
 const maxLevels = 8
@@ -43,8 +50,11 @@ const plain = Uint8Array.of(0x08, 1)
 const sharded = (bits: Uint8Array): Uint8Array =>
   Uint8Array.of(0x08, 5, 0x12, bits.length, ...bits, 0x28, 0x22, 0x30, 0x80, 0x02)
 
-async function putNode (put: PutBlock, data: Uint8Array, links: readonly NodeLink[], cidOf: CidMaker): Promise<Linked> {
-  const bytes = encodeDirectory(data, links)
+async function putNode (
+  { put, cidOf }: DirectoryWriter,
+  bytes: Uint8Array,
+  links: readonly NodeLink[]
+): Promise<Linked> {
   const cid = await cidOf(dagPb.code, bytes)
   const size = links.reduce((sum, link) => sum + link.size, bytes.length)
   await put({ cid, bytes }, size)
@@ -54,18 +64,19 @@ async function putNode (put: PutBlock, data: Uint8Array, links: readonly NodeLin
 /** Stores the directory's blocks and returns its root. */
 export async function putDirectory (
   entries: ReadonlyMap<string, Linked>,
-  put: PutBlock,
-  cidOf: CidMaker,
+  writer: DirectoryWriter,
   attributes = noAttributes
 ): Promise<Linked> {
   const links = Array.from(entries, ([name, { cid, size }]) => ({ name: bytesOfName(name), cid, size }))
-  const estimate = links.reduce((sum, { name, cid }) => sum + name.length + cid.bytes.length, 0)
-  if (estimate <= shardingSize) return await putNode(put, concat([plain, attributes]), links, cidOf)
+  // The block is larger than the names and CIDs in it, so this first test holds for both ways to measure.
+  if (links.reduce((sum, { name, cid }) => sum + name.length + cid.bytes.length, 0) <= shardingSize) {
+    const bytes = encodeDirectory(concat([plain, attributes]), links)
+    if (writer.measuresBlock !== true || bytes.length <= shardingSize) return await putNode(writer, bytes, links)
+  }
   return await putShard(
     await Promise.all(links.map(async (link) => ({ link, hash: await murmur3128.encode(link.name) }))),
     0,
-    put,
-    cidOf,
+    writer,
     attributes
   )
 }
@@ -79,8 +90,7 @@ interface Hashed {
 async function putShard (
   entries: readonly Hashed[],
   level: number,
-  put: PutBlock,
-  cidOf: CidMaker,
+  writer: DirectoryWriter,
   attributes = noAttributes
 ): Promise<Linked> {
   if (level === maxLevels) throw new DecodeError('hash collision between two names in a directory')
@@ -95,9 +105,9 @@ async function putShard (
     links.push(
       below.length === 1
         ? { ...only.link, name: concat([prefix, only.link.name]) }
-        : { name: prefix, ...await putShard(below, level + 1, put, cidOf) }
+        : { name: prefix, ...await putShard(below, level + 1, writer) }
     )
   }
   const data = sharded(bits.subarray(bits.findIndex((byte) => byte !== 0)))
-  return await putNode(put, concat([data, attributes]), links, cidOf)
+  return await putNode(writer, encodeDirectory(concat([data, attributes]), links), links)
 }

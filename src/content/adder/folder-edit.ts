@@ -68,7 +68,7 @@ export class FolderEdit {
   /** Stores the directories that were opened, and returns the resulting folder. */
   async finish (put: PutBlock, cidOf: CidMaker): Promise<Linked> {
     let result = this.#top.get('')
-    if (result instanceof Map) { for await (const folder of putFolder(result, '', put, cidOf)) result = folder }
+    if (result instanceof Map) { for await (const folder of putFolder(result, '', { put, cidOf })) result = folder }
     return result as Linked
   }
 

@@ -5,20 +5,17 @@
  * file under its CID.
  */
 import type { AddOptions } from './adder.ts'
-import type { CidMaker } from './cid-maker.ts'
-import type { Linked, PutBlock } from './directory.ts'
+import type { DirectoryWriter, Linked } from './directory.ts'
 import { putDirectory } from './directory.ts'
 
 export class MfsBlocks {
-  readonly #put: PutBlock
-  readonly #cidOf: CidMaker
+  readonly #writer: DirectoryWriter
   readonly #wrap: boolean
   readonly #loneFiles = new Map<string, Linked>()
   #begun = false
 
-  constructor (put: PutBlock, cidOf: CidMaker, { wrapWithDirectory = false }: AddOptions) {
-    this.#put = put
-    this.#cidOf = cidOf
+  constructor (writer: DirectoryWriter, { wrapWithDirectory = false }: AddOptions) {
+    this.#writer = writer
     this.#wrap = wrapWithDirectory
   }
 
@@ -33,12 +30,12 @@ export class MfsBlocks {
     await this.#begin()
     if (this.#wrap || segments.length > 1) return
     this.#loneFiles.set(imported.cid.toString(), imported)
-    await putDirectory(this.#loneFiles, this.#put, this.#cidOf)
+    await putDirectory(this.#loneFiles, this.#writer)
   }
 
   async #begin (): Promise<void> {
     if (this.#begun) return
     this.#begun = true
-    await putDirectory(new Map(), this.#put, this.#cidOf)
+    await putDirectory(new Map(), this.#writer)
   }
 }

@@ -1,7 +1,6 @@
 /** Holds the directories of an add operation in memory until all their entries are known. */
 import { DecodeError, InvalidValueError } from '../../base/errors.ts'
-import type { CidMaker } from './cid-maker.ts'
-import type { Linked, PutBlock } from './directory.ts'
+import type { DirectoryWriter, Linked } from './directory.ts'
 import { putDirectory } from './directory.ts'
 
 export interface Folder extends Map<string, Linked | Folder> {
@@ -78,35 +77,30 @@ export class DirectoryTree {
    * name order, before their parent. The root directory is reported with an empty path. Does nothing if the tree has
    * not changed since the last call.
    */
-  async *put (put: PutBlock, cidOf: CidMaker, name?: string): AsyncGenerator<PutFolder> {
+  async *put (writer: DirectoryWriter, name?: string): AsyncGenerator<PutFolder> {
     if (!this.#isChanged) return
     this.#isChanged = false
     const folder = name === undefined ? this.#root : this.#root.get(name)
-    if (folder instanceof Map) yield* putFolder(folder, name ?? '', put, cidOf)
+    if (folder instanceof Map) yield* putFolder(folder, name ?? '', writer)
   }
 }
 
 /** Stores a folder recursively. Yields each subfolder, then the folder itself. */
-export async function* putFolder (
-  folder: Folder,
-  path: string,
-  put: PutBlock,
-  cidOf: CidMaker
-): AsyncGenerator<PutFolder> {
+export async function* putFolder (folder: Folder, path: string, writer: DirectoryWriter): AsyncGenerator<PutFolder> {
   const entries = new Map<string, Linked>()
   for (const name of [...folder.keys()].sort()) {
     const entry = folder.get(name)
     if (entry === undefined) continue
     let linked: Linked | undefined = entry instanceof Map ? undefined : entry
     if (entry instanceof Map) {
-      for await (const below of putFolder(entry, path === '' ? name : `${path}/${name}`, put, cidOf)) {
+      for await (const below of putFolder(entry, path === '' ? name : `${path}/${name}`, writer)) {
         yield below
         linked = below
       }
     }
     if (linked !== undefined) entries.set(name, linked)
   }
-  yield { path, ...await putDirectory(entries, put, cidOf, folder.attributes) }
+  yield { path, ...await putDirectory(entries, writer, folder.attributes) }
 }
 
 export function invalidPath (reason: string): Error {

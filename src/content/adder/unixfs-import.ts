@@ -17,6 +17,7 @@ import type { FileImport } from './file-import.ts'
 import { importFile, importLink, importWithAttributes, storeLeaf } from './file-import.ts'
 import { balanced, trickle } from './layouts.ts'
 import { MfsBlocks } from './mfs-blocks.ts'
+import { withProfile } from './profiles.ts'
 import { bufferUpTo, importSmall, smallBlock } from './small-file.ts'
 import { DirectoryTree, segmentsOf } from './tree.ts'
 
@@ -94,14 +95,14 @@ export class UnixFsImport {
   readonly #roots = new Map<string, CID>()
   #top: string | undefined
 
-  constructor (options: AddOptions, put: PutBlock, emit: (node: ImportedNode) => Promise<void> | undefined) {
-    this.#options = options
+  constructor (given: AddOptions, put: PutBlock, emit: (node: ImportedNode) => Promise<void> | undefined) {
+    const options = this.#options = withProfile(given)
     this.#cidOf = cidMaker(options)
     this.#layout = layoutOptions(options)
     this.#smallSize = options.layout === 'trickle' ? undefined : chunkSizeOf(options.chunker ?? '')
     // A raw block may be a view of the caller's buffer, which could change before the block is stored.
     this.#put = ({ cid, bytes }, size) => put({ cid, bytes, isVerified: cid.code !== raw.code }, size)
-    this.#mfs = options.shard === true ? new MfsBlocks(put, this.#cidOf, options) : undefined
+    this.#mfs = options.shard === true ? new MfsBlocks({ put, cidOf: this.#cidOf }, options) : undefined
     this.#emit = emit
   }
 
@@ -231,7 +232,8 @@ export class UnixFsImport {
    */
   async #flush (): Promise<void> {
     const name = this.#options.wrapWithDirectory === true ? undefined : this.#top
-    for await (const { path, cid, size } of this.#tree.put(this.#put, this.#cidOf, name)) {
+    const writer = { put: this.#put, cidOf: this.#cidOf, measuresBlock: this.#options.profile === 'unixfs-v1-2025' }
+    for await (const { path, cid, size } of this.#tree.put(writer, name)) {
       this.#roots.set(name ?? '', cid)
       await this.#emit({ name: path.toWellFormed(), cid, size })
     }

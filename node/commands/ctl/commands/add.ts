@@ -9,9 +9,11 @@ import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import type { ExistingPin } from '../../../../src/content/adder/adder.ts'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
+import { profileNames } from '../../../../src/content/adder/profiles.ts'
 import { keptExpiryNote } from '../../../../src/model/pin/kept-options.ts'
 import { namesTogether } from '../../../../src/model/pin/name-matching.ts'
 import { isShared } from '../../../../src/model/pin/sharing.ts'
+import { ifGiven } from '../../cli/flags.ts'
 import type { CommandContext, Values } from '../command.ts'
 import { command, integer, repeated, text, toggle, UsageError } from '../command.ts'
 import { duration } from '../duration-flags.ts'
@@ -20,7 +22,7 @@ import { prettyJson } from '../output.ts'
 import { pinFlags, pinRequest } from '../pin-options.ts'
 import { uploadBar } from '../progress.ts'
 import { LocalWalk, walkFlags } from '../upload/local-walk.ts'
-import { olderText, releaseOf, requireAttributes } from '../upload/release.ts'
+import { olderText, releaseOf, requireAbility, storingAttributes } from '../upload/release.ts'
 import { entriesOf, isUrl, sizeOf, sourcesOf } from '../upload/upload.ts'
 import { waitUntil } from '../wait.ts'
 
@@ -45,6 +47,10 @@ const flags = {
   waitTimeout: duration('timeout for --wait, such as 30s or 5m (default: none)', 'wt'),
   wrapWithDirectory: toggle('wrap the content in a directory to preserve its name; implied with several paths', 'w'),
   format: text('unixfs|car', 'build a UnixFS DAG, or import a CAR file unchanged (default: unixfs)'),
+  profile: text(
+    profileNames.join('|'),
+    'produce the same CIDs as kubo with this import profile. It sets the defaults of the options below (default: unixfs-v0-2015)'
+  ),
   layout: text('balanced|trickle', 'DAG layout of files (default: balanced)'),
   hidden: toggle('include directory entries whose names start with a dot', 'H'),
   ...walkFlags,
@@ -55,7 +61,7 @@ const flags = {
   ),
   chunker: text('chunker', 'size-<bytes>, rabin-<min>-<avg>-<max> or buzhash (default: size-262144)', 's'),
   rawLeaves: toggle('use raw blocks for leaf nodes'),
-  cidVersion: integer('CID version; 1 implies --raw-leaves'),
+  cidVersion: ifGiven(integer('CID version; 1 implies --raw-leaves')),
   nocopy: toggle(
     'when adding a URL, store a reference to it instead of its content. Requires the IPFS filestore; implies --raw-leaves'
   ),
@@ -72,7 +78,13 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
     throw new UsageError('--encrypt-to cannot be combined with --format car or --nocopy, which store content unchanged')
   }
   if (given.nocopy && !paths.every(isUrl)) throw new UsageError('nocopy option is only valid for URLs')
-  const cidVersion = given.cidVersion === 0 && given.hash !== '' && given.hash !== 'sha2-256' ? 1 : given.cidVersion
+  const profile = profileNames.find((known) => known === given.profile)
+  if (given.profile !== '' && (profile === undefined || isCar)) {
+    throw new UsageError(`--profile must be ${profileNames.join(' or ')}, and cannot be combined with --format car`)
+  }
+  const isV1Profile = profile === 'unixfs-v1-2025'
+  const chosenVersion = given.cidVersion ?? (isV1Profile ? 1 : 0)
+  const cidVersion = chosenVersion === 0 && given.hash !== '' && given.hash !== 'sha2-256' ? 1 : chosenVersion
   if (cidVersion !== 0 && cidVersion !== 1) {
     throw new UsageError(`bad CID Version: unknown CID version: ${cidVersion}`)
   }
@@ -84,13 +96,14 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
   }
   return {
     ...pinRequest(given, Date.now()),
+    profile,
     // `format` and `layout` are cast without validation, because the server reports unknown values.
     format: given.format as AddRequest['format'],
     layout: given.layout as AddRequest['layout'],
     chunker: given.chunker,
     hash: given.hash,
     cidVersion,
-    rawLeaves: given.rawLeaves || (cidVersion > 0 && !hasAttributes) || given.nocopy,
+    rawLeaves: given.rawLeaves || ((cidVersion > 0 || isV1Profile) && !hasAttributes) || given.nocopy,
     preserveMode: given.preserveMode || undefined,
     preserveMtime: given.preserveMtime || undefined,
     wrapWithDirectory: given.wrapWithDirectory || (paths.length > 1 && !isCar),
@@ -111,9 +124,11 @@ async function forPeer (
   entries: AsyncIterable<UploadEntry> | undefined
 ): Promise<AddRequest> {
   const hasAttributes = storesAttributes(request)
-  if (request.keepOptions !== true && !hasAttributes) return request
+  const hasNewProfile = request.profile === 'unixfs-v1-2025'
+  if (request.keepOptions !== true && !hasAttributes && !hasNewProfile) return request
   const release = await releaseOf(context)
-  if (hasAttributes) requireAttributes(context, release, ['older'])
+  if (hasAttributes) requireAbility(context, release, ['older'], storingAttributes)
+  if (hasNewProfile) requireAbility(context, release, ['older', '0.4.0'], 'apply this profile')
   const mayShorten = release === '0.4.0' && request.expireAt !== undefined
   if (request.keepOptions !== true || (release !== 'older' && !mayShorten)) return request
   if (entries === undefined) {

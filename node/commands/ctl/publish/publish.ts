@@ -15,7 +15,7 @@ import { explainUnsupported, findName, type PublishContext, sendVersion } from '
 import { isName } from '../lookup/resolve.ts'
 import { isForbidden } from '../lookup/upload-token.ts'
 import { listedPath, LocalWalk, walkFlags } from '../upload/local-walk.ts'
-import { releaseOf, requireAttributes } from '../upload/release.ts'
+import { releaseOf, requireAbility, storingAttributes } from '../upload/release.ts'
 import { previewLocal, previewPath } from './dry-run.ts'
 import { cacheFolder, FileCache } from './file-cache.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
@@ -155,7 +155,7 @@ async function publishLocal (context: Context, name: string, path: string): Prom
     throw new UsageError('--max-size applies only to a CID, an /ipfs/ path or an /ipns/ path')
   }
   const before = await readBefore(context, name)
-  if (storesAttributes(flags)) requireAttributes(context, await releaseOf(context), ['older', '0.4.0'])
+  if (storesAttributes(flags)) requireAbility(context, await releaseOf(context), ['older', '0.4.0'], storingAttributes)
   // Create the cache folder before the walk, because it may be inside the source.
   const folder = before.isReadable ? await cacheFolder(context.environment) : undefined
   const { walk, content, totals } = await inspect(context, name, path, before.state)

@@ -22,15 +22,17 @@ export async function releaseOf ({ client, signal }: CtlContext): Promise<Releas
   }
 }
 
-/**
- * Checks that the contacted machine can store file modes and modification times. Throws if its `release` is in
- * `lacking`, the list of releases that cannot.
- */
-export function requireAttributes ({ err }: CtlContext, release: Release, lacking: readonly Release[]): void {
-  if (release === 'unknown') {
-    err('warning: without the scope read, it is unknown whether this machine stores modes and times\n')
-  }
+export const storingAttributes = 'store modes or times'
+
+/** Throws if the contacted machine's `release` is in `lacking`, the list of releases that cannot do `action`. */
+export function requireAbility (
+  { err }: CtlContext,
+  release: Release,
+  lacking: readonly Release[],
+  action: string
+): void {
+  if (release === 'unknown') err(`warning: without the scope read, it is unknown whether this machine can ${action}\n`)
   if (lacking.includes(release)) {
-    throw new UsageError(`${olderText}, and cannot store modes or times. Use --host to contact another one`)
+    throw new UsageError(`${olderText}, and cannot ${action}. Use --host to contact another one`)
   }
 }

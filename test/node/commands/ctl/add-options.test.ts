@@ -195,3 +195,36 @@ describe('modes and times', () => {
     await compare(...both)
   })
 })
+
+describe('--profile', () => {
+  const profile = '--profile=unixfs-v1-2025'
+
+  test.runIf(has('kubo'))(`gives the CIDs of kubo${needs('kubo')}`, async () => {
+    // The directory block of `flat` has exactly 256 KiB, and that of `sharded` one byte more.
+    const { add, sh, folder } = await setUp(`mkdir flat sharded empty; seq 500000 > text; ln -s text link
+      (cd flat; seq -f %06g 5241 | xargs touch ${'x'.repeat(46)})
+      (cd sharded; seq -f %06g 5241 | xargs touch ${'x'.repeat(47)})`)
+    await initKubo(join(folder, 'kubo'), [])
+    await sh('ipfs config profile apply unixfs-v1-2025')
+    const compare = async (...flags: readonly string[]): Promise<string> => {
+      const expected = await sh(`ipfs --offline add -Qr ${flags.join(' ')} site`)
+      expect((await add('-Q', profile, ...flags)).stdout, flags.join(' ')).toBe(expected)
+      return expected.trim()
+    }
+    const root = await compare()
+    expect(await sh(`ipfs --offline block stat /ipfs/${root}/flat`)).toContain('Size: 262144')
+    await sh('rm -r site/flat site/sharded')
+    await compare('--chunker=size-1000')
+    await compare('--cid-version=0')
+    await compare('--preserve-mode', '--raw-leaves=false')
+    await sh('truncate -s 180M site/large')
+    await compare()
+  }, 120_000)
+
+  test('is refused if it is unknown, or would be ignored', async () => {
+    const { add, pin } = await setUp('echo a > a', { isOld: true })
+    expect((await add(profile)).stderr).toContain('cannot apply this profile')
+    expect((await add('--profile=new')).stderr).toContain('must be unixfs-v0-2015 or unixfs-v1-2025')
+    expect(await pin()).toBeUndefined()
+  })
+})
