@@ -172,6 +172,15 @@ function readConnector (connectors: Components, findings: Findings): IpfsConnect
   }
   if (helia !== undefined) {
     const values = readSection(heliaSchema, helia, 'ipfs_connector.helia', findings)
+    const additions = { announce_entries: values.announceEntries, announce_gateway: values.announceGateway }
+    for (const [key, isSet] of Object.entries(additions)) {
+      if (isSet && !(values.announce && values.network === 'public')) {
+        findings.warn(
+          `ipfs_connector.helia.${key}`,
+          ' has no effect: it needs "announce": true and "network": "public"'
+        )
+      }
+    }
     // A public peer that was configured before `serve` existed keeps serving all pins.
     const servesAll = values.network === 'public' && isObject(helia) && lookUp(helia, 'serve') === undefined
     return { kind: 'helia', helia: servesAll ? { ...values, serve: 'all' } : values }

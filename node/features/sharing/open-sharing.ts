@@ -105,8 +105,9 @@ export async function openSharing (components: SharingComponents): Promise<Shari
     },
     log
   })
+  const gatewayUrl = (): string | undefined => gateway.addresses().length > 0 ? config().gateway?.url : undefined
   const announcing = publicNode?.settings.announce === true
-    ? (await import('./announcing.ts')).openAnnouncing({ peer, content, publicNode, store, logger })
+    ? (await import('./announcing.ts')).openAnnouncing({ peer, content, publicNode, gatewayUrl, store, logger })
     : undefined
   const state: SharingState = {
     addresses: () => gateway.addresses(),

@@ -3,11 +3,12 @@ import type { HeliaConfig } from '../../../src/config/sections/helia.ts'
 
 const hostsOf = (hosts: ReadonlyArray<string | undefined>): string => [...new Set(hosts)].join(', ')
 
-function announceNotice ({ announce, bootstrap }: HeliaConfig): string {
+function announceNotice ({ announce, announceEntries, bootstrap }: HeliaConfig): string {
   if (!announce) return 'Nothing is announced, so other nodes cannot find these files by CID alone.'
   return bootstrap.length === 0
     ? 'To announce these files, this server must join the DHT, but ipfs_connector.helia.bootstrap is empty.'
-    : 'These files are announced in the DHT. `pinswarm share --status` shows the progress.'
+    : `These files${announceEntries ? ', and the files and folders in them,' : ''} are announced in the DHT. `
+      + '`pinswarm share --status` shows the progress.'
 }
 
 export function publicNetworkNotice (settings: HeliaConfig): readonly string[] {

@@ -10,6 +10,9 @@ const announce = object({
   advice: text.about('unless the peer is reachable, the reason or the remedy'),
   roots: integer.about('the number of public pins that this peer holds'),
   announced: integer.about('the number of them whose provider records were confirmed, and have not expired'),
+  entries: optional(object({ total: integer, announced: integer })).about(
+    'the same two numbers for the files and folders inside those pins, if `announce_entries` is set'
+  ),
   error: text.about('the reason why the last attempt to announce failed; empty if it succeeded')
 })
 export type AnnounceInfo = Infer<typeof announce>

@@ -73,6 +73,16 @@ export const heliaSchema = schema({
   announceMultiaddress: field(stringsOfMultiaddrs, [], publicSetting),
   /** Whether to [announce](../sharing.md#announcements) the roots of shared pins in the public DHT. */
   announce: flag(false, publicSetting),
+  /**
+   * With `announce`, whether to also announce [the files and folders inside](../sharing.md#files-inside-folders) those
+   * roots, so that other nodes find them by their own CIDs.
+   */
+  announceEntries: flag(false, publicSetting),
+  /**
+   * With `announce`, whether to add the HTTPS address in `gateway.url` to the announcements, so that
+   * [browsers can fetch](../sharing.md#let-browsers-fetch-from-the-cluster) from this peer's gateway.
+   */
+  announceGateway: flag(false, publicSetting),
   /** The peers through which the node joins the public DHT. */
   bootstrap: field<readonly Multiaddr[]>(multiaddrList, defaultBootstrap, {
     ...publicSetting,

@@ -1,6 +1,7 @@
 /**
  * Announces the roots of the public pins that this peer holds in the DHT. A new root is announced at once. All roots are
  * announced again in rounds, in the order of their keys, so that neighboring keys share a lookup and a stream.
+ * The files and folders inside the pins have a second announcer, for which each of them is a root.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -14,7 +15,7 @@ import { errorText, timeSince } from '../../base/component.ts'
 import { limitedLog } from '../../base/observations/rate-limited-log.ts'
 import type { Store } from '../../base/store/store.ts'
 import { inlineBlock } from '../../model/blocks/block.ts'
-import type { Root, Round } from './announced-roots.ts'
+import type { ListName, Root, Round } from './announced-roots.ts'
 import { AnnouncedRoots, rootOf } from './announced-roots.ts'
 import { distance } from './keyspace.ts'
 
@@ -97,10 +98,10 @@ export class Announcer implements Startable {
   #failures = 0
   #error = ''
 
-  constructor (components: AnnouncerComponents) {
+  constructor (components: AnnouncerComponents, list: ListName = 'root') {
     this.#components = components
     this.#tasks = new TaskGroup(components)
-    this.#roots = new AnnouncedRoots(components.store)
+    this.#roots = new AnnouncedRoots(components.store, list)
     this.#log = limitedLog(components.log, components.clock.now)
     this.#queueIdle = new Wakeable(components.clock)
     this.#roundIdle = new Wakeable(components.clock)

@@ -54,6 +54,11 @@ export class BlockIndex {
     return new TextDecoder().decode(await this.#store.get(`${pinPrefix}${cid}`)) === String(maxDepth)
   }
 
+  /** Returns true if any blocks of the pin with this CID are indexed. */
+  async mentions (pin: CID): Promise<boolean> {
+    return await this.#store.has(`${pinPrefix}${pin}`)
+  }
+
   /** Indexes a pin. Reads only local blocks, and only those that may have links. */
   async add ({ cid: root, maxDepth }: Pin, { signal }: AbortOptions): Promise<void> {
     const operations: StoreOperation[] = []

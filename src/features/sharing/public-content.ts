@@ -32,6 +32,8 @@ export interface Access {
   readonly followsLinks: boolean
 }
 
+type PinListener = (pin: CID, options: AbortOptions) => Promise<void>
+
 export interface PublicContentComponents {
   readonly self: PeerId
   readonly pinset: Pick<PinsetReader, 'get' | 'listed'>
@@ -63,12 +65,17 @@ function isVersionBlock (pin: Pin, cid: CID): boolean {
   return [root, record].some((block) => blockKey(block.cid) === blockKey(cid))
 }
 
+/** Returns true if a public pin makes one of its blocks public. */
+const exposes = (pin: Pin | undefined, cid: CID, serve: Serve): pin is Pin =>
+  pin !== undefined && (serve === 'all' || !isVersionBlock(pin, cid))
+
 export class PublicContent implements Startable {
   readonly #components: PublicContentComponents
   readonly #indexed: Serve
   readonly #index: BlockIndex
   readonly #names: SharedNames
   readonly #nameListeners = new Set<(content: CID) => void>()
+  #onIndexedPin: PinListener | undefined
   readonly #log: Logger
   readonly #queue = new Map<string, CID>()
   readonly #idle: Wakeable
@@ -105,11 +112,9 @@ export class PublicContent implements Startable {
    */
   async access (cid: CID, serve: Serve, options: AbortOptions = {}): Promise<Access | undefined> {
     let found: Access | undefined
-    const exposes = (pin: Pin | undefined): pin is Pin =>
-      pin !== undefined && (serve === 'all' || !isVersionBlock(pin, cid))
     for (const version of versionsOf(cid)) {
       const pin = await this.#publicPin(version, serve, options)
-      if (exposes(pin)) found = { pin, followsLinks: isRecursive(pin) }
+      if (exposes(pin, cid, serve)) found = { pin, followsLinks: isRecursive(pin) }
       if (found?.followsLinks === true) return found
     }
     const [named] = await this.#namesWith(cid, options)
@@ -117,7 +122,7 @@ export class PublicContent implements Startable {
     for await (const entry of this.#index.entries(cid, options)) {
       const pin = await this.#publicPin(entry.pin, serve, options)
       // The CID may have been pinned again without its links since it was indexed.
-      if (!exposes(pin) || (isDirect(pin) && blockKey(pin.cid) !== blockKey(cid))) continue
+      if (!exposes(pin, cid, serve) || (isDirect(pin) && blockKey(pin.cid) !== blockKey(cid))) continue
       // With another codec, the same bytes can link to blocks that are not part of the pin.
       found = { pin, followsLinks: isRecursive(pin) && entry.codec === cid.code }
       if (found.followsLinks || !mayHaveLinks(cid)) break
@@ -149,6 +154,14 @@ export class PublicContent implements Startable {
     this.#nameListeners.add(listener)
   }
 
+  /**
+   * Sets the listener that is called after a pin has been indexed, and whenever an indexed pin changes or is removed.
+   * The indexing of other pins waits for it.
+   */
+  onIndexedPin (listener: PinListener): void {
+    this.#onIndexedPin = listener
+  }
+
   /** Yields the public root CIDs for a `serve` mode, in chunks. Includes those that this peer does not hold. */
   async *roots (serve: Serve, options: AbortOptions): AsyncGenerator<readonly CID[]> {
     for await (const pins of this.#components.pinset.listed(options)) {
@@ -166,6 +179,15 @@ export class PublicContent implements Startable {
     return (pin.type === 'meta-pin' || await this.#holds(pin, options))
   }
 
+  /** Returns true if a block is part of a public, recursive pin that this peer holds and has indexed. */
+  async holdsInside (cid: CID, serve: Serve, options: AbortOptions): Promise<boolean> {
+    for await (const entry of this.#index.entries(cid, options)) {
+      const pin = await this.#publicPin(entry.pin, serve, options)
+      if (exposes(pin, cid, serve) && isRecursive(pin) && await this.#holds(pin, options)) return true
+    }
+    return false
+  }
+
   /**
    * Indexes the child blocks of a block that is being served. Sharded content is indexed like this, block by block,
    * because walking its DAG in advance would download all of its shards.
@@ -177,12 +199,13 @@ export class PublicContent implements Startable {
   /** Indexes a pin if necessary. Call it when a pin is added or changed, and when this peer has fetched its content. */
   changed (pin: Pick<Pin, 'cid' | 'name' | 'metadata'>): void {
     if (this.#names.changed(pin.cid, pin.name)) this.#refreshNames()
-    if (this.#indexed === 'all' || isShared(pin)) this.#enqueue(pin.cid)
+    if (this.#indexed === 'all' || isShared(pin) || this.#onIndexedPin !== undefined) this.#enqueue(pin.cid)
   }
 
   /** Handles the removal of a pin, which can make an earlier version of a name the current version. */
   removed (cid: CID): void {
     if (this.#names.changed(cid)) this.#refreshNames()
+    if (this.#onIndexedPin !== undefined) this.#enqueue(cid)
   }
 
   #refreshNames (): void {
@@ -226,7 +249,7 @@ export class PublicContent implements Startable {
     while (!signal.aborted) {
       for (const [key, cid] of this.#queue) {
         this.#queue.delete(key)
-        await this.#attempt(`index ${key}`, async () => await this.#add(cid, { signal }))
+        await this.#attempt(`index ${key}`, async () => await this.#update(cid, { signal }))
       }
       const wait = this.#scanAfter - timeSince(clock, this.#scannedAt)
       if (wait > 0) await this.#idle.sleep(wait, signal)
@@ -234,7 +257,7 @@ export class PublicContent implements Startable {
     }
   }
 
-  async #attempt (task: string, work: () => Promise<void>): Promise<void> {
+  async #attempt (task: string, work: () => Promise<unknown>): Promise<void> {
     if (this.#tasks.signal.aborted) return
     await work().catch((error: unknown) => {
       if (this.#tasks.signal.aborted) return
@@ -253,11 +276,18 @@ export class PublicContent implements Startable {
     await this.#index.prune(async (cid) => await this.#publicPin(cid, this.#indexed, options) !== undefined, options)
   }
 
-  /** Indexes a pin if it is public and this peer holds it. */
-  async #add (cid: CID, options: AbortOptions): Promise<void> {
+  async #update (cid: CID, options: AbortOptions): Promise<void> {
+    if (await this.#add(cid, options) || this.#onIndexedPin === undefined) return
+    if (await this.#index.mentions(cid)) await this.#onIndexedPin(cid, options)
+  }
+
+  /** Indexes a pin if it is public and this peer holds it. Returns false if there was nothing to do. */
+  async #add (cid: CID, options: AbortOptions): Promise<boolean> {
     const pin = await this.#publicPin(cid, this.#indexed, options)
-    if (pin === undefined || await this.#index.has(pin)) return
-    if (await this.#holds(pin, options)) await this.#index.add(pin, options)
+    if (pin === undefined || await this.#index.has(pin) || !await this.#holds(pin, options)) return false
+    await this.#index.add(pin, options)
+    await this.#onIndexedPin?.(cid, options)
+    return true
   }
 
   async #holds (pin: Pin, options: AbortOptions): Promise<boolean> {

@@ -3,12 +3,13 @@ import type { PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../../../src/base/component.ts'
-import type { ProviderNetwork } from '../../../../src/features/sharing/announcer.ts'
+import type { AnnouncerComponents, ProviderNetwork } from '../../../../src/features/sharing/announcer.ts'
 import { Announcer } from '../../../../src/features/sharing/announcer.ts'
 import { distance, positionOf, replication, sharedRadius } from '../../../../src/features/sharing/keyspace.ts'
 import type { Serve } from '../../../../src/features/sharing/public-content.ts'
+import { entryAnnouncer } from '../../../../src/features/sharing/public-entries.ts'
 import { blockKey } from '../../../../src/model/blocks/block.ts'
 import { shareKey } from '../../../../src/model/pin/sharing.ts'
 import { testCid, testPeers } from '../../../contract/values.ts'
@@ -56,23 +57,29 @@ class TestPeer extends TestContent {
   announcer = this.#create('shared')
   clockOffset = 0
 
-  #create (serve: Serve): Announcer {
-    const announcer = new Announcer({
-      candidates: (options) => this.content.roots(serve, options),
-      holds: async (cid, options) => await this.content.holds(cid, serve, options),
+  #create (serve: Serve, list: 'roots' | 'entries' | 'no entries' = 'roots'): Announcer {
+    const { content, connector } = this
+    const common: Omit<AnnouncerComponents, 'candidates' | 'holds'> = {
       network: this.dht,
       addresses: () => this.addresses,
       store: this.store,
       clock: { now: () => this.clock.now() + this.clockOffset, sleep: this.clock.sleep },
       log: silentLogger.forComponent('announcer')
-    })
+    }
+    const announcer = list === 'roots'
+      ? new Announcer({
+        ...common,
+        candidates: (options) => content.roots(serve, options),
+        holds: async (cid, options) => await content.holds(cid, serve, options)
+      })
+      : entryAnnouncer({ ...common, content, connector }, list === 'entries' ? serve : undefined)
     onTestFinished(async () => await announcer.stop())
     return announcer
   }
 
-  async restart (serve: Serve = 'shared'): Promise<void> {
+  async restart (serve: Serve = 'shared', list?: 'entries' | 'no entries'): Promise<void> {
     await this.announcer.stop()
-    this.announcer = this.#create(serve)
+    this.announcer = this.#create(serve, list)
     await this.announcer.start()
     await this.idle()
   }
@@ -211,4 +218,63 @@ it.each<[string, (peer: TestPeer) => unknown]>([
   peer.addresses = addresses
   await peer.skip(600_000)
   expect(await announcer.counts()).toEqual({ roots: 2, announced: 2, error: '' })
+})
+
+describe('the files and folders inside a root', () => {
+  const expectAnnounced = async (peer: TestPeer, cids: readonly CID[]): Promise<void> =>
+    await vi.waitFor(async () => {
+      await peer.idle()
+      expect(await peer.announcer.counts()).toMatchObject({ roots: cids.length, announced: cids.length })
+      expect([...peer.dht.records.keys()].toSorted()).toEqual(cids.map(positionOfCid).toSorted())
+    }, { timeout: 20_000 })
+
+  async function withFolder (peer: TestPeer, text: string) {
+    const [file, small] = [await peer.file([`${text} 1`, `${text} 2`]), await peer.block(text)]
+    const inner = await peer.directory({ file, again: file })
+    return { root: await peer.directory({ inner, small }), entries: [inner, file, small] }
+  }
+
+  it('are announced without their chunks, whether they were shared before or after the start', async () => {
+    const peer = new TestPeer()
+    const [before, after] = [await withFolder(peer, 'before'), await withFolder(peer, 'after')]
+    await peer.share(before.root)
+    await peer.restart('shared', 'entries')
+    await expectAnnounced(peer, before.entries)
+    await peer.share(after.root)
+    await expectAnnounced(peer, [...before.entries, ...after.entries])
+    await peer.restart('shared', 'no entries')
+    expect(await peer.announcer.counts()).toMatchObject({ roots: 0 })
+  })
+
+  it('are never looked up for a private or direct pin, even if the gateway serves all', async () => {
+    const peer = new TestPeer({ serve: 'all' })
+    await peer.restart('shared', 'entries')
+    const [hidden, direct] = [await withFolder(peer, 'private'), await withFolder(peer, 'direct')]
+    peer.pin(hidden.root)
+    peer.pin(direct.root)
+    await Promise.all([peer.indexed(hidden.root), peer.indexed(direct.root)])
+    await peer.share(direct.root, { mode: 'direct' })
+    await peer.idle()
+    await peer.skip(23 * hour)
+    expect(peer.dht.lookups).toEqual([])
+  })
+
+  it('follow the current version of a name, and end with the last root that contains them', async () => {
+    const peer = new TestPeer()
+    await peer.restart('shared', 'entries')
+    const [kept, old, added] = [await peer.block('kept'), await peer.block('old'), await peer.block('added')]
+    peer.publish('site', await peer.directory({ kept, old }))
+    await expectAnnounced(peer, [kept, old])
+    peer.dht.records.clear()
+    const { root } = peer.publish('site', await peer.directory({ kept, added }))
+    await peer.indexed(root)
+    const other = await peer.share(await peer.directory({ added }))
+    peer.publish('site', await peer.directory({ kept }), { shared: false })
+    await vi.waitFor(async () => expect(await peer.announcer.counts()).toMatchObject({ roots: 1 }))
+    peer.dht.records.clear()
+    await peer.skip(23 * hour)
+    await expectAnnounced(peer, [added])
+    peer.unpin(other)
+    await vi.waitFor(async () => expect(await peer.announcer.counts()).toMatchObject({ roots: 0 }))
+  })
 })

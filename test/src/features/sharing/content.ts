@@ -39,6 +39,13 @@ export class TestContent {
   readonly local = new Map<string, Uint8Array>()
   readonly remote = new Map<string, Uint8Array>()
   readonly resolveName = vi.fn<GatewayComponents['resolveName']>()
+  readonly connector = {
+    blockGetLocal: async (cid: CID) => {
+      this.reads++
+      return this.local.get(blockKey(cid))
+    },
+    pinStatus: async ({ cid }: Pin) => this.local.has(blockKey(cid)) ? 'recursive' as const : 'unpinned' as const
+  }
   readonly content: PublicContent
   readonly gateway: Gateway
   config: GatewayConfig
@@ -47,15 +54,8 @@ export class TestContent {
 
   constructor (config: Partial<GatewayConfig> = {}) {
     this.config = { ...defaultsOf(gatewaySchema), ...config }
-    const { clock, store, pins, upload, resolveName } = this
+    const { clock, store, connector, pins, upload, resolveName } = this
     const log = silentLogger.forComponent('gateway')
-    const connector = {
-      blockGetLocal: async (cid: CID) => {
-        this.reads++
-        return this.local.get(blockKey(cid))
-      },
-      pinStatus: async ({ cid }: Pin) => this.local.has(blockKey(cid)) ? 'recursive' as const : 'unpinned' as const
-    }
     const pinset = {
       get: async (cid: CID) => pins.get(cid.toString()),
       async *listed (filter: PinConditions = {}) {

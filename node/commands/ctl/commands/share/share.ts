@@ -48,6 +48,9 @@ function statusText (info: SharingInfo): string {
     `Public IPFS:  ${info.kubo ? 'managed by kubo' : public_network ? 'on' : 'off'}`,
     ...announce === undefined ? [] : [
       `Announced:    ${announce.announced} of ${plural(announce.roots, 'public file')} on this machine`,
+      ...announce.entries === undefined
+        ? []
+        : [`Inside them:  ${announce.entries.announced} of ${announce.entries.total} files and folders`],
       `Reachability: ${announce.reachability}`,
       `Addresses:    ${announce.addresses.join(', ') || 'none'}`
     ],
