@@ -14,6 +14,7 @@ import { configText, encodeConfig } from '../../src/config/encode.ts'
 import type { JsonObject } from '../../src/config/json.ts'
 import { withRepair } from '../../src/config/replication.ts'
 import { defaultsOf } from '../../src/config/schema/schema.ts'
+import { newStoreKeys } from '../../src/config/sections/helia.ts'
 import { raftSchema } from '../../src/config/sections/raft.ts'
 import { hasStore } from '../store/replace-store.ts'
 import { writeAtomic } from '../system/files.ts'
@@ -127,7 +128,7 @@ async function newDocument (options: SetupOptions): Promise<JsonObject> {
     options.datastore === undefined ? {} : { datastore: { [options.datastore]: {} } }
   )
   const plain = options.ipfs === 'helia'
-    ? withSection(encodedDefaults, ['ipfs_connector', 'helia'], { gc_interval: '24h0m0s' })
+    ? withSection(encodedDefaults, ['ipfs_connector', 'helia'], newStoreKeys)
     : encodedDefaults
   const repairs = options.repair === true && environment['CLUSTER_DISABLEREPINNING'] === undefined
   const { config, document, findings } = readConfig(repairs ? withRepair(plain, 'repair') : plain, environment, {

@@ -78,7 +78,7 @@ const withServers = [
   'e2e/servers/!(two-peers)',
   'chaos/processes/*',
   'network/privacy',
-  'interop/{kubo/ipfs-proxy,kubo/keeps-pins,kubo/removals,website}',
+  'interop/{kubo/import,kubo/ipfs-proxy,kubo/keeps-pins,kubo/removals,website}',
   'node/{raft,scans/scans,upload-tokens}',
   'node/features/{access/member-list,rewards/rewards,sharing/private-links}',
   'node/{commands/ctl/access,commands/service/reload,folder/foreign-store,stored/cluster/members}',

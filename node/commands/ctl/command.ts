@@ -28,6 +28,8 @@ export interface CtlContext {
   readonly environment: Environment
   /** The API of the peer in a local folder. Undefined if the peer was selected by its address. */
   readonly local?: LocalApi | undefined
+  /** The folder from `--config`, or an empty string for the default one. Undefined with `--host`. */
+  readonly configFolder?: string | undefined
   /** The backup that the command reads instead of the cluster. */
   readonly backup?: OpenBackup | undefined
 }

@@ -86,6 +86,10 @@ Exit codes: 0 success; 1 invalid usage, connection failure or partial failure; 2
     unshare: lazy('End public and private links', async () => (await import('./commands/share/unshare.ts')).unshare),
     backup: lazy('Copy all files into a folder', async () => (await import('./backup/backup.ts')).backup),
     restore: lazy('Bring back the files of a backup', async () => (await import('./backup/restore.ts')).restore),
+    'import-kubo': lazy(
+      'Copy the content of a kubo into the embedded store',
+      async () => (await import('./import-kubo/command.ts')).importKubo
+    ),
     pin: {
       summary: 'Manage the pinset',
       commands: {

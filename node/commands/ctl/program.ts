@@ -140,7 +140,8 @@ async function runCommand (
       err: streams.err,
       program: caller.name,
       environment: streams.environment,
-      local
+      local,
+      configFolder: givenGlobals.has('host') ? undefined : String(globals['config'] ?? '')
     })
   } catch (error) {
     if (!controller.signal.aborted) return await reportError(error, { program: caller.name, words, encoding }, streams)

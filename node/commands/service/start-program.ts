@@ -45,7 +45,7 @@ terminal for the commands.`,
   hasFlagsAnywhere: true,
   sections: {
     'Everyday commands': ['add', 'publish', 'ls', 'get', 'status', 'backup', 'restore'],
-    Files: ['cat', 'rm', 'name', 'share', 'unshare', 'pin', 'recover'],
+    Files: ['cat', 'rm', 'name', 'share', 'unshare', 'pin', 'recover', 'import-kubo'],
     Machines: ['invite', 'join', 'peers', 'settings', 'health']
   },
   examples: [

@@ -134,3 +134,6 @@ export const heliaSchema = schema({
 })
 
 export type HeliaConfig = SchemaValues<typeof heliaSchema>
+
+/** The keys with which a new section differs from the defaults. */
+export const newStoreKeys = { gc_interval: '24h0m0s' } as const

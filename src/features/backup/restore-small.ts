@@ -7,11 +7,13 @@ import { belongsToName } from '../../model/pin/versions.ts'
 import { type BlockArchive, IncompleteFileError } from './archive.ts'
 import type { RestoreOutcome, RestoreTarget } from './restore.ts'
 
+type BlockReader = Pick<BlockArchive, 'stat' | 'get'>
+
 /** The size in bytes of the largest block in a batch. For a larger one, the request is a small part of the cost. */
 const maxSize = 65_536
 
 /** Splits the pins that have one small block into batches that can share their holders. */
-function* batchesOf (pins: readonly Pin[], archive: BlockArchive): Generator<readonly Pin[]> {
+function* batchesOf (pins: readonly Pin[], archive: BlockReader): Generator<readonly Pin[]> {
   const candidates = pins.filter((pin) => pin.type === 'pin' && isSupportedCodec(pin.cid) && !belongsToName(pin))
   for (const group of Map.groupBy(candidates, placementOf).values()) {
     let [batch, bytes] = [[] as Pin[], 0]
@@ -30,11 +32,11 @@ function* batchesOf (pins: readonly Pin[], archive: BlockArchive): Generator<rea
 }
 
 export class SmallFileRestore {
-  readonly #archive: BlockArchive
+  readonly #archive: BlockReader
   readonly #target: RestoreTarget
   #isSupported = true
 
-  constructor (archive: BlockArchive, target: RestoreTarget) {
+  constructor (archive: BlockReader, target: RestoreTarget) {
     this.#archive = archive
     this.#target = target
   }

@@ -6,7 +6,8 @@ import { access, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { documented } from '../../network/community/manual.ts'
 import { freePort } from '../../ports.ts'
 import { goProgram, has, needs } from '../../prerequisites.ts'
 import { end, programPath } from '../../processes.ts'
@@ -71,6 +72,7 @@ async function createHost (name: string, secret: string): Promise<Host> {
     join(bin, 'ipfs-cluster-ctl'),
     `${process.execPath} ${programPath('ipfs-cluster-ctl')} --host ${at(rest)}`
   )
+  await script(join(bin, 'pinswarm'), `${process.execPath} ${programPath('pinswarm')}`)
   await script(join(go, 'ipfs-cluster-service'), goProgram('ipfs-cluster-service') ?? '')
   await script(join(go, 'ipfs-cluster-ctl'), `${goProgram('ipfs-cluster-ctl') ?? ''} --host ${at(rest)}`)
   const env = {
@@ -185,7 +187,7 @@ describe.runIf(has('go', 'kubo'))(
     let ids: readonly string[] = []
     const cids: string[] = []
 
-    beforeAll(async () => {
+    beforeEach(async () => {
       home = await mkdtemp(join(tmpdir(), 'pinswarm-from-go-'))
       const secret = newSecret()
       one = await createHost('one', secret)
@@ -198,10 +200,11 @@ describe.runIf(has('go', 'kubo'))(
         }`
       )
       ids = [await idOf(one), await idOf(other)]
+      cids.length = 0
       await expectConverged()
     })
-    afterAll(async () => {
-      for (const step of cleanups.toReversed()) await step()
+    afterEach(async () => {
+      for (const step of cleanups.splice(0).toReversed()) await step()
       await rm(home, { recursive: true, force: true })
     })
 
@@ -235,7 +238,7 @@ describe.runIf(has('go', 'kubo'))(
       }, wait)
     }
 
-    test('migrates two peers to pinswarm: one syncs the pinset again, and the other keeps its stored pinset', async () => {
+    test('migrates two peers to pinswarm and back: one syncs the pinset again, and the other keeps its stored pinset', async () => {
       const before = await pinsOf(one)
       await runAll(one, inspect)
       await one.stop()
@@ -253,9 +256,7 @@ describe.runIf(has('go', 'kubo'))(
       await expectConverged()
       await reports(other)
       for (const { folder } of [one, other]) await access(join(folder, 'pebble'))
-    })
 
-    test('migrates two peers back to Go: one syncs the pinset again, and the other keeps its stored pinset', async () => {
       await one.stop()
       await runAll(one, makeBack)
       await one.start(runBack?.[0] ?? '')
@@ -269,6 +270,33 @@ describe.runIf(has('go', 'kubo'))(
       for (const line of checks?.filter((each) => each.startsWith('"$GO"')) ?? []) {
         expect(await other.shell(line)).not.toMatch(/ERROR/)
       }
+    })
+
+    test('moves a Go peer to the embedded store, which has every copy from its first start', async () => {
+      const step = async (text: string): Promise<string> => await one.shell(documented('from-kubo', text).join(' '))
+      await step('import-kubo --prepare')
+      await expect(step('import-kubo --switch')).rejects.toThrow('a server is running')
+      await expectConverged()
+      await one.stop()
+      expect(await step('import-kubo --switch')).toContain('Copied 2 pins')
+
+      // Without any kubo, the peer has nowhere to fetch from.
+      await Promise.all([one.kubo.stop(), other.kubo.stop()])
+      await one.start(resync?.[0] ?? '')
+      for (const [at, cid] of cids.entries()) expect(await one.get(`/ipfs/${cid}`)).toBe(`content of pin-${at}`)
+      const statuses = new Set<string>()
+      await vi.waitFor(async () => {
+        const now = (await one.get('/pins?local=true')).match(/(?<="status":")\w+/g) ?? []
+        for (const status of now) statuses.add(status)
+        expect(now).toEqual(cids.map(() => 'pinned'))
+      }, { ...wait, interval: 10 })
+      expect([...statuses].filter((status) => status.includes('error'))).toEqual([])
+      await step('ipfs verify')
+
+      await other.kubo.start()
+      const added = await pin(one, 'after')
+      await vi.waitFor(async () => expect(await heldBy(other)).toContain(added), wait)
+      expect(await idOf(one)).toBe(ids[0])
     })
   }
 )

@@ -22,7 +22,8 @@ export class Kubo {
     internet: Internet,
     name: string,
     mode: 'dhtserver' | 'dhtclient',
-    bootstrappers: readonly Kubo[]
+    bootstrappers: readonly Kubo[],
+    extra: { readonly settings?: KuboConfig, readonly env?: NodeJS.ProcessEnv } = {}
   ): Promise<Kubo> {
     const { host, ip4 } = await internet.server(name)
     const repository = join(internet.folder, name)
@@ -35,11 +36,12 @@ export class Kubo {
       ['Bootstrap', bootstrappers.map(({ address }) => address)],
       ['Provide', { Enabled: true, Strategy: 'roots' }],
       ['Routing.Type', mode],
-      ['Routing.LoopbackAddressesOnLanDHT', false]
+      ['Routing.LoopbackAddressesOnLanDHT', false],
+      ...extra.settings ?? []
     ]
     await initKubo(repository, settings)
     await internet.assertClosed()
-    const env = { ...kuboEnv(repository), HOME: repository }
+    const env = { ...kuboEnv(repository), HOME: repository, ...extra.env }
     const daemon = host.spawn(['ipfs', 'daemon'], env)
     for (const stream of [daemon.stdout, daemon.stderr]) stream.resume()
     const { ID } = await eventually(async () =>

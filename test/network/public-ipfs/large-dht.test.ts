@@ -13,6 +13,7 @@ import { Kubo } from './kubo.ts'
 
 const serverCount = maxConnections * 1.5
 const rootCount = 40
+const entryCount = 10_000
 const silentDns = 'dgram.createSocket("udp4").bind(53, "127.0.0.1", () => console.log("ready"))'
 
 let internet: Internet
@@ -30,6 +31,7 @@ describe.runIf(has('network', 'kubo'))(`a DHT of ${serverCount} servers${needs('
     peer = new Daemon(internet, host, {
       CLUSTER_HELIA_NETWORK: 'public',
       CLUSTER_HELIA_ANNOUNCE: 'true',
+      CLUSTER_HELIA_ANNOUNCEENTRIES: 'true',
       CLUSTER_HELIA_BOOTSTRAP: bootstrapper
     })
     await peer.start()
@@ -68,6 +70,23 @@ describe.runIf(has('network', 'kubo'))(`a DHT of ${serverCount} servers${needs('
     // Without peering, kubo does not ask a node for blocks merely because it is connected.
     await visitor.shell(`ipfs swarm peering add ${address}; ipfs swarm connect ${address}`)
     expect(await visitor.shell(`ipfs --timeout=120s cat ${cids[0]}`)).toBe(paths[0])
+  })
+
+  it(`announces ${entryCount} files inside a folder`, async () => {
+    const folder = join(internet.folder, 'folder')
+    await mkdir(folder)
+    for (let number = 0; number < entryCount; number++) await writeFile(join(folder, `${number}`), `${number}`)
+    const cid = (await peer.ctl('add', '-r', '-Q', '--wait', '--cid-version=1', folder)).trim()
+    const sent = async (): Promise<number> =>
+      Number(/eth0:(?:\s+\d+){8}\s+(\d+)/.exec(await peer.host.shell('cat /proc/net/dev'))?.[1])
+    const [before, sentBefore] = [await peer.usage(), await sent()]
+    await peer.run(['pinswarm', 'share', cid])
+    await vi.waitFor(async () => {
+      const entries = (await peer.get<SharingInfo>('/sharing')).announce?.entries
+      expect(entries?.announced).toBeGreaterThanOrEqual(entryCount)
+    }, { timeout: 600_000, interval: 5000 })
+    const [cpu, bytes] = [(await peer.usage()).cpu - before.cpu, await sent() - sentBefore]
+    process.stdout.write(`${entryCount} entries took ${cpu.toFixed(1)} s of CPU time, and sent ${bytes} bytes\n`)
     await peer.stop()
     expect(peer.log).not.toMatch(/^\s+at |Warning:|failed to announce/m)
   })

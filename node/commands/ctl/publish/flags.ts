@@ -2,17 +2,14 @@
 import { settingsOf } from '../../../../src/content/versions/history.ts'
 import type { NameState, PublishOptions } from '../../../../src/content/versions/names.ts'
 import { copiesFlag } from '../../copies.ts'
-import { type Flag, integer, repeated, toggle, type Values } from '../command.ts'
+import { ifGiven, integer, repeated, toggle, type Values } from '../command.ts'
 import { duration } from '../duration-flags.ts'
 import { waitFlags } from '../wait.ts'
 
-/** Makes a flag undefined if it is omitted, so that the version inherits the setting. */
-const inherited = (flag: Flag<number>): Flag<number | undefined> => ({ ...flag, initial: undefined })
-
 export const versionFlags = {
   share: toggle('make the new version public; required if the current version is shared'),
-  keep: inherited(integer('how many versions with different content to keep (default: as before, or 10)')),
-  keepFor: inherited(duration('also keep each version for this long after it is replaced, such as 90d')),
+  keep: ifGiven(integer('how many versions with different content to keep (default: as before, or 10)')),
+  keepFor: ifGiven(duration('also keep each version for this long after it is replaced, such as 90d')),
   copies: copiesFlag('copies to keep'),
   allowHidden: repeated('name', 'allow dotfiles and dot folders with this name in shared versions; can be repeated'),
   wait: toggle('wait until the version has its minimum number of copies'),

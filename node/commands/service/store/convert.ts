@@ -3,9 +3,10 @@ import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { convertStore } from '../../../ipfs/store/convert/convert.ts'
 import { humanBytes } from '../../ctl/format/humanize.ts'
 import { wrapped } from '../../ctl/format/table.ts'
+import { exitCodes } from '../../ctl/report-error.ts'
+import { type Progress, withProgress } from '../../with-progress.ts'
 import { CommandError, doing, type ServiceContext } from '../context.ts'
 import { locateStore, type StoreFlags, whileStopped } from './locate.ts'
-import { damageFound, type Progress, withProgress } from './output.ts'
 
 const converting = 'converting the store'
 const formatNames = { packs: 'packs', files: 'block files' } as const
@@ -46,5 +47,5 @@ export async function convert (context: ServiceContext, target: string, flags: S
   ))
   if (count.skipped === 0) return 0
   context.err(wrapped('Some content was damaged. At its next start, the server fetches what its files lack.'))
-  return damageFound
+  return exitCodes.damage
 }

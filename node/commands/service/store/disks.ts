@@ -5,9 +5,9 @@ import { DiskEditor } from '../../../ipfs/store/disk-editor.ts'
 import { moveAllPacks } from '../../../ipfs/store/empty-disk.ts'
 import { humanBytes } from '../../ctl/format/humanize.ts'
 import { table, wrapped } from '../../ctl/format/table.ts'
+import { withProgress } from '../../with-progress.ts'
 import { doing, type ServiceContext } from '../context.ts'
 import { locateStore, type StoreFlags } from './locate.ts'
-import { withProgress } from './output.ts'
 
 type ForceFlags = StoreFlags & { readonly force: boolean }
 

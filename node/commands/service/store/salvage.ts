@@ -10,9 +10,10 @@ import { readId } from '../../../ipfs/store/store-id.ts'
 import { makeFolder } from '../../../system/chown.ts'
 import { humanBytes } from '../../ctl/format/humanize.ts'
 import { wrapped } from '../../ctl/format/table.ts'
+import { exitCodes } from '../../ctl/report-error.ts'
+import { type Progress, withProgress } from '../../with-progress.ts'
 import { doing, type ServiceContext } from '../context.ts'
 import { locateStore, type StoreFlags, whileStopped } from './locate.ts'
-import { damageFound, type Progress, withProgress } from './output.ts'
 
 export async function salvage (
   context: ServiceContext,
@@ -26,7 +27,7 @@ export async function salvage (
     )
     if (blocks === 0) throw new Error('no block was saved. Name pack files, or a folder such as helia/blocks/packs')
     context.out(wrapped(`Saved ${plural(blocks, 'block')} in ${output}.`))
-    return problems === 0 ? 0 : damageFound
+    return problems === 0 ? 0 : exitCodes.damage
   }
   return await doing('salvaging the packs', async () => {
     if (given.length > 0) return await run(given)

@@ -95,6 +95,12 @@ export const decodePinLine = (value: unknown): { readonly cid: CID, readonly typ
   type: text(value, 'Type')
 })
 
+/** Returns the name in one line of `pin/ls?stream=true&names=true`. It is empty before kubo 0.26. */
+export const decodePinName = (value: unknown): string => field(value, 'Name') === undefined ? '' : text(value, 'Name')
+
+/** Returns the CID in a response of `files/stat`. */
+export const decodeFilesStat = (value: unknown): CID => cidFrom(text(value, 'Hash'))
+
 /** Returns the pin key from one line of `pin/ls?stream=true`. */
 export const decodePinKey = (value: unknown): string => named('CID', () => textKey(text(value, 'Cid')))
 

@@ -16,7 +16,7 @@ import {
 import { linksApi } from '../../../../../src/api/definitions/links.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
 import { errorText } from '../../../../../src/base/component.ts'
-import { plural } from '../../../../../src/base/encoding/counts.ts'
+import { formatCount, plural } from '../../../../../src/base/encoding/counts.ts'
 import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
 import type { Infer } from '../../../../../src/base/encoding/json-codec.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
@@ -31,7 +31,7 @@ import {
 } from '../../../../../src/features/sharing/titles.ts'
 import { shareKey } from '../../../../../src/model/pin/sharing.ts'
 import { quoted } from '../../../invocation.ts'
-import type { CtlContext, Flag } from '../../command.ts'
+import { type CtlContext, ifGiven } from '../../command.ts'
 import { command, isForPerson, optional, toggle, UsageError } from '../../command.ts'
 import { duration } from '../../duration-flags.ts'
 import { formatDate, table } from '../../format/table.ts'
@@ -47,10 +47,14 @@ function statusText (info: SharingInfo): string {
     `Gateway:      ${url === '' ? 'none' : url}`,
     `Public IPFS:  ${info.kubo ? 'managed by kubo' : public_network ? 'on' : 'off'}`,
     ...announce === undefined ? [] : [
-      `Announced:    ${announce.announced} of ${plural(announce.roots, 'public file')} on this machine`,
+      `Announced:    ${formatCount(announce.announced)} of ${plural(announce.roots, 'public file')} on this machine`,
       ...announce.entries === undefined
         ? []
-        : [`Inside them:  ${announce.entries.announced} of ${announce.entries.total} files and folders`],
+        : [
+          `Inside them:  ${formatCount(announce.entries.announced)} of ${
+            formatCount(announce.entries.total)
+          } files and folders`
+        ],
       `Reachability: ${announce.reachability}`,
       `Addresses:    ${announce.addresses.join(', ') || 'none'}`
     ],
@@ -168,10 +172,7 @@ stores, independently of this command.`,
   ],
   flags: {
     private: toggle('create a private link, instead of making the file public'),
-    expireIn: {
-      ...duration('end the link after this duration, such as 2h or 7d. Implies --private'),
-      initial: undefined
-    } as Flag<number | undefined>,
+    expireIn: ifGiven(duration('end the link after this duration, such as 2h or 7d. Implies --private')),
     label: optional('text', 'a note for yourself, such as who the link is for. Implies --private'),
     links: toggle('list the private links'),
     gateway: optional('on|off', 'turn the gateway of this machine on or off, without asking'),

@@ -1,18 +1,20 @@
-/** The output of the `store` commands. */
-import { wrapped } from '../../ctl/format/table.ts'
-import { isInteractive, statusLine } from '../../ctl/progress.ts'
-import type { ServiceContext } from '../context.ts'
-
-/** The exit code of a command that has finished, but has found damage. `ipfs verify` uses it too. */
-export const damageFound = 4
+/** Shows the progress of a command that can run for hours, also in a log. */
+import { wrapped } from './ctl/format/table.ts'
+import { isInteractive, statusLine } from './ctl/progress.ts'
+import type { Streams } from './prompt.ts'
 
 export interface Progress {
   readonly update: (text: string) => void
   readonly warn: (text: string) => void
+  /** Removes the status line, so that other output can follow. */
+  readonly clear: () => void
 }
 
 /** Shows the progress of `work` on stderr: as a status line on a terminal, and otherwise as a line every 10 s. */
-export async function withProgress<T> ({ err }: ServiceContext, work: (progress: Progress) => Promise<T>): Promise<T> {
+export async function withProgress<T> (
+  { err }: Pick<Streams, 'err'>,
+  work: (progress: Progress) => Promise<T>
+): Promise<T> {
   const line = isInteractive() ? statusLine(err) : undefined
   let shownAt = -Infinity
   return await work({
@@ -25,6 +27,7 @@ export async function withProgress<T> ({ err }: ServiceContext, work: (progress:
     warn: (text) => {
       line?.clear()
       err(wrapped(text))
-    }
+    },
+    clear: () => line?.clear()
   }).finally(line?.clear)
 }

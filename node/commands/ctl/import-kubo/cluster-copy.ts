@@ -1,0 +1,110 @@
+/** Uploads the pins of a kubo to a cluster, and checks that the cluster has them. */
+import { globalPinInfoFromJson } from '../../../../src/api/json/status.ts'
+import { Channel } from '../../../../src/base/async/bounded-queue.ts'
+import { type AbortOptions, systemClock } from '../../../../src/base/component.ts'
+import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
+import { SmallFileRestore } from '../../../../src/features/backup/restore-small.ts'
+import { inlineBlock } from '../../../../src/model/blocks/block.ts'
+import type { Block } from '../../../../src/model/blocks/connector.ts'
+import type { PinInfoShort } from '../../../../src/model/pin/pin-info.ts'
+import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { remoteCluster } from '../backup/remote-cluster.ts'
+import type { CtlContext } from '../command.ts'
+import type { ImportRun } from './import-run.ts'
+import { type KuboSource, walkPin } from './kubo-source.ts'
+
+/** The bytes of blocks that one upload reads ahead. */
+const readAhead = 2 << 20
+/** The number of pins that are offered for a batch at a time. */
+const batchSize = 256
+const pollInterval = 500
+/** A machine may need this many polls to receive a new pin, or to retry one that failed. */
+const maxIdlePolls = 40
+
+/** Returns the cluster's pins for these CIDs, by CID. */
+export async function existingPins (
+  { client, signal }: CtlContext,
+  pins: readonly Pin[]
+): Promise<ReadonlyMap<string, Pin>> {
+  const wanted = new Set(pins.map(({ cid }) => cid.toString()))
+  const found = new Map<string, Pin>()
+  for await (const json of client.allocations({ signal })) {
+    if (typeof json['cid'] === 'string' && wanted.has(json['cid'])) found.set(json['cid'], pinFromJson(json))
+  }
+  return found
+}
+
+/** Returns the pins of which no machine reports a complete copy, with the statuses that the machines do report. */
+export async function withoutCopy (
+  { client, signal }: CtlContext,
+  pins: readonly Pin[]
+): Promise<ReadonlyMap<Pin, readonly PinInfoShort[]>> {
+  const byCid = new Map(pins.map((pin) => [pin.cid.toString(), pin]))
+  const lacking = new Map<Pin, readonly PinInfoShort[]>(pins.map((pin) => [pin, []]))
+  // Without any CIDs, the request would list all pins.
+  for await (const json of pins.length === 0 ? [] : client.statusAll({ cids: [...byCid.keys()], signal })) {
+    const { cid, peerMap } = globalPinInfoFromJson(json)
+    const [pin, reports] = [byCid.get(cid.toString()), [...peerMap.values()]]
+    if (pin === undefined) continue
+    if (reports.some(({ status }) => status === 'pinned')) lacking.delete(pin)
+    else lacking.set(pin, reports)
+  }
+  return lacking
+}
+
+/** Yields the blocks of a pin, the root first. */
+async function* blocksOf (kubo: KuboSource, pin: Pin, options: AbortOptions): AsyncGenerator<Block> {
+  const blocks = new Channel<Block>(readAhead, ({ bytes }) => bytes.length)
+  walkPin(pin, async (cid, abort) => {
+    if (blocks.ended) throw new Error('the upload has ended')
+    const bytes = await kubo.block(cid, abort)
+    if (inlineBlock(cid) === undefined) await blocks.push({ cid, bytes })
+    return bytes
+  }, options).then(() => blocks.end(), (error: unknown) => blocks.end(error))
+  yield* blocks
+}
+
+/** Uploads the pins that have one small block in batches, and returns the others. */
+async function uploadSmall ({ client, signal }: CtlContext, run: ImportRun, pins: readonly Pin[]): Promise<Pin[]> {
+  const left: Pin[] = []
+  for (let done = 0; done < pins.length; done += batchSize) {
+    run.progress.update(`Copying small pins: ${formatCount(done)} of ${formatCount(pins.length)}`)
+    const batch = pins.slice(done, done + batchSize)
+    const measures = new Map(batch.map((pin) => [pin.cid, run.measures.get(pin)]))
+    const uploaded = await new SmallFileRestore(
+      { stat: (cid) => measures.get(cid), get: async (cid) => await run.kubo.block(cid, { signal }) },
+      remoteCluster(client, signal)
+    ).restore(batch)
+    left.push(...batch.filter((pin) => !uploaded.has(pin)))
+  }
+  return left
+}
+
+/** Uploads measured pins. A pin that the cluster already has keeps its options, and only gets its content. */
+export async function upload (context: CtlContext, run: ImportRun, pins: readonly Pin[]): Promise<void> {
+  const { small = [], large = [] } = Object.groupBy(
+    pins,
+    (pin) => run.measures.get(pin)?.hasLinks === false ? 'small' : 'large'
+  )
+  await run.each('Copying', [...await uploadSmall(context, run, small), ...large], async (pin, options) => {
+    const target = remoteCluster(context.client, options.signal)
+    await target.pinImport({ pin, size: run.measures.get(pin)?.size ?? 0, blocks: blocksOf(run.kubo, pin, options) })
+  })
+}
+
+/** Waits until each pin has a complete copy. Fails the others once no machine is working on any of them. */
+export async function untilStored (context: CtlContext, run: ImportRun, pins: readonly Pin[]): Promise<void> {
+  let lacking = await withoutCopy(context, pins.filter((pin) => !run.failed.has(pin)))
+  for (let idlePolls = 0; lacking.size > 0 && idlePolls < maxIdlePolls;) {
+    run.progress.update(`Waiting until the machines have checked ${plural(lacking.size, 'pin')}`)
+    await systemClock.sleep(pollInterval, context)
+    lacking = await withoutCopy(context, [...lacking.keys()])
+    const isBusy = [...lacking.values()].flat().some(({ status }) => status === 'pin_queued' || status === 'pinning')
+    idlePolls = isBusy ? 0 : idlePolls + 1
+  }
+  for (const [pin, reports] of lacking) {
+    const reason = reports.find(({ error }) => error !== '')?.error
+    run.fail(pin, `no machine reports a complete copy${reason === undefined ? '' : `: ${reason}`}`)
+  }
+}

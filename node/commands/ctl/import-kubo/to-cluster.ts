@@ -1,0 +1,161 @@
+/** Adds the pins of a kubo to a running cluster, and its MFS as a published name. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { makePublic } from '../../../../src/api/client/public-sharing.ts'
+import { settingsApi } from '../../../../src/api/definitions/settings.ts'
+import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
+import { metricFromJson } from '../../../../src/api/json/metric.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
+import { asText } from '../../../../src/base/encoding/go/json.ts'
+import type { Settings } from '../../../../src/config/settings/types.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { isShared } from '../../../../src/model/pin/sharing.ts'
+import { belongsToName } from '../../../../src/model/pin/versions.ts'
+import { readIfExists } from '../../../system/files.ts'
+import { hasFileList, rethrow, stillReceiving } from '../backup/remote-cluster.ts'
+import { DamageError, UsageError } from '../command.ts'
+import { explainUnsupported } from '../editing.ts'
+import { wrapped } from '../format/table.ts'
+import { existingPins, untilStored, upload, withoutCopy } from './cluster-copy.ts'
+import { copiesOf, type ImportContext, secretVariable, withKubo } from './context.ts'
+import type { ImportRun } from './import-run.ts'
+import type { KuboAccess, KuboInfo } from './kubo-source.ts'
+import { planMfs, publishMfs } from './mfs.ts'
+import { linkNotes, requireComplete } from './report.ts'
+
+/** Finds kubo's API as the `ipfs` program does. */
+async function kuboAccess ({ flags, environment }: ImportContext): Promise<KuboAccess> {
+  const repository = environment['IPFS_PATH'] || join(environment['HOME'] ?? homedir(), '.ipfs')
+  const saved = await readIfExists(join(repository, 'api')).catch(() => undefined)
+  const text = flags.api || saved?.trim() || '/ip4/127.0.0.1/tcp/5001'
+  const remedy = `Check that kubo is running. Give its address with --api, and any AuthSecret in $${secretVariable}`
+  try {
+    return { address: multiaddr(text), secret: environment[secretVariable] ?? '', remedy }
+  } catch (cause) {
+    throw new UsageError(`the address of kubo's API must look like /ip4/127.0.0.1/tcp/5001, not ${text}`, { cause })
+  }
+}
+
+/** Returns the settings of the contacted server. Throws if it cannot take an import. */
+async function serverSettings ({ client, signal }: ImportContext): Promise<Settings> {
+  const settings = await clientOf(settingsApi, client, { signal }).settings()
+    .catch((error: unknown) => explainUnsupported(error, 'import from kubo'))
+  if (settings.store === 'kubo') {
+    throw new UsageError('this server uses kubo. To move it to the embedded store, use --prepare and then --switch')
+  }
+  if (!await hasFileList(client, signal)) throw new UsageError(`${stillReceiving}. Try again when it has finished`)
+  return settings
+}
+
+/** Returns how many bytes of content the cluster can take, with the minimum number of copies. */
+async function freeSpace ({ client, flags, signal }: ImportContext, { storage, values }: Settings): Promise<number> {
+  const copies = flags.copies?.[0] ?? values.replication_factor_min
+  const own = (storage?.free ?? 0) + (storage?.bin ?? 0)
+  if (copies < 0) return own
+  const self = asText((await client.id({ signal }))['id'], 'id')
+  const others = (await client.metrics('freespace', { signal })).map(metricFromJson)
+    .filter(({ peer }) => peer.toString() !== self)
+  return others.reduce((sum, { value }) => sum + (Number(value) || 0), own) / Math.min(copies, others.length + 1)
+}
+
+/** Returns the reason why the cluster's pin of the same CID cannot stand in for kubo's, if there is one. */
+function conflictOf (pin: Pin, existing: Pin): string | undefined {
+  if (existing.type === 'meta-pin') return 'the cluster has it in shards, which cannot be checked here. Remove that pin'
+  const isShallow = existing.type === 'pin' && existing.maxDepth === 0 && pin.maxDepth !== 0
+  return isShallow ? 'the cluster has a direct pin of it, which keeps only one block. Remove that pin' : undefined
+}
+
+/** Returns the pins of which the cluster has no complete copy. */
+async function missingPins (context: ImportContext, run: ImportRun, pins: readonly Pin[]): Promise<readonly Pin[]> {
+  const existing = await existingPins(context, pins)
+  const known = pins.filter((pin) => {
+    const found = existing.get(pin.cid.toString())
+    const conflict = found && conflictOf(pin, found)
+    if (conflict !== undefined) run.fail(pin, conflict)
+    return found !== undefined
+  })
+  const lacking = await withoutCopy(context, known)
+  return pins.filter((pin) => !run.failed.has(pin) && (lacking.has(pin) || !existing.has(pin.cid.toString())))
+}
+
+async function copy (
+  context: ImportContext,
+  run: ImportRun,
+  pins: readonly Pin[],
+  { size }: KuboInfo,
+  settings: Settings
+): Promise<void> {
+  await run.measure(pins)
+  const remedy = `Free disk space, or raise the limit with \`${context.program} settings set storage-limit=SIZE\``
+  if (!context.flags.force) run.requireSpace(pins, { free: await freeSpace(context, settings), bound: size, remedy })
+  await upload(context, run, pins)
+  await untilStored(context, run, pins)
+}
+
+/** Makes the pins public. Leaves out those that are a part of the cluster's names or of its sharded files. */
+async function shareAll (
+  { client }: ImportContext,
+  run: ImportRun,
+  pins: readonly Pin[],
+  inCluster: ReadonlyMap<string, Pin>
+): Promise<void> {
+  await run.each('Sharing', pins, async ({ cid }, options) => {
+    const pin = inCluster.get(cid.toString())
+    if (pin?.type !== 'pin' || belongsToName(pin) || isShared(pin)) return
+    await makePublic(client, { cid: cid.toString(), name: pin.name }, options).catch(rethrow)
+  })
+}
+
+function expiryNotes ({ program }: ImportContext, pins: readonly Pin[]): readonly string[] {
+  const count = pins.filter(({ expireAt }) => expireAt !== undefined).length
+  return count === 0
+    ? []
+    : [
+      `warning: the cluster already had ${
+        plural(count, 'pin')
+      } with an expiry, which remains. See "${program} pin set".`
+    ]
+}
+
+function requireCopies ({ program }: ImportContext, pins: readonly Pin[]): void {
+  const count = pins.filter(({ allocations, replicationFactorMin }) => allocations.length < replicationFactorMin).length
+  if (count === 0) return
+  throw new DamageError(
+    `${plural(count, 'pin has', 'pins have')} too few copies, because too few machines are online and have space. `
+      + `Add machines with "${program} invite"`
+  )
+}
+
+export async function importToCluster (context: ImportContext): Promise<void> {
+  const { client, flags, signal, out, err } = context
+  const [access, settings] = [await kuboAccess(context), await serverSettings(context)]
+  await withKubo(context, access, async (run) => {
+    const kubo = await run.kubo.info()
+    const pins = (await run.kubo.pins()).map((pin) => ({ ...pin, ...copiesOf(context) }))
+    const mfs = flags.noMfs ? undefined : await planMfs(context, run, kubo.id, pins)
+    const missing = await missingPins(context, run, pins)
+    await copy(context, run, [...missing, ...await missingPins(context, run, mfs?.extraPins ?? [])], kubo, settings)
+    const countFailed = (some: readonly Pin[]): number => some.filter((pin) => run.failed.has(pin)).length
+    const [copied, failed] = [missing.length - countFailed(missing), countFailed(pins)]
+    const existing = pins.length - copied - failed
+
+    const name = mfs !== undefined && await publishMfs(context, run, mfs) ? mfs.name : null
+    const inCluster = await existingPins(context, pins)
+    if (flags.share) await shareAll(context, run, pins, inCluster)
+    const info = await clientOf(sharingApi, client, { signal }).sharing()
+
+    run.progress.clear()
+    await out.value({ pins: pins.length, copied, existing, failed, mfs: name }, () =>
+      wrapped(
+        `Copied ${plural(copied, 'pin')} from kubo.`,
+        ...existing === 0 ? [] : [`${plural(existing, 'pin was', 'pins were')} already in the cluster.`],
+        ...name === null ? [] : [`Its MFS is published under the name ${name}.`]
+      ))
+    const hasFolders = mfs !== undefined || run.mayHaveFolders(pins)
+    err(wrapped(...expiryNotes(context, [...inCluster.values()]), ...linkNotes(context, info, hasFolders)))
+    requireComplete(run)
+    requireCopies(context, [...inCluster.values()])
+  })
+}
