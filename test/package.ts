@@ -9,6 +9,8 @@
  * - The Helia examples of the README and the library guide work as a Vite app.
  * - The smoke test passes for this clone, and for the README's global installation.
  *
+ * The installed programs and entry points also run on the oldest supported Node.js.
+ *
  * With `--from-git`, checks the installations from a git URL instead. Each of them builds the package again.
  */
 import { spawnSync } from 'node:child_process'
@@ -22,6 +24,7 @@ import { formatMessage } from 'publint/utils'
 import { needBrowser } from './browser.ts'
 import { buildHeliaApp, checkHeliaModules, runHeliaApp } from './helia-app.ts'
 import { joinLinkOf } from './join-link.ts'
+import { oldestNode } from './oldest-node.ts'
 import { checkContents } from './package-contents.ts'
 import {
   checkInstallation,
@@ -218,7 +221,8 @@ async function checkTarball (): Promise<void> {
   if (loose.length > 0) {
     throw new Error(`imported packages that are neither bundled nor pinned to an exact version: ${loose.join(', ')}`)
   }
-  checkInstallation(consumer)
+  const oldest = oldestNode()
+  for (const node of [process.execPath, oldest]) checkInstallation(consumer, node)
   await checkContents(consumer)
   for (const module of ['nodenext', 'preserve'] as const) await typeCheck(consumer, module)
   await checkHeliaApp(consumer)
@@ -227,8 +231,9 @@ async function checkTarball (): Promise<void> {
   // That command leaves a copy of the tarball in the clone.
   await rm(join(root, basename(tarball)))
   await smokeTest('pinswarm', folder, withPrefix)
+  await smokeTest('pinswarm', folder, { PATH: `${dirname(oldest)}${delimiter}${withPrefix.PATH}` })
   process.stdout.write(
-    `${files.length} files; publint, arethetypeswrong, programs, entry points, types and the Helia app passed; the smoke test passed for this clone and the README's installation\n`
+    `${files.length} files; publint, arethetypeswrong, programs, entry points, types and the Helia app passed; the smoke test passed for this clone and the README's installation, which also ran on the oldest supported Node.js\n`
   )
 }
 

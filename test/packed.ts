@@ -96,14 +96,14 @@ export function refuseGlobalFromGit (prefix: string): void {
   }
 }
 
-/** Checks that every program starts and every entry point can be imported. */
-export function checkInstallation (consumer: string): void {
+/** Checks that every program starts and every entry point can be imported, with this `node` program. */
+export function checkInstallation (consumer: string, node = process.execPath): void {
   for (const program of programs) {
     process.stdout.write(
-      command(process.execPath, [join(consumer, 'node_modules/.bin', program), '--version'], consumer)
+      command(node, [join(consumer, 'node_modules/.bin', program), '--version'], consumer)
     )
   }
   for (const entryPoint of entryPoints) {
-    command(process.execPath, ['--input-type=module', '-e', `await import('${entryPoint}')`], consumer)
+    command(node, ['--input-type=module', '-e', `await import('${entryPoint}')`], consumer)
   }
 }

@@ -61,6 +61,10 @@ const prerequisites = {
     remedy: 'install Firefox (Debian packages it as firefox-esr) and put it on PATH, or set FIREFOX_PATH'
   },
   age: { isMet: () => installed('age', 'age-keygen'), remedy: 'install age (Debian packages it) and put it on PATH' },
+  buildah: {
+    isMet: () => installed('buildah', 'debootstrap'),
+    remedy: 'install buildah and debootstrap (Debian packages them)'
+  },
   nginx: { isMet: () => installed('nginx'), remedy: 'install nginx and put it on PATH' },
   caddy: { isMet: () => installed('caddy'), remedy: 'install Caddy and put it on PATH' }
 } as const

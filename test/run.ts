@@ -1,6 +1,7 @@
 /** The command line of `npm test`. See docs/contributors/development.md. */
 import { needBrowser } from './browser.ts'
 import { ensureBuilt } from './built.ts'
+import { oldestNode } from './oldest-node.ts'
 import { has, needs, required } from './prerequisites.ts'
 import { runCommand, withReportFolder } from './runner/command.ts'
 import { empty, type Outcome, summarize } from './runner/outcome.ts'
@@ -22,9 +23,8 @@ async function runTests ({ suite, args }: Selected, buffered: boolean): Promise<
   }
   const env = suite.browser === 'chromium' ? { CHROMIUM_PATH: needBrowser({ prefersShell: true }) } : {}
   const run = suite.runner === 'vitest' ? runVitest : runPlaywright
-  return await withReportFolder(async (folder) =>
-    await run(folder, [`--project=${suite.name}`, ...args], { env, buffered })
-  )
+  const options = { env, buffered, node: suite.usesOldestNode === true ? oldestNode() : undefined }
+  return await withReportFolder(async (folder) => await run(folder, [`--project=${suite.name}`, ...args], options))
 }
 
 /** Runs a suite, and prints how long it took. */

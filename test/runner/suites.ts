@@ -22,6 +22,8 @@ export interface TestSuite extends Scheduling {
   readonly browser?: 'chromium' | 'firefox'
   /** Loads each module once per worker, which saves half a second per file. `vi.mock` does not work then. */
   readonly sharesModules?: boolean
+  /** Runs the tests, and the programs that they start, on the oldest supported Node.js. */
+  readonly usesOldestNode?: boolean
 }
 
 /** An npm script that counts as one test. */
@@ -162,6 +164,7 @@ export const suites: readonly Suite[] = [
     exclude: withServers,
     sharesModules: true
   },
+  { ...vitest, name: 'oldest-node', tier: 'ci', include: ['e2e/servers/two-peers'], usesOldestNode: true },
   { ...vitest, name: 'mocks', tier: 'ci', include: withModuleMocks },
   {
     ...inChromium,
@@ -176,6 +179,7 @@ export const suites: readonly Suite[] = [
   { ...vitest, name: 'damage', tier: 'ci', include: damageInCi },
   { ...vitest, name: 'more-damage', tier: 'all', include: damage, exclude: damageInCi },
   { ...vitest, name: 'slow', tier: 'all', include: slow },
+  { ...vitest, name: 'image', tier: 'all', include: ['network/image'] },
   { ...vitest, name: 'go', tier: 'all', include: ['interop/{go-programs,mixed}/*'], sharesModules: true },
   { ...playwright, name: 'more-pages', tier: 'all', include: ['e2e/**/*'], exclude: [...mainFlows, ...crowds] },
   { ...playwright, name: 'crowds', tier: 'all', include: crowds, runsAlone: true },

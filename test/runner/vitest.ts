@@ -34,11 +34,15 @@ interface VitestReport {
 const skippedTitle = (titles: readonly string[]): string =>
   titles.find((title) => missingIn(title).length > 0) ?? titles.join(': ')
 
-export async function runVitest (folder: string, args: readonly string[], options: CommandOptions): Promise<Outcome> {
+export async function runVitest (
+  folder: string,
+  args: readonly string[],
+  { node = process.execPath, ...options }: CommandOptions & { readonly node?: string | undefined }
+): Promise<Outcome> {
   const file = join(folder, 'vitest.json')
   const escapedFile = join(folder, 'escaped.json')
   const exitedWell = await runCommand([
-    process.execPath,
+    node,
     join(root, 'node_modules/vitest/vitest.mjs'),
     'run',
     '--reporter=default',
