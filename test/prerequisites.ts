@@ -61,6 +61,10 @@ const prerequisites = {
     remedy: 'install Firefox (Debian packages it as firefox-esr) and put it on PATH, or set FIREFOX_PATH'
   },
   age: { isMet: () => installed('age', 'age-keygen'), remedy: 'install age (Debian packages it) and put it on PATH' },
+  btrfs: {
+    isMet: () => process.getuid?.() === 0 && installed('mkfs.btrfs'),
+    remedy: 'install btrfs-progs, and run as root on Linux with permission to mount loop devices'
+  },
   buildah: {
     isMet: () => installed('buildah', 'debootstrap'),
     remedy: 'install buildah and debootstrap (Debian packages them)'

@@ -77,7 +77,7 @@ const withModuleMocks = ['node/commands/ctl/get', 'node/ipfs/file-sync', 'node/s
 
 /** The longer tests of data safety and access control, most of them with clusters of real daemons. */
 const withServers = [
-  'e2e/servers/!(two-peers)',
+  'e2e/servers/!(two-peers|btrfs)',
   'chaos/processes/*',
   'network/privacy',
   'interop/{kubo/import,kubo/ipfs-proxy,kubo/keeps-pins,kubo/removals,website}',
@@ -102,6 +102,7 @@ const damageInCi = ['node/damage/{lone,pair-access}']
 /** Long tests that guard neither data nor access, or that only add seeds and cases to those of CI. */
 const slow = [
   'chaos/content/more-seeds',
+  'e2e/servers/btrfs',
   'node/apis/openapi-requests',
   'node/features/{rewards/cheats,rewards/community,sharing/gateway-memory}',
   'node/project/{bench,container,docs-shell}'

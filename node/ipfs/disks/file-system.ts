@@ -1,4 +1,5 @@
 /** The system calls on the disks of the store. Tests replace them with a simulated file system. */
+import { execFile } from 'node:child_process'
 import * as fs from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { promisify } from 'node:util'
@@ -32,8 +33,11 @@ export interface FileSystem {
   readonly list: (folder: string) => Promise<readonly string[]>
   readonly unlink: (path: string) => Promise<void>
   readonly syncFolder: (folder: string) => Promise<void>
-  /** Returns the disk space of a folder. Rejects if the folder is not writable. */
-  readonly space: (folder: string) => Promise<Space>
+  /**
+   * Returns the disk space of a folder. Rejects if the folder is not writable. With `isExact`, the result includes the
+   * latest writes and deletions on every file system, which can take as long as a sync.
+   */
+  readonly space: (folder: string, isExact?: boolean) => Promise<Space>
 }
 
 const open = promisify(fs.open)
@@ -43,6 +47,16 @@ const fdatasync = promisify(fs.fdatasync)
 const close = promisify(fs.close)
 const stat = promisify(fs.stat)
 const flags = { read: 'r', update: 'r+', create: 'wx' } as const
+
+const btrfsType = 0x9123683e
+
+/**
+ * Commits the current transaction if the folder is on btrfs. Until then, which is up to 30 seconds, btrfs reports unsynced
+ * data as free space, and deleted files as used. An `fsync` does not commit it, and Node.js has no `syncfs`.
+ */
+async function commitBtrfs (folder: string): Promise<void> {
+  if ((await fs.promises.statfs(folder)).type === btrfsType) await promisify(execFile)('sync', ['-f', folder])
+}
 
 export const nodeFileSystem: FileSystem = {
   open: async (path, mode) => {
@@ -64,8 +78,9 @@ export const nodeFileSystem: FileSystem = {
   list: async (folder) => await fs.promises.readdir(folder),
   unlink: async (path) => await retryWhileInUse(async () => await fs.promises.unlink(path)),
   syncFolder,
-  space: async (folder) => {
+  space: async (folder, isExact = false) => {
     await fs.promises.access(folder, fs.constants.W_OK)
+    if (isExact) await commitBtrfs(folder).catch(() => {})
     const [space, { dev: device }] = await Promise.all([diskSpace(folder), stat(folder)])
     return space === undefined || space.total === 0n
       ? { free: Infinity, total: Infinity, device }

@@ -52,7 +52,7 @@ export function watchedFileSystem (fs: FileSystem, health: DiskHealth): FileSyst
     list: async (folder) => await health.run('list', () => fs.list(folder)),
     unlink: async (path) => await write('unlink', () => fs.unlink(path)),
     syncFolder: async (folder) => await write('syncFolder', () => fs.syncFolder(folder)),
-    space: async (folder) => await health.run('space', () => fs.space(folder))
+    space: async (folder, isExact) => await health.run('space', () => fs.space(folder, isExact))
   }
 }
 

@@ -37,6 +37,8 @@ const maxReserve = 128 << 20
 /** A deleted reserve is written again only if the free space is at least this multiple of its size. */
 const restoreFactor = 1.25
 const maxPackSize = 64 << 20
+/** The free space, in packs, below which it is measured exactly. */
+const exactBelow = 16
 /**
  * How long to wait, in ms, for a full disk to gain free space after a pack is deleted. If it gains none in this time,
  * compaction on the disk pauses.
@@ -67,6 +69,8 @@ export class Disk {
   readonly #clock: Clock
   readonly #reserveLock = new Mutex()
   #hasReserve = false
+  /** True if the store has written or deleted anything since the last exact measurement. */
+  #hasChanged = false
   #spaceFailure: Error | undefined
   #space: Space = { free: 0, total: Infinity, device: NaN }
   /** The number of bytes that the store has written: in total, and up to the last measurement of `#space`. */
@@ -183,13 +187,17 @@ export class Disk {
   wrote (bytes: number): void {
     this.claimed -= bytes
     this.#written.total += bytes
+    this.#hasChanged = true
   }
 
   /** Measures the free space. Never rejects. */
   async measure (): Promise<void> {
     const written = this.#written.total
+    // An exact measurement can be slow, so it is made only after a change of a disk that is nearly full.
+    const isExact = this.#hasChanged && this.free < exactBelow * this.packSize
+    if (isExact) this.#hasChanged = false
     try {
-      this.#space = await this.fs.space(this.folder)
+      this.#space = await this.fs.space(this.folder, isExact)
       this.#written.measured = written
       this.#spaceFailure = undefined
     } catch (cause) {
@@ -213,6 +221,7 @@ export class Disk {
     const written = this.#written.measured
     await this.fs.unlink(path)
     await this.fs.syncFolder(this.folder)
+    this.#hasChanged = true
     if (before !== undefined) {
       this.#unlinked = { at: monotonicTime(this.#clock), free: before - (this.#written.total - written) - this.claimed }
     }
@@ -261,6 +270,7 @@ export class Disk {
         await this.#deleteReserve()
         throw error
       }
+      this.#hasChanged = true
       await this.measure()
       this.#hasReserve = true
     })
@@ -269,6 +279,7 @@ export class Disk {
   async #deleteReserve (): Promise<void> {
     this.#hasReserve = await this.fs.unlink(this.#reservePath)
       .then(() => false, (error: unknown) => this.#hasReserve && codeOf(error) !== 'ENOENT')
+    this.#hasChanged = true
     await this.measure()
   }
 }
