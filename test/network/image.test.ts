@@ -36,6 +36,9 @@ const compose = (await readFile(join(root, 'docker/compose.yaml'), 'utf8')).repl
 const services = Object.values((parse(compose, { merge: true }) as { services: Record<string, Service> }).services)
 const image = services[0]?.image ?? ''
 
+/** buildah's children would outlive it. In a PID namespace, they end with it. */
+const inPidNamespace = ['unshare', '--pid', '--mount-proc', '--kill-child']
+
 let internet: Internet
 /** The command that runs buildah, with its storage in the temporary folder. */
 let buildah: readonly string[]
@@ -90,6 +93,8 @@ describe.runIf(has('network', 'buildah'))(`the container image${needs('network',
   beforeAll(async () => {
     internet = await Internet.create()
     buildah = [
+      'env',
+      `TMPDIR=${internet.folder}`,
       'buildah',
       '--storage-driver=vfs',
       `--root=${internet.folder}/images`,
@@ -115,7 +120,7 @@ describe.runIf(has('network', 'buildah'))(`the container image${needs('network',
         hosts.get(service.hostname) ?? expect.unreachable(),
         await createContainer(service)
       ]
-      const daemon = host.spawn([...inContainer, ...Entrypoint, ...Cmd])
+      const daemon = host.spawn([...inPidNamespace, ...inContainer, ...Entrypoint, ...Cmd])
       for (const stream of [daemon.stdout, daemon.stderr]) stream.resume()
       await eventually(async () => await host.run([...inContainer, ...Healthcheck.Test.slice(1)]))
       shells.push(async (script) => await host.run([...inContainer, 'sh', '-ec', script]))
