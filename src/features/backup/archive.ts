@@ -62,6 +62,29 @@ export function contentPins ({ pin, parts }: BackupFile): readonly Pin[] {
   return parts
 }
 
+/**
+ * Visits the blocks of a pin, the root first. `get` returns each block, or undefined for one whose links are not needed.
+ * Throws IncompleteFileError if the links of a block cannot be followed.
+ */
+export async function walkPin (
+  { cid: root, maxDepth }: Pin,
+  get: (cid: CID, options: AbortOptions, followsLinks: boolean) => Promise<Uint8Array | undefined>,
+  { signal }: AbortOptions
+): Promise<void> {
+  await walkDag(root, async (cid, options, followsLinks) => {
+    if (followsLinks && !isSupportedCodec(cid)) throw new IncompleteFileError(new UnsupportedCodecError(cid).message)
+    return await get(cid, options, followsLinks)
+  }, { maxDepth, concurrency: 8, signal }).catch((cause: unknown) => {
+    throw cause instanceof DecodeError ? new IncompleteFileError(cause.message, { cause }) : cause
+  })
+}
+
+/** Returns the reason why the cluster's pin of the same CID cannot keep all blocks of `pin`, if there is one. */
+export const depthConflict = (pin: Pin, existing: Pin): string | undefined =>
+  existing.type === 'pin' && existing.maxDepth === 0 && (pin.type !== 'pin' || pin.maxDepth !== 0)
+    ? 'the cluster has a direct pin of it, which keeps only one block. Remove that pin'
+    : undefined
+
 export interface ArchiveWalkOptions extends AbortOptions {
   /** Receives the links of each block before they are followed. */
   readonly onLinks?: ((cids: readonly CID[]) => Promise<void>) | undefined
@@ -72,22 +95,19 @@ export interface ArchiveWalkOptions extends AbortOptions {
  * read. `onMissing` is called for each block that the archive lacks, and returns its bytes, or undefined to skip it.
  */
 export async function walkArchived (
-  { cid: root, maxDepth }: Pin,
+  pin: Pin,
   archive: BlockArchive,
   { signal, onLinks }: ArchiveWalkOptions,
   onMissing = async (cid: CID): Promise<Uint8Array | undefined> => await Promise.reject(missingFromBackup(cid))
 ): Promise<number> {
   let size = 0
-  await walkDag(root, async (cid, _, followsLinks) => {
-    if (followsLinks && !isSupportedCodec(cid)) throw new IncompleteFileError(new UnsupportedCodecError(cid).message)
+  await walkPin(pin, async (cid, _, followsLinks) => {
     const known = archive.stat(cid)
     size += known?.size ?? 0
     if (known !== undefined && !(known.hasLinks && followsLinks)) return undefined
     const bytes = inlineBlock(cid) ?? await archive.get(cid) ?? await onMissing(cid)
     if (bytes !== undefined && followsLinks) await onLinks?.(linksOf(cid, bytes))
     return bytes
-  }, { maxDepth, concurrency: 8, signal }).catch((cause: unknown) => {
-    throw cause instanceof DecodeError ? new IncompleteFileError(cause.message, { cause }) : cause
-  })
+  }, { signal })
   return size
 }

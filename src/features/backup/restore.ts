@@ -8,7 +8,7 @@ import type { Block } from '../../model/blocks/connector.ts'
 import type { ImportResult, PinImport } from '../../model/pin/editing.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import type { BackupFile, BlockArchive } from './archive.ts'
-import { blocksIn, contentPins, IncompleteFileError, walkArchived } from './archive.ts'
+import { blocksIn, contentPins, depthConflict, IncompleteFileError, walkArchived } from './archive.ts'
 import { backupFileOf, type BackupSource } from './back-up.ts'
 
 export interface RestoreTarget extends BackupSource {
@@ -61,9 +61,8 @@ export async function restoreFile (
 ): Promise<RestoreOutcome> {
   const { pin: root } = file
   const existing = await target.pinGet(root.cid)
-  if (existing?.type === 'pin' && existing.maxDepth === 0 && (root.type !== 'pin' || root.maxDepth !== 0)) {
-    throw new IncompleteFileError('the cluster has a direct pin of it, which keeps only one block. Remove that pin')
-  }
+  const conflict = existing && depthConflict(root, existing)
+  if (conflict !== undefined) throw new IncompleteFileError(conflict)
   if (existing !== undefined && String(existing.reference) !== String(root.reference)) {
     for (const { cid } of contentPins(await backupFileOf(existing, target))) {
       if (await target.hasCopy(cid)) continue
