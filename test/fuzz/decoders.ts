@@ -465,7 +465,9 @@ const kuboDecoders: ReadonlyArray<(value: unknown) => unknown> = [
   kubo.decodeDagStat,
   kubo.decodeBlockPut,
   kubo.decodeVerifyLine,
-  kubo.decodeRoutingValue
+  kubo.decodeRoutingValue,
+  kubo.decodePinName,
+  kubo.decodeFilesStat
 ]
 /** Decodes any kubo response. The first byte selects the decoder. */
 const kuboResponse: Decoder = {
@@ -485,7 +487,11 @@ const kuboResponse: Decoder = {
       { Peers: [{ Peer: peer.toString() }] },
       { Path: `/ipfs/${cid.toString()}` },
       { UniqueBlocks: 1, DagStats: [{ Size: 5 }] },
-      { Key: cid.toString() }
+      { Key: cid.toString() },
+      { Msg: 'block was corrupt' },
+      { Extra: 'AQI=' },
+      { Name: 'photos' },
+      { Hash: cid.toString() }
     ].map((response, index) => Uint8Array.of(index, ...encoder.encode(JSON.stringify(response)))),
   decode: (bytes) => {
     const value: unknown = parseJson(textDecoder.decode(bytes.subarray(1)))

@@ -141,7 +141,7 @@ async function runCommand (
       program: caller.name,
       environment: streams.environment,
       local,
-      configFolder: givenGlobals.has('host') ? undefined : String(globals['config'] ?? '')
+      configFolder: givenGlobals.has('host') ? undefined : globals['config'] as string | undefined ?? ''
     })
   } catch (error) {
     if (!controller.signal.aborted) return await reportError(error, { program: caller.name, words, encoding }, streams)

@@ -1,7 +1,7 @@
 /** Shows the progress of a command that can run for hours, also in a log. */
-import { wrapped } from './ctl/format/table.ts'
-import { isInteractive, statusLine } from './ctl/progress.ts'
-import type { Streams } from './prompt.ts'
+import type { Streams } from '../prompt.ts'
+import { wrapped } from './format/table.ts'
+import { isInteractive, statusLine } from './progress.ts'
 
 export interface Progress {
   readonly update: (text: string) => void

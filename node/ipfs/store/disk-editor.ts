@@ -173,6 +173,8 @@ export class DiskEditor {
     if (await statIfExists(dirname(folder)) === undefined) {
       throw new Error(`${dirname(folder)} does not exist. Mount the disk`)
     }
+    const existing = await statIfExists(folder)
+    if (existing?.isDirectory() === false) throw new Error(`${folder} is a file. Name a folder`)
     const names = await namesIn(folder)
     if (!names.every(belongsOnDisk)) {
       throw new Error(`${folder} contains other files. Name a new folder inside it`)
@@ -185,7 +187,7 @@ export class DiskEditor {
     if (isForeign && await isDiskLocked(folder)) throw new Error(`another process uses ${folder}. Stop it first`)
     if (isForeign) await markAdopted(nodeFileSystem, folder)
     // If root runs the command, the new folder must still belong to the server's user.
-    if (await statIfExists(folder) === undefined) await makeFolder(folder, undefined, this.#store)
+    if (existing === undefined) await makeFolder(folder, undefined, this.#store)
     await writeId(folder, this.#id)
     return { folder: isFirst ? firstDisk : folder }
   }

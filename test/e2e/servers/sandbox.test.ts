@@ -64,7 +64,7 @@ test('waits for its source, also through a reload, and can be stopped meanwhile'
   process.kill(server.pid(), 'SIGHUP')
   const statuses = [503, 429]
   const source = createServer((_, response) => response.writeHead(statuses.shift() ?? 200).end(document))
-  onTestFinished(() => void source.close().closeAllConnections())
+  onTestFinished(() => source.close().closeAllConnections())
   await once(source.listen(port, '127.0.0.1'), 'listening')
   await started
   expect([statuses, warnings()]).toEqual([[], 2])

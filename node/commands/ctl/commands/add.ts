@@ -78,9 +78,10 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
   }
   if (given.nocopy && !paths.every(isUrl)) throw new UsageError('nocopy option is only valid for URLs')
   const profile = profileNames.find((known) => known === given.profile)
-  if (given.profile !== '' && (profile === undefined || isCar)) {
-    throw new UsageError(`--profile must be ${profileNames.join(' or ')}, and cannot be combined with --format car`)
+  if (given.profile !== '' && profile === undefined) {
+    throw new UsageError(`--profile must be ${profileNames.join(' or ')}`)
   }
+  if (profile !== undefined && isCar) throw new UsageError('--profile cannot be combined with --format car')
   const isV1Profile = profile === 'unixfs-v1-2025'
   const chosenVersion = given.cidVersion ?? (isV1Profile ? 1 : 0)
   const cidVersion = chosenVersion === 0 && given.hash !== '' && given.hash !== 'sha2-256' ? 1 : chosenVersion

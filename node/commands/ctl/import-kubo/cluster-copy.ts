@@ -3,6 +3,7 @@ import { globalPinInfoFromJson } from '../../../../src/api/json/status.ts'
 import { Channel } from '../../../../src/base/async/bounded-queue.ts'
 import { type AbortOptions, systemClock } from '../../../../src/base/component.ts'
 import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
+import { walkPin } from '../../../../src/features/backup/archive.ts'
 import { SmallFileRestore } from '../../../../src/features/backup/restore-small.ts'
 import { inlineBlock } from '../../../../src/model/blocks/block.ts'
 import type { Block } from '../../../../src/model/blocks/connector.ts'
@@ -12,7 +13,7 @@ import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { remoteCluster } from '../backup/remote-cluster.ts'
 import type { CtlContext } from '../command.ts'
 import type { ImportRun } from './import-run.ts'
-import { type KuboSource, walkPin } from './kubo-source.ts'
+import type { KuboSource } from './kubo-source.ts'
 
 /** The bytes of blocks that one upload reads ahead. */
 const readAhead = 2 << 20

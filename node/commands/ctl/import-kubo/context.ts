@@ -2,9 +2,9 @@
 import { lacksUnit, readSize } from '../../../../src/base/input/size.ts'
 import { authSecretError } from '../../../../src/content/ipfs/kubo/auth.ts'
 import type { PinOptions } from '../../../../src/model/pin/pin.ts'
-import { withProgress } from '../../with-progress.ts'
 import { type CommandContext, type Flag, optional, text, toggle, UsageError, withDefault } from '../command.ts'
 import { pinFlags } from '../pin-options.ts'
+import { withProgress } from '../with-progress.ts'
 import { ImportRun } from './import-run.ts'
 import { type KuboAccess, KuboSource } from './kubo-source.ts'
 

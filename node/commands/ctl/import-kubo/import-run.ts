@@ -6,13 +6,13 @@ import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { dagSize } from '../../../../src/content/ipfs/dag/dag-size.ts'
 import { entryLinks } from '../../../../src/content/ipfs/dag/entry-walk.ts'
-import { IncompleteFileError } from '../../../../src/features/backup/archive.ts'
+import { IncompleteFileError, walkPin } from '../../../../src/features/backup/archive.ts'
 import { isLeaf, mayHaveLinks } from '../../../../src/model/blocks/block.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
-import type { Progress } from '../../with-progress.ts'
 import { UsageError } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
-import { type KuboSource, walkPin } from './kubo-source.ts'
+import type { Progress } from '../with-progress.ts'
+import type { KuboSource } from './kubo-source.ts'
 
 /** What the root block of a pin says about it. */
 export interface Measure {

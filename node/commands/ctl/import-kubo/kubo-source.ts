@@ -4,7 +4,6 @@ import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../../../src/base/component.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { DecodeError } from '../../../../src/base/errors.ts'
-import { walkDag } from '../../../../src/content/ipfs/dag/dag-walk.ts'
 import { kuboAuthHeader } from '../../../../src/content/ipfs/kubo/auth.ts'
 import { CorruptBlockError } from '../../../../src/content/ipfs/kubo/damage.ts'
 import { IpfsError } from '../../../../src/content/ipfs/kubo/errors.ts'
@@ -19,8 +18,7 @@ import {
   decodeRepoStat
 } from '../../../../src/content/ipfs/kubo/responses.ts'
 import { IncompleteFileError } from '../../../../src/features/backup/archive.ts'
-import { isSupportedCodec, maxBlockSize } from '../../../../src/model/blocks/block.ts'
-import { UnsupportedCodecError } from '../../../../src/model/blocks/errors.ts'
+import { maxBlockSize } from '../../../../src/model/blocks/block.ts'
 import { type Pin, pinWith } from '../../../../src/model/pin/pin.ts'
 import { nodeKuboPost } from '../../../ipfs/kubo-post.ts'
 import { UsageError } from '../command.ts'
@@ -42,8 +40,6 @@ export interface KuboInfo {
 
 /** How long kubo may send nothing, in ms. Measuring a large repository takes minutes. */
 const timeout = 1_800_000
-/** The number of concurrent block requests for one pin. */
-const concurrency = 4
 
 export class KuboSource {
   /** The bytes of all blocks that have been read. */
@@ -105,7 +101,9 @@ export class KuboSource {
       const reason = cause instanceof IpfsError ? cause.reason : cause.message
       throw new IncompleteFileError(`kubo cannot read block ${cid}: ${reason}`, { cause })
     })
-    if (bytes === undefined) throw new IncompleteFileError(`kubo does not have block ${cid}`)
+    if (bytes === undefined) {
+      throw new IncompleteFileError(`kubo does not have block ${cid}. \`ipfs refs -r CID\` fetches missing blocks`)
+    }
     if (bytes.length > maxBlockSize) throw new IncompleteFileError(`block ${cid} exceeds ${maxBlockSize} bytes`)
     this.bytesRead += bytes.length
     return bytes
@@ -123,21 +121,4 @@ export class KuboSource {
     const reason = isDenied ? 'it denies access' : errorText(cause)
     return new UsageError(`cannot read from kubo at ${address}: ${reason}. ${remedy}`, { cause })
   }
-}
-
-/**
- * Visits the blocks of a pin, the root first. `get` returns each block, or undefined for one whose links are not needed.
- * Throws IncompleteFileError if the links of a block cannot be followed.
- */
-export async function walkPin (
-  { cid: root, maxDepth }: Pin,
-  get: (cid: CID, options: AbortOptions) => Promise<Uint8Array | undefined>,
-  { signal }: AbortOptions
-): Promise<void> {
-  await walkDag(root, async (cid, options, followsLinks) => {
-    if (followsLinks && !isSupportedCodec(cid)) throw new IncompleteFileError(new UnsupportedCodecError(cid).message)
-    return await get(cid, options)
-  }, { maxDepth, concurrency, signal }).catch((cause: unknown) => {
-    throw cause instanceof DecodeError ? new IncompleteFileError(cause.message, { cause }) : cause
-  })
 }

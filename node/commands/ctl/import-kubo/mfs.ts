@@ -3,12 +3,15 @@
  * is first copied like a pin. That temporary pin is removed once the version is stored.
  */
 import { CID } from 'multiformats/cid'
+import type { ApiError } from '../../../../src/api/errors.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { entryLinks } from '../../../../src/content/ipfs/dag/entry-walk.ts'
 import { parseName } from '../../../../src/content/versions/syntax.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
 import { type Pin, pinWith } from '../../../../src/model/pin/pin.ts'
+import { quoted } from '../../invocation.ts'
 import { rethrow } from '../backup/remote-cluster.ts'
+import { UsageError } from '../command.ts'
 import { findName, sendVersion } from '../lookup/requests.ts'
 import { untilStored, withoutCopy } from './cluster-copy.ts'
 import { copiesOf, type ImportContext } from './context.ts'
@@ -44,6 +47,11 @@ export async function planMfs (
   const current = (await findName(context, name))?.current
   const isPublished = current?.content === root.toString()
     && (await withoutCopy(context, [pinWith(CID.parse(current.cid))])).size === 0
+  if (current?.shared === true && !isPublished && !context.flags.share) {
+    throw new UsageError(
+      `the MFS has changed, and its name ${name} is shared. Pass --share to share the changes too, or --no-mfs`
+    )
+  }
   const extraPins = own !== undefined || isPublished ? [] : [pin]
   return { name, pin, isPublished, isShared: current?.shared === true, extraPins }
 }
@@ -51,22 +59,28 @@ export async function planMfs (
 /** Publishes a version, and waits until it is stored. Returns false after it has reported a failure. */
 async function publish (context: ImportContext, run: ImportRun, { name, pin }: Mfs, share: boolean): Promise<boolean> {
   const [versions, source] = [[] as Pin[], { kind: 'path', path: `/ipfs/${pin.cid}` } as const]
-  await run.each('Publishing the MFS', [pin], async () => {
-    const { version } = await sendVersion(context, name, () => source, { share, ...copiesOf(context) }).catch(rethrow)
+  const describe = ({ message, errorCode }: ApiError): string =>
+    errorCode === 'hidden_file' ? `${message} with: ${context.program} name set ${quoted(name)} --share` : message
+  await run.each('Publishing the MFS', run.failed.has(pin) ? [] : [{ ...pin, name }], async () => {
+    const { version } = await sendVersion(context, name, () => source, { share, ...copiesOf(context) })
+      .catch((error: unknown) => rethrow(error, describe))
     versions.push(pinWith(CID.parse(version.cid), { name }))
   })
   await untilStored(context, run, versions)
   return versions.some((version) => !run.failed.has(version))
 }
 
-/** Makes the copied MFS the current version of its name. Returns false if the cluster has no complete version of it. */
-export async function publishMfs (context: ImportContext, run: ImportRun, mfs: Mfs): Promise<boolean> {
-  const { client, flags, signal } = context
-  if (!mfs.isPublished && !await publish(context, run, mfs, flags.share && mfs.isShared)) return false
-  for (const json of await toArray(client.allocations({ name: temporaryName(mfs.name), signal }))) {
+/** Makes the copied MFS the current version of its name. Returns undefined if the cluster has no complete version of it. */
+export async function publishMfs (
+  context: ImportContext,
+  run: ImportRun,
+  mfs: Mfs
+): Promise<Pick<Mfs, 'name' | 'isShared'> | undefined> {
+  const [{ client, flags, signal }, { name, isPublished, isShared }] = [context, mfs]
+  if (!isPublished && !await publish(context, run, mfs, isShared)) return undefined
+  for (const json of await toArray(client.allocations({ name: temporaryName(name), signal }))) {
     await client.unpin(pinFromJson(json).cid, { signal })
   }
   // Sharing is a second step, so that the MFS is imported even if it cannot be shared, as with a dotfile in it.
-  if (flags.share && !mfs.isShared) await publish(context, run, mfs, true)
-  return true
+  return { name, isShared: isShared || (flags.share && await publish(context, run, mfs, true)) }
 }

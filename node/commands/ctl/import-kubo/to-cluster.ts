@@ -10,6 +10,7 @@ import { metricFromJson } from '../../../../src/api/json/metric.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import type { Settings } from '../../../../src/config/settings/types.ts'
+import { depthConflict } from '../../../../src/features/backup/archive.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { isShared } from '../../../../src/model/pin/sharing.ts'
 import { belongsToName } from '../../../../src/model/pin/versions.ts'
@@ -60,12 +61,11 @@ async function freeSpace ({ client, flags, signal }: ImportContext, { storage, v
   return others.reduce((sum, { value }) => sum + (Number(value) || 0), own) / Math.min(copies, others.length + 1)
 }
 
-/** Returns the reason why the cluster's pin of the same CID cannot stand in for kubo's, if there is one. */
-function conflictOf (pin: Pin, existing: Pin): string | undefined {
-  if (existing.type === 'meta-pin') return 'the cluster has it in shards, which cannot be checked here. Remove that pin'
-  const isShallow = existing.type === 'pin' && existing.maxDepth === 0 && pin.maxDepth !== 0
-  return isShallow ? 'the cluster has a direct pin of it, which keeps only one block. Remove that pin' : undefined
-}
+/** Returns the reason why the import cannot rely on the cluster's pin of the same CID, if there is one. */
+const conflictOf = (pin: Pin, existing: Pin): string | undefined =>
+  existing.type === 'meta-pin'
+    ? 'the cluster has it as a sharded file, whose copies this command cannot check. Remove that pin'
+    : depthConflict(pin, existing)
 
 /** Returns the pins of which the cluster has no complete copy. */
 async function missingPins (context: ImportContext, run: ImportRun, pins: readonly Pin[]): Promise<readonly Pin[]> {
@@ -94,18 +94,17 @@ async function copy (
   await untilStored(context, run, pins)
 }
 
-/** Makes the pins public. Leaves out those that are a part of the cluster's names or of its sharded files. */
-async function shareAll (
-  { client }: ImportContext,
-  run: ImportRun,
-  pins: readonly Pin[],
-  inCluster: ReadonlyMap<string, Pin>
-): Promise<void> {
+/** Returns true for a pin that `--share` makes public. It skips the versions of names, and the parts of sharded files. */
+const isPrivate = (pin: Pin | undefined): boolean => pin?.type === 'pin' && !belongsToName(pin) && !isShared(pin)
+
+/** Makes the pins public, and returns the number of pins for which that succeeded. */
+async function shareAll ({ client }: ImportContext, run: ImportRun, pins: readonly Pin[]): Promise<number> {
+  let count = 0
   await run.each('Sharing', pins, async ({ cid }, options) => {
-    const pin = inCluster.get(cid.toString())
-    if (pin?.type !== 'pin' || belongsToName(pin) || isShared(pin)) return
-    await makePublic(client, { cid: cid.toString(), name: pin.name }, options).catch(rethrow)
+    await makePublic(client, { cid: cid.toString(), name: '' }, options).catch(rethrow)
+    count++
   })
+  return count
 }
 
 function expiryNotes ({ program }: ImportContext, pins: readonly Pin[]): readonly string[] {
@@ -133,7 +132,7 @@ export async function importToCluster (context: ImportContext): Promise<void> {
   const [access, settings] = [await kuboAccess(context), await serverSettings(context)]
   await withKubo(context, access, async (run) => {
     const kubo = await run.kubo.info()
-    const pins = (await run.kubo.pins()).map((pin) => ({ ...pin, ...copiesOf(context) }))
+    const pins = (await run.kubo.pins()).map((pin) => ({ ...pin, timestamp: Date.now(), ...copiesOf(context) }))
     const mfs = flags.noMfs ? undefined : await planMfs(context, run, kubo.id, pins)
     const missing = await missingPins(context, run, pins)
     await copy(context, run, [...missing, ...await missingPins(context, run, mfs?.extraPins ?? [])], kubo, settings)
@@ -141,21 +140,28 @@ export async function importToCluster (context: ImportContext): Promise<void> {
     const [copied, failed] = [missing.length - countFailed(missing), countFailed(pins)]
     const existing = pins.length - copied - failed
 
-    const name = mfs !== undefined && await publishMfs(context, run, mfs) ? mfs.name : null
+    const stored = mfs && await publishMfs(context, run, mfs)
     const inCluster = await existingPins(context, pins)
-    if (flags.share) await shareAll(context, run, pins, inCluster)
+    const unshared = pins.filter(({ cid }) => isPrivate(inCluster.get(cid.toString())))
+    const shared = flags.share ? await shareAll(context, run, unshared) : 0
     const info = await clientOf(sharingApi, client, { signal }).sharing()
 
     run.progress.clear()
-    await out.value({ pins: pins.length, copied, existing, failed, mfs: name }, () =>
+    await out.value({ pins: pins.length, copied, existing, failed, shared, mfs: stored?.name ?? null }, () =>
       wrapped(
         `Copied ${plural(copied, 'pin')} from kubo.`,
         ...existing === 0 ? [] : [`${plural(existing, 'pin was', 'pins were')} already in the cluster.`],
-        ...name === null ? [] : [`Its MFS is published under the name ${name}.`]
+        ...shared === 0 ? [] : [`Made ${plural(shared, 'pin')} public. \`${context.program} share\` lists them.`],
+        ...stored === undefined
+          ? []
+          : [`kubo's MFS is stored as ${stored.name} (${stored.isShared ? 'public' : 'private'}).`]
       ))
-    const hasFolders = mfs !== undefined || run.mayHaveFolders(pins)
-    err(wrapped(...expiryNotes(context, [...inCluster.values()]), ...linkNotes(context, info, hasFolders)))
-    requireComplete(run)
+    const imported = {
+      privateCount: unshared.length - shared + Number(stored?.isShared === false),
+      hasFolders: mfs !== undefined || run.mayHaveFolders(pins)
+    }
+    err(wrapped(...expiryNotes(context, [...inCluster.values()]), ...linkNotes(context, info, imported)))
+    requireComplete(run, mfs !== undefined && stored === undefined ? 'To leave out the MFS, pass --no-mfs' : '')
     requireCopies(context, [...inCluster.values()])
   })
 }

@@ -12,24 +12,28 @@ import { sourceOf } from '../../../../src/config/source.ts'
 import { checkDag } from '../../../../src/content/ipfs/dag/check-dag.ts'
 import { existenceReader, linksOnly, localBlock } from '../../../../src/content/ipfs/embedded/block-storage.ts'
 import { PinRecords } from '../../../../src/content/ipfs/embedded/pins/pin-records.ts'
+import { walkPin } from '../../../../src/features/backup/archive.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { defaultFolder, type Folder, folderAt, loadFolder } from '../../../folder/folder.ts'
+import { refuseForeign } from '../../../folder/foreign-store.ts'
 import { FolderLockedError, lockFolder } from '../../../folder/lock.ts'
 import { type OpenStore, openStore } from '../../../ipfs/store/open-store.ts'
 import { Reserves } from '../../../ipfs/store/reserves.ts'
+import { idFileName, WrongDiskError } from '../../../ipfs/store/store-id.ts'
 import { loggerFromEnvironment } from '../../../observations/logger.ts'
 import { writeAtomic } from '../../../system/files.ts'
 import { UsageError } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { wrapped } from '../format/table.ts'
+import { PartlyFailedError } from '../many.ts'
 import { type ImportContext, withKubo } from './context.ts'
 import type { ImportRun } from './import-run.ts'
-import { type KuboInfo, walkPin } from './kubo-source.ts'
-import { requireComplete, switchNotes } from './report.ts'
+import type { KuboInfo } from './kubo-source.ts'
+import { prepareNote, requireComplete, switchNotes } from './report.ts'
 
 const quietLog = silentLogger.forComponent('config')
 
-/** Copies the pins that the store lacks, and returns how many that were. */
+/** Copies the pins that the store lacks. Returns the number of pins that were copied. */
 async function fill (
   run: ImportRun,
   { blocks, records: database }: OpenStore,
@@ -46,7 +50,10 @@ async function fill (
   })
   await run.measure(missing)
   const [stored, onDisk = Infinity] = [Number(await blocks.size()), await blocks.diskFree()]
-  const belowLimit = Math.max(0, Number(blocks.storageMax) - stored)
+  const belowLimit = Number(blocks.storageMax) - stored
+  if (belowLimit < 0) {
+    throw new UsageError(`the store already has ${humanBytes(stored)}, which exceeds its limit. Pass --storage-limit`)
+  }
   const remedy = belowLimit < onDisk ? 'Raise the limit with --storage-limit' : 'Choose a larger disk with --store'
   const free = Math.min(belowLimit, Number(onDisk))
   if (!force) run.requireSpace(missing, { free, bound: kubo.size - stored, remedy })
@@ -80,14 +87,21 @@ async function whileStopped (folder: Folder, use: () => Promise<void>): Promise<
       { cause }
     )
   })
-  await use().finally(lock.release)
+  try {
+    await use()
+  } finally {
+    await lock.release()
+  }
 }
 
 async function copyAndSwitch (context: ImportContext, folder: Folder): Promise<void> {
   const { flags, environment, out, err } = context
-  const { config: { ipfsConnector: ipfs }, document } = await loadFolder(folder, environment, quietLog)
+  const { config, config: { ipfsConnector: ipfs }, document } = await loadFolder(folder, environment, quietLog)
   if (ipfs.kind === 'helia') {
-    return err(wrapped(`Nothing to do: the server in ${folder.path} already uses the embedded store.`))
+    return err(wrapped(
+      `Nothing to do: the server in ${folder.path} is already configured for the embedded store.`,
+      'While it runs, `pinswarm import-kubo` copies what it lacks, and `pinswarm settings set` changes its limit.'
+    ))
   }
   if (flags.switch && sourceOf(document) !== undefined) {
     throw new UsageError(
@@ -112,8 +126,20 @@ async function copyAndSwitch (context: ImportContext, folder: Folder): Promise<v
     const store = await openStore(
       { folders, reserves: new Reserves(folders.store), log, lose: asError },
       { storageMax: BigInt(storageMax), format }
-    )
-    const copied = await fill(run, store, pins, kubo, flags.force).finally(store.close)
+    ).catch((cause: unknown) => {
+      if (!(cause instanceof WrongDiskError)) throw cause
+      throw new UsageError(
+        `${folders.store} is not the store that an earlier run has filled. Pass the same --store, and mount its disk. `
+          + `To start over with another store, delete ${folder.at(idFileName)}`,
+        { cause }
+      )
+    })
+    let copied: number
+    try {
+      copied = await fill(run, store, pins, kubo, flags.force)
+    } finally {
+      await store.close()
+    }
     const failed = run.failed.size
     const switched = flags.switch && (failed === 0 || flags.force)
     if (switched) await writeAtomic(folder.config, configText(adjust(document)), 0o600)
@@ -124,10 +150,16 @@ async function copyAndSwitch (context: ImportContext, folder: Folder): Promise<v
         `Copied ${plural(copied, 'pin')}. ${folders.store} has ${
           plural(pins.length - failed, 'complete pin')
         } of kubo.`,
-        ...switched ? [`The server now uses it, with a storage limit of ${humanBytes(storageMax)}.`] : []
+        ...switched
+          ? [`The server is now configured to use this store, with a storage limit of ${humanBytes(storageMax)}.`]
+          : []
       ))
-    err(wrapped(...switchNotes(context, switched, failed)))
-    requireComplete(run)
+    const isGoPeer = await refuseForeign(folder, config).then(() => false, () => true)
+    err(wrapped(...flags.prepare ? [prepareNote(context)] : switched ? switchNotes(context, isGoPeer) : []))
+    if (switched && failed > 0) {
+      throw new PartlyFailedError(`the server must fetch ${plural(failed, 'incomplete pin')} from other machines`)
+    }
+    requireComplete(run, flags.switch ? 'The server still uses kubo. --force switches it anyway' : '')
   })
 }
 

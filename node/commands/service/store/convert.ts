@@ -4,7 +4,7 @@ import { convertStore } from '../../../ipfs/store/convert/convert.ts'
 import { humanBytes } from '../../ctl/format/humanize.ts'
 import { wrapped } from '../../ctl/format/table.ts'
 import { exitCodes } from '../../ctl/report-error.ts'
-import { type Progress, withProgress } from '../../with-progress.ts'
+import { type Progress, withProgress } from '../../ctl/with-progress.ts'
 import { CommandError, doing, type ServiceContext } from '../context.ts'
 import { locateStore, type StoreFlags, whileStopped } from './locate.ts'
 

@@ -11,7 +11,7 @@ import { makeFolder } from '../../../system/chown.ts'
 import { humanBytes } from '../../ctl/format/humanize.ts'
 import { wrapped } from '../../ctl/format/table.ts'
 import { exitCodes } from '../../ctl/report-error.ts'
-import { type Progress, withProgress } from '../../with-progress.ts'
+import { type Progress, withProgress } from '../../ctl/with-progress.ts'
 import { doing, type ServiceContext } from '../context.ts'
 import { locateStore, type StoreFlags, whileStopped } from './locate.ts'
 
