@@ -283,14 +283,30 @@ export class PackBlocks implements BlockStorage {
     await this.#run(async () => {
       await this.#tasks.singleFlight('counters', async () => await disks.count('flush'))
       await this.#tasks.singleFlight('poll', async () => {
-        await disks.check()
-        await disks.reattach()
+        await this.#testDisks()
         // Close the open files, because their descriptors stay unusable after a disk is remounted.
         await Promise.all([reader.close(), writer.seal(({ isPresent }) => !isPresent)])
       })
       if (!this.#tasks.isRunning('work')) {
         await this.#tasks.singleFlight('work', async () => await this.#work(wasDeleting))
       }
+    })
+  }
+
+  async #testDisks (): Promise<void> {
+    const { disks } = this.#context
+    await this.#tasks.singleFlight('test', async () => {
+      await disks.check()
+      await disks.reattach()
+    })
+  }
+
+  /** Tests the disks again, so that `disks` reflects any repair that was made before this call. */
+  async retestDisks (): Promise<void> {
+    await this.#run(async () => {
+      // A test that is already running may have reached the disk before the repair.
+      if (this.#tasks.isRunning('test')) await this.#testDisks()
+      await this.#testDisks()
     })
   }
 

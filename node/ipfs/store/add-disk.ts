@@ -9,9 +9,6 @@ const pollInterval = 250
 /** How long to wait for the peer's report, in ms. It exceeds the time after which the peer counts a disk as hung. */
 const confirmTimeout = 90_000
 
-/** How long a listed disk may still be reported as failed, in ms. The peer tests such a disk every 2 seconds. */
-const retestTimeout = 30_000
-
 export interface AddedDisk {
   /** False if the disk was already active. */
   readonly isChanged: boolean
@@ -30,22 +27,13 @@ async function untilApplied ({ peer, store }: StoreFolders): Promise<boolean> {
   return false
 }
 
-/** Returns the peer's error for a disk if it lasts for `timeout` ms. */
-async function lastingError (editor: DiskEditor, path: string, timeout: number): Promise<string | undefined> {
-  for (const deadline = performance.now() + timeout;; await sleep(pollInterval)) {
-    const error = (await editor.inspect(path))?.error
-    if (error === undefined || performance.now() >= deadline) return error
-  }
-}
-
 /** Adds the folder at `path`. If the running peer cannot use it, takes it off the list again, and throws the reason. */
 export async function addConfirmedDisk (folders: StoreFolders, path: string, force: boolean): Promise<AddedDisk> {
   const editor = await DiskEditor.open(folders)
   const isNew = await editor.inspect(path) === undefined
   const isChanged = await editor.add(path, force)
   if (!await untilApplied(folders)) return { isChanged, isConfirmed: false }
-  // The peer tests a new disk before it reports, but the report on a listed one can predate this command's repair.
-  const refusal = await lastingError(editor, path, isNew ? 0 : retestTimeout)
+  const refusal = (await editor.inspect(path))?.error
   if (refusal === undefined) return { isChanged, isConfirmed: true }
   if (isNew) {
     await editor.forget(path, true)

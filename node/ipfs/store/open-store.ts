@@ -251,6 +251,7 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
         disks = await readDisks(store)
         await blocks.setDisks(disks.map(settingsOf))
         await locks.keep(disks.map((disk) => pathOfDisk(store, disk)))
+        await blocks.retestDisks()
         version = current
       }
       listProblems = []
