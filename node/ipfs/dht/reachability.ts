@@ -31,7 +31,7 @@ export interface ReachabilityComponents {
   readonly log: Logger
 }
 
-type Result = Pick<ReachabilityInfo, 'reachability' | 'advice'> & { readonly confirmed?: Multiaddr }
+type Result = ReachabilityInfo & { readonly confirmed?: Multiaddr }
 
 /** The number of servers that must agree, so that a single one cannot decide the result or inject an address. */
 const quorum = 2
@@ -84,7 +84,7 @@ export class Reachability implements Startable {
 
   info (): ReachabilityInfo {
     const { reachability, advice } = this.#result
-    return { reachability, addresses: this.addresses().map(String), advice }
+    return { reachability, advice }
   }
 
   #own (): readonly Multiaddr[] {

@@ -17,7 +17,7 @@ const announce = object({
 })
 export type AnnounceInfo = Infer<typeof announce>
 /** Whether other nodes can connect to the public IPFS node. */
-export type ReachabilityInfo = Pick<AnnounceInfo, 'reachability' | 'addresses' | 'advice'>
+export type ReachabilityInfo = Pick<AnnounceInfo, 'reachability' | 'advice'>
 export type SharingInfo = Infer<typeof sharingApi.sharing.response>
 
 export const sharingApi = define({

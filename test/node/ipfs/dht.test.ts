@@ -109,6 +109,6 @@ it.each([
   await check.start()
   onTestFinished(async () => await check.stop())
   await vi.waitFor(() => expect(onChecked).toHaveBeenCalled(), { interval: 1 })
-  expect(check.info()).toMatchObject({ reachability, addresses })
+  expect([check.info().reachability, check.addresses().map(String)]).toEqual([reachability, addresses])
   expect(check.info().advice === '').toBe(reachability === 'reachable')
 })
