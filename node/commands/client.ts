@@ -66,7 +66,7 @@ async function findApi (path: string, environment: Environment): Promise<LocalAp
     return { ...api, adminToken: await readLocalToken(folder, 'admin').catch(() => undefined) }
   }
   throw new UsageError(
-    `pinswarm is not running in ${folder.path}, or has no REST API. Start it with \`${invocation.start}\`, or select another machine with --config or --host`
+    `pinswarm is not running in ${folder.path}, or has no REST API. Start it with \`${invocation.start}\`, or select another machine with --config or --host. If it was started, its log says what it is waiting for`
   )
 }
 
