@@ -19,7 +19,7 @@ import { upstreamOf } from './apis/ipfs-proxy.ts'
 import type { Folder } from './folder/folder.ts'
 import { refuseForeign } from './folder/foreign-store.ts'
 import { decodeIdentity } from './folder/identity.ts'
-import { FolderLockedError, lockFolder } from './folder/lock.ts'
+import { isLockTaken, lockFolder } from './folder/lock.ts'
 import { requireManagersList } from './folder/member-list.ts'
 import { readTokenFile, tokenFiles } from './folder/tokens.ts'
 import { listen, listenOptions } from './http/listen.ts'
@@ -125,7 +125,7 @@ async function inUse (folder: Folder, findings: Findings): Promise<boolean> {
     await (await lockFolder(folder.path)).release()
     return false
   } catch (error) {
-    if (error instanceof FolderLockedError && error.cause === undefined) return true
+    if (isLockTaken(error)) return true
     findings.add(error, folder.path)
     return false
   }

@@ -33,17 +33,25 @@ export class ForeignStoreError extends Error {
 /** Matches the names of the files that the Go storage engines create on first use. */
 const dataFile = /^(?:CURRENT|MANIFEST.*|raft\.db|.+\.(?:sst|vlog|mem|wal|snap))$/
 
-/** Throws ForeignStoreError if a Go peer's store has data and no pinswarm store exists. */
-export async function refuseForeign (
+/** Returns the store of a Go peer if it has data and no pinswarm store exists. */
+export async function findForeign (
   folder: Folder,
   { datastore: { leveldb, replaced } }: Pick<Config, 'datastore'>
-): Promise<void> {
-  const storePath = folder.at(leveldb.folder)
-  if (await hasStore(storePath)) return
+): Promise<{ readonly engine: string, readonly path: string } | undefined> {
+  if (await hasStore(folder.at(leveldb.folder))) return undefined
   const candidates = [...foreignEngines, 'raft'].map((engine) => ({ engine, path: folder.at(engine) }))
   if (replaced !== undefined) candidates.unshift({ engine: replaced.engine, path: folder.at(replaced.folder) })
-  for (const { engine, path } of candidates) {
-    if ((await namesIn(path)).some((name) => dataFile.test(name))) throw new ForeignStoreError(engine, path, storePath)
+  for (const candidate of candidates) {
+    if ((await namesIn(candidate.path)).some((name) => dataFile.test(name))) return candidate
+  }
+  return undefined
+}
+
+/** Throws ForeignStoreError if a Go peer's store has data and no pinswarm store exists. */
+export async function refuseForeign (folder: Folder, config: Pick<Config, 'datastore'>): Promise<void> {
+  const found = await findForeign(folder, config)
+  if (found !== undefined) {
+    throw new ForeignStoreError(found.engine, found.path, folder.at(config.datastore.leveldb.folder))
   }
 }
 

@@ -37,8 +37,21 @@ export class FolderLockedError extends Error {
   }
 }
 
+/** Returns true if locking failed because the lock has another owner, and not because the folder is unwritable. */
+export const isLockTaken = (error: unknown): error is FolderLockedError =>
+  error instanceof FolderLockedError && error.cause === undefined
+
 export interface FolderLock {
   readonly release: () => Promise<void>
+}
+
+/** Runs `use`, and then releases the lock. */
+export async function whileHolding<T> (lock: FolderLock, use: () => Promise<T>): Promise<T> {
+  try {
+    return await use()
+  } finally {
+    await lock.release()
+  }
 }
 
 interface Owner {

@@ -11,7 +11,7 @@ import { printable } from '../../../src/base/encoding/printable.ts'
 import { foreignEngines } from '../../../src/config/sections/datastore.ts'
 import { openOfflineCrdtState } from '../../../src/pinset/consensus/crdt/offline.ts'
 import { ForeignStoreError, refuseForeign } from '../../folder/foreign-store.ts'
-import { lockFolder } from '../../folder/lock.ts'
+import { lockFolder, whileHolding } from '../../folder/lock.ts'
 import { exists } from '../../folder/setup.ts'
 import { openLevelStore } from '../../store/level-store.ts'
 import { hasStore } from '../../store/replace-store.ts'
@@ -78,8 +78,7 @@ async function offline (context: FollowContext): Promise<void> {
     await refuseForeign(folder, { datastore: { leveldb: { folder: 'leveldb', sync: true, leveldbOptions: {} } } })
     return
   }
-  const lock = await lockFolder(folder.path)
-  try {
+  await whileHolding(await lockFolder(folder.path), async () => {
     const store = await openLevelStore(path)
     try {
       const state = await openOfflineCrdtState({ store, logger: silentLogger })
@@ -89,9 +88,7 @@ async function offline (context: FollowContext): Promise<void> {
     } finally {
       await store.close()
     }
-  } finally {
-    await lock.release()
-  }
+  })
 }
 
 /** Lists the pins and returns the exit code. */

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path'
 import type { Environment } from '../../../src/config/config.ts'
 import type { Folder } from '../../folder/folder.ts'
-import { FolderLockedError } from '../../folder/lock.ts'
+import { type FolderLockedError, isLockTaken } from '../../folder/lock.ts'
 import type { NodeLogger } from '../../observations/logger.ts'
 import { commandFactory, isPinswarm } from '../cli/command.ts'
 import { errorLine } from '../cli/errors.ts'
@@ -59,7 +59,7 @@ export const runningText = ({ path }: FolderLockedError): string =>
 /** Prints an error that ends the program, and returns the exit code. */
 export function reportError (program: string, error: unknown, { err }: Pick<Streams, 'err'>): number {
   const cause = error instanceof Error ? error.cause : undefined
-  const isRunning = isPinswarm(program) && cause instanceof FolderLockedError && cause.cause === undefined
+  const isRunning = isPinswarm(program) && isLockTaken(cause)
   err(`${errorLine(program, isRunning ? runningText(cause) : error)}\n`)
   return error instanceof CommandError ? error.exitCode : 1
 }

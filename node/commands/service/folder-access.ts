@@ -3,7 +3,7 @@ import type { JsonObject } from '../../../src/config/json.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import type { Folder, Loaded } from '../../folder/folder.ts'
 import { loadFolder, readDocument } from '../../folder/folder.ts'
-import { lockFolder } from '../../folder/lock.ts'
+import { lockFolder, whileHolding } from '../../folder/lock.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
 
@@ -28,9 +28,5 @@ export const localDocument = async (folder: Folder, what: string, remedy: string
 /** Runs `use` while holding the folder's lock, so that no daemon or other command can access the folder. */
 export async function withLock<T> (folder: Folder, use: () => Promise<T>): Promise<T> {
   const lock = await doing('obtaining execution lock', async () => await lockFolder(folder.path))
-  try {
-    return await use()
-  } finally {
-    await lock.release()
-  }
+  return await whileHolding(lock, use)
 }

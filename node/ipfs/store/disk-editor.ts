@@ -3,7 +3,7 @@ import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve, sep } from 'node:path'
 import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
 import { errorText } from '../../../src/base/component.ts'
-import { isFolderLocked, lockFile } from '../../folder/lock.ts'
+import { isFolderLocked, lockFile, whileHolding } from '../../folder/lock.ts'
 import { namesIn } from '../../store/level-folder.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { diskSpace } from '../../system/disk-free.ts'
@@ -244,16 +244,13 @@ export class DiskEditor {
 
   async #edit (change: (disks: readonly ListedDisk[]) => Promise<readonly ListedDisk[]>): Promise<void> {
     await new Reserves(this.#store).withRoom(async () => {
-      const lock = await lockFile(`${diskListFile(this.#store)}.lock`)
-      try {
+      await whileHolding(await lockFile(`${diskListFile(this.#store)}.lock`), async () => {
         const disks = await change(await readDisks(this.#store))
         if (disks.every(({ emptying }) => emptying === true)) {
           throw new Error('no disk would be left for new content. First add one with `store disk add`')
         }
         await writeDisks(this.#store, disks)
-      } finally {
-        await lock.release()
-      }
+      })
     })
   }
 }

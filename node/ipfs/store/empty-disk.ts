@@ -3,7 +3,7 @@ import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { asError } from '../../../src/base/component.ts'
-import { isFolderLocked, lockFolder } from '../../folder/lock.ts'
+import { isFolderLocked, lockFolder, whileHolding } from '../../folder/lock.ts'
 import { isCounterName } from '../disks/counter.ts'
 import { isDiskLocked, removeLock } from '../disks/lock.ts'
 import { reserveName } from '../packs/disk.ts'
@@ -58,7 +58,7 @@ export async function moveAllPacks (
     })
   } else {
     const lock = await reserves.withRoom(async () => await lockFolder(peer))
-    try {
+    await whileHolding(lock, async () => {
       const { poll, close } = await openStore(
         { ...components, lose: asError },
         { storageMax: BigInt(Number.MAX_SAFE_INTEGER) }
@@ -68,9 +68,7 @@ export async function moveAllPacks (
       } finally {
         await close()
       }
-    } finally {
-      await lock.release()
-    }
+    })
   }
   await editor.forget(path, true)
   // Wait for a running peer to reread the disk list and release the disk's lock. The disk cannot be unmounted while the

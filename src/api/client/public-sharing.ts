@@ -25,6 +25,11 @@ async function mark (client: JsonClient, cid: string, value: string | null, opti
   return isChanged
 }
 
+/** Marks a pin as shared. The pin must not be a version of a name. */
+export async function markPublic (client: JsonClient, cid: string, options: AbortOptions): Promise<void> {
+  await mark(client, cid, cid, options)
+}
+
 /**
  * Shares a pin or a name, and returns the CID that became public. An existing version cannot be marked as shared, so
  * the content of a name is published again as a new, shared version.
@@ -33,7 +38,7 @@ export async function makePublic (client: JsonClient, pin: Shareable, options: A
   const [name, names] = [publishedName(pin), nameCalls(client)]
   const state = name === undefined ? undefined : await names.get(name, options)
   if (state === undefined) {
-    await mark(client, pin.cid, pin.cid, options)
+    await markPublic(client, pin.cid, options)
     return pin.cid
   }
   const { current: { cid, content }, conflicts } = state

@@ -9,9 +9,9 @@ import { entryLinks } from '../../../../src/content/ipfs/dag/entry-walk.ts'
 import { parseName } from '../../../../src/content/versions/syntax.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
 import { type Pin, pinWith } from '../../../../src/model/pin/pin.ts'
-import { quoted } from '../../invocation.ts'
 import { rethrow } from '../backup/remote-cluster.ts'
 import { UsageError } from '../command.ts'
+import { hiddenFileAdvice } from '../commands/share/hidden-files.ts'
 import { findName, sendVersion } from '../lookup/requests.ts'
 import { untilStored, withoutCopy } from './cluster-copy.ts'
 import { copiesOf, type ImportContext } from './context.ts'
@@ -59,8 +59,7 @@ export async function planMfs (
 /** Publishes a version, and waits until it is stored. Returns false after it has reported a failure. */
 async function publish (context: ImportContext, run: ImportRun, { name, pin }: Mfs, share: boolean): Promise<boolean> {
   const [versions, source] = [[] as Pin[], { kind: 'path', path: `/ipfs/${pin.cid}` } as const]
-  const describe = ({ message, errorCode }: ApiError): string =>
-    errorCode === 'hidden_file' ? `${message} with: ${context.program} name set ${quoted(name)} --share` : message
+  const describe = (error: ApiError): string => hiddenFileAdvice(error, context.program, name) ?? error.message
   await run.each('Publishing the MFS', run.failed.has(pin) ? [] : [{ ...pin, name }], async () => {
     const { version } = await sendVersion(context, name, () => source, { share, ...copiesOf(context) })
       .catch((error: unknown) => rethrow(error, describe))

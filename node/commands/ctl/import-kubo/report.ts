@@ -1,8 +1,13 @@
-/** The notes and errors with which an import ends. */
+/** Prints the result of an import and the next steps, and throws if the import is incomplete. */
+import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { networkNotes } from '../../../../src/api/client/share-links.ts'
-import type { SharingInfo } from '../../../../src/api/definitions/sharing.ts'
+import { sharingApi, type SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
+import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { quoted } from '../../invocation.ts'
+import { DamageError } from '../command.ts'
+import { humanBytes } from '../format/humanize.ts'
+import { wrapped } from '../format/table.ts'
 import { PartlyFailedError } from '../many.ts'
 import { type ImportContext, storeFlags } from './context.ts'
 import type { ImportRun } from './import-run.ts'
@@ -11,17 +16,31 @@ const publicSettings = '"network": "public" and "announce": true in ipfs_connect
 const entriesNote = 'kubo also announced the files inside folders. If you have given out their own CIDs, '
   + 'set ipfs_connector.helia.announce_entries to true.'
 
-export interface Imported {
+export interface ClusterImport {
+  readonly counts: Readonly<Record<'pins' | 'copied' | 'existing' | 'failed' | 'shared', number>>
+  readonly storedMfs: { readonly name: string, readonly isShared: boolean } | undefined
+  readonly hasMfsFailed: boolean
+  /** The cluster's pins for the CIDs that kubo has pinned. */
+  readonly clusterPins: readonly Pin[]
   /** The number of imported pins and names that are not shared. */
   readonly privateCount: number
   readonly hasFolders: boolean
 }
 
-/** Says what the links to the imported content need in order to keep working. */
-export function linkNotes (
+export interface StoreImport {
+  readonly pins: number
+  readonly copied: number
+  /** The folder of the embedded store. */
+  readonly store: string
+  /** Set if the configuration was switched to the embedded store. */
+  readonly switched: { readonly storageMax: number, readonly isGoPeer: boolean } | undefined
+}
+
+/** Describes the steps that keep the links to the imported content working. */
+function linkNotes (
   { flags }: ImportContext,
   info: SharingInfo,
-  { privateCount, hasFolders }: Imported
+  { privateCount, hasFolders }: ClusterImport
 ): readonly string[] {
   if (!flags.share && !info.serves_all && privateCount > 0) {
     return [
@@ -38,7 +57,7 @@ export function linkNotes (
 }
 
 /** Names the next step after `--prepare`, with the options that it needs too. */
-export function prepareNote ({ program, configFolder, flags: { storageLimit, store } }: ImportContext): string {
+function prepareNote ({ program, configFolder, flags: { storageLimit, store } }: ImportContext): string {
   const words = [
     program,
     ...configFolder ? ['-c', quoted(configFolder)] : [],
@@ -50,7 +69,7 @@ export function prepareNote ({ program, configFolder, flags: { storageLimit, sto
 }
 
 /** Names the next steps after the configuration was switched. */
-export const switchNotes = ({ program }: ImportContext, isGoPeer: boolean): readonly string[] => [
+const switchNotes = ({ program }: ImportContext, isGoPeer: boolean): readonly string[] => [
   isGoPeer
     ? 'Do not start the Go peer again, because it would use kubo. Start pinswarm with `daemon --resync`. On the last or '
       + 'only machine, export and import the pinset instead, as "Migrate from Go" in the manual describes.'
@@ -60,10 +79,76 @@ export const switchNotes = ({ program }: ImportContext, isGoPeer: boolean): read
 ]
 
 /** Throws if a pin has failed. `alternative` names another way to continue. */
-export function requireComplete ({ failed }: ImportRun, alternative = ''): void {
+function requireComplete ({ failed }: ImportRun, alternative = ''): void {
   if (failed.size === 0) return
   throw new PartlyFailedError(
     `${plural(failed.size, 'item')} failed, for the reasons above. Keep kubo's repository, and repeat this command `
       + `when they are resolved${alternative === '' ? '' : `. ${alternative}`}`
   )
+}
+
+function expiryNotes ({ program }: ImportContext, pins: readonly Pin[]): readonly string[] {
+  const count = pins.filter(({ expireAt }) => expireAt !== undefined).length
+  if (count === 0) return []
+  const expiring = plural(count, 'pin')
+  return [`warning: the cluster already had ${expiring} with an expiry, which remains. See "${program} pin set".`]
+}
+
+function requireCopies ({ program }: ImportContext, pins: readonly Pin[]): void {
+  const count = pins.filter(({ allocations, replicationFactorMin }) => allocations.length < replicationFactorMin).length
+  if (count === 0) return
+  throw new DamageError(
+    `${plural(count, 'pin has', 'pins have')} too few copies, because too few machines are online and have space. `
+      + `Add machines with "${program} invite"`
+  )
+}
+
+export async function reportClusterImport (
+  context: ImportContext,
+  run: ImportRun,
+  result: ClusterImport
+): Promise<void> {
+  const { client, program, signal, out, err } = context
+  const { counts, counts: { copied, existing, shared }, storedMfs, clusterPins } = result
+  const info = await clientOf(sharingApi, client, { signal }).sharing()
+  run.progress.clear()
+  await out.value({ ...counts, mfs: storedMfs?.name ?? null }, () =>
+    wrapped(
+      `Copied ${plural(copied, 'pin')} from kubo.`,
+      ...existing === 0 ? [] : [`${plural(existing, 'pin was', 'pins were')} already in the cluster.`],
+      ...shared === 0 ? [] : [`Made ${plural(shared, 'pin')} public. \`${program} share\` lists them.`],
+      ...storedMfs === undefined
+        ? []
+        : [`kubo's MFS is stored as ${storedMfs.name} (${storedMfs.isShared ? 'public' : 'private'}).`]
+    ))
+  err(wrapped(...expiryNotes(context, clusterPins), ...linkNotes(context, info, result)))
+  requireComplete(run, result.hasMfsFailed ? 'To leave out the MFS, pass --no-mfs' : '')
+  requireCopies(context, clusterPins)
+}
+
+export async function reportStoreImport (
+  context: ImportContext,
+  run: ImportRun,
+  { pins, copied, store, switched }: StoreImport
+): Promise<void> {
+  const { flags, out, err } = context
+  const failed = run.failed.size
+  run.progress.clear()
+  await out.value({ pins, copied, failed, switched: switched !== undefined }, () =>
+    wrapped(
+      `Copied ${plural(copied, 'pin')}. ${store} has ${plural(pins - failed, 'complete pin')} of kubo.`,
+      ...switched === undefined
+        ? []
+        : [
+          `The server is now configured to use this store, with a storage limit of ${humanBytes(switched.storageMax)}.`
+        ]
+    ))
+  if (switched === undefined) {
+    if (flags.prepare) err(wrapped(prepareNote(context)))
+    return requireComplete(run, flags.switch ? 'The server still uses kubo. --force switches it anyway' : '')
+  }
+  err(wrapped(...switchNotes(context, switched.isGoPeer)))
+  if (failed > 0) {
+    throw new PartlyFailedError(`the server must fetch ${plural(failed, 'incomplete pin')} from other machines`)
+  }
 }

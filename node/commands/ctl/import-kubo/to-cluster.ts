@@ -3,11 +3,9 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
-import { makePublic } from '../../../../src/api/client/public-sharing.ts'
+import { markPublic } from '../../../../src/api/client/public-sharing.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
-import { sharingApi } from '../../../../src/api/definitions/sharing.ts'
 import { metricFromJson } from '../../../../src/api/json/metric.ts'
-import { plural } from '../../../../src/base/encoding/counts.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import type { Settings } from '../../../../src/config/settings/types.ts'
 import { depthConflict } from '../../../../src/features/backup/archive.ts'
@@ -16,15 +14,14 @@ import { isShared } from '../../../../src/model/pin/sharing.ts'
 import { belongsToName } from '../../../../src/model/pin/versions.ts'
 import { readIfExists } from '../../../system/files.ts'
 import { hasFileList, rethrow, stillReceiving } from '../backup/remote-cluster.ts'
-import { DamageError, UsageError } from '../command.ts'
+import { UsageError } from '../command.ts'
 import { explainUnsupported } from '../editing.ts'
-import { wrapped } from '../format/table.ts'
 import { existingPins, untilStored, upload, withoutCopy } from './cluster-copy.ts'
 import { copiesOf, type ImportContext, secretVariable, withKubo } from './context.ts'
 import type { ImportRun } from './import-run.ts'
 import type { KuboAccess, KuboInfo } from './kubo-source.ts'
 import { planMfs, publishMfs } from './mfs.ts'
-import { linkNotes, requireComplete } from './report.ts'
+import { type ClusterImport, reportClusterImport } from './report.ts'
 
 /** Finds kubo's API as the `ipfs` program does. */
 async function kuboAccess ({ flags, environment }: ImportContext): Promise<KuboAccess> {
@@ -101,67 +98,39 @@ const isPrivate = (pin: Pin | undefined): boolean => pin?.type === 'pin' && !bel
 async function shareAll ({ client }: ImportContext, run: ImportRun, pins: readonly Pin[]): Promise<number> {
   let count = 0
   await run.each('Sharing', pins, async ({ cid }, options) => {
-    await makePublic(client, { cid: cid.toString(), name: '' }, options).catch(rethrow)
+    await markPublic(client, cid.toString(), options).catch(rethrow)
     count++
   })
   return count
 }
 
-function expiryNotes ({ program }: ImportContext, pins: readonly Pin[]): readonly string[] {
-  const count = pins.filter(({ expireAt }) => expireAt !== undefined).length
-  return count === 0
-    ? []
-    : [
-      `warning: the cluster already had ${
-        plural(count, 'pin')
-      } with an expiry, which remains. See "${program} pin set".`
-    ]
-}
+async function importAll (context: ImportContext, run: ImportRun, settings: Settings): Promise<ClusterImport> {
+  const { flags } = context
+  const kubo = await run.kubo.info()
+  const pins = (await run.kubo.pins()).map((pin) => ({ ...pin, timestamp: Date.now(), ...copiesOf(context) }))
+  const mfs = flags.noMfs ? undefined : await planMfs(context, run, kubo.id, pins)
+  const missing = await missingPins(context, run, pins)
+  await copy(context, run, [...missing, ...await missingPins(context, run, mfs?.extraPins ?? [])], kubo, settings)
+  const countFailed = (some: readonly Pin[]): number => some.filter((pin) => run.failed.has(pin)).length
+  const [copied, failed] = [missing.length - countFailed(missing), countFailed(pins)]
 
-function requireCopies ({ program }: ImportContext, pins: readonly Pin[]): void {
-  const count = pins.filter(({ allocations, replicationFactorMin }) => allocations.length < replicationFactorMin).length
-  if (count === 0) return
-  throw new DamageError(
-    `${plural(count, 'pin has', 'pins have')} too few copies, because too few machines are online and have space. `
-      + `Add machines with "${program} invite"`
-  )
+  const storedMfs = mfs && await publishMfs(context, run, mfs)
+  const inCluster = await existingPins(context, pins)
+  const unshared = pins.filter(({ cid }) => isPrivate(inCluster.get(cid.toString())))
+  const shared = flags.share ? await shareAll(context, run, unshared) : 0
+  return {
+    counts: { pins: pins.length, copied, existing: pins.length - copied - failed, failed, shared },
+    storedMfs,
+    hasMfsFailed: mfs !== undefined && storedMfs === undefined,
+    clusterPins: [...inCluster.values()],
+    privateCount: unshared.length - shared + Number(storedMfs?.isShared === false),
+    hasFolders: mfs !== undefined || run.mayHaveFolders(pins)
+  }
 }
 
 export async function importToCluster (context: ImportContext): Promise<void> {
-  const { client, flags, signal, out, err } = context
   const [access, settings] = [await kuboAccess(context), await serverSettings(context)]
   await withKubo(context, access, async (run) => {
-    const kubo = await run.kubo.info()
-    const pins = (await run.kubo.pins()).map((pin) => ({ ...pin, timestamp: Date.now(), ...copiesOf(context) }))
-    const mfs = flags.noMfs ? undefined : await planMfs(context, run, kubo.id, pins)
-    const missing = await missingPins(context, run, pins)
-    await copy(context, run, [...missing, ...await missingPins(context, run, mfs?.extraPins ?? [])], kubo, settings)
-    const countFailed = (some: readonly Pin[]): number => some.filter((pin) => run.failed.has(pin)).length
-    const [copied, failed] = [missing.length - countFailed(missing), countFailed(pins)]
-    const existing = pins.length - copied - failed
-
-    const stored = mfs && await publishMfs(context, run, mfs)
-    const inCluster = await existingPins(context, pins)
-    const unshared = pins.filter(({ cid }) => isPrivate(inCluster.get(cid.toString())))
-    const shared = flags.share ? await shareAll(context, run, unshared) : 0
-    const info = await clientOf(sharingApi, client, { signal }).sharing()
-
-    run.progress.clear()
-    await out.value({ pins: pins.length, copied, existing, failed, shared, mfs: stored?.name ?? null }, () =>
-      wrapped(
-        `Copied ${plural(copied, 'pin')} from kubo.`,
-        ...existing === 0 ? [] : [`${plural(existing, 'pin was', 'pins were')} already in the cluster.`],
-        ...shared === 0 ? [] : [`Made ${plural(shared, 'pin')} public. \`${context.program} share\` lists them.`],
-        ...stored === undefined
-          ? []
-          : [`kubo's MFS is stored as ${stored.name} (${stored.isShared ? 'public' : 'private'}).`]
-      ))
-    const imported = {
-      privateCount: unshared.length - shared + Number(stored?.isShared === false),
-      hasFolders: mfs !== undefined || run.mayHaveFolders(pins)
-    }
-    err(wrapped(...expiryNotes(context, [...inCluster.values()]), ...linkNotes(context, info, imported)))
-    requireComplete(run, mfs !== undefined && stored === undefined ? 'To leave out the MFS, pass --no-mfs' : '')
-    requireCopies(context, [...inCluster.values()])
+    await reportClusterImport(context, run, await importAll(context, run, settings))
   })
 }

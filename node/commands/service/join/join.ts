@@ -13,7 +13,7 @@ import { readRaftInfo } from '../../../../src/pinset/consensus/raft/offline.ts'
 import type { Folder } from '../../../folder/folder.ts'
 import { peerstorePath, readDocument } from '../../../folder/folder.ts'
 import { refuseForeign } from '../../../folder/foreign-store.ts'
-import { FolderLockedError, lockFolder } from '../../../folder/lock.ts'
+import { isLockTaken, lockFolder, whileHolding } from '../../../folder/lock.ts'
 import { loadMemberList } from '../../../folder/member-list.ts'
 import { exists, setUpFolder } from '../../../folder/setup.ts'
 import { RaftFolder } from '../../../raft/raft-folder.ts'
@@ -61,16 +61,10 @@ function choiceOf ({ keepPins, dropPins }: JoinFlags): FormerChoice | undefined 
 /** Runs `use` while holding the folder's lock. Fails if the peer is running. */
 async function whileStopped<T> ({ folder }: ServiceContext, use: () => Promise<T>): Promise<T> {
   const lock = await lockFolder(folder.path).catch((error: unknown) => {
-    if (error instanceof FolderLockedError && error.cause === undefined) {
-      fail(runningText(error))
-    }
+    if (isLockTaken(error)) fail(runningText(error))
     throw new CommandError('obtaining execution lock', error)
   })
-  try {
-    return await use()
-  } finally {
-    await lock.release()
-  }
+  return await whileHolding(lock, use)
 }
 
 async function requireConsent (context: ServiceContext, { yes }: JoinFlags, question: string): Promise<void> {

@@ -1,5 +1,5 @@
 /** Finds and locks the embedded store for a command. */
-import { FolderLockedError, lockFolder } from '../../../folder/lock.ts'
+import { isLockTaken, lockFolder, whileHolding } from '../../../folder/lock.ts'
 import type { StoreFolders, StoreFormat } from '../../../ipfs/store/layout.ts'
 import { peerReserves, Reserves } from '../../../ipfs/store/reserves.ts'
 import { CommandError, type ServiceContext } from '../context.ts'
@@ -45,15 +45,12 @@ export async function locateStore (
  */
 export async function whileStopped<T> ({ peer, reserves }: Located, use: () => Promise<T>): Promise<T> {
   const lock = await reserves.withRoom(async () => await lockFolder(peer)).catch((error: unknown) => {
-    const isHeld = error instanceof FolderLockedError && error.cause === undefined
     throw new CommandError(
       'obtaining execution lock',
-      isHeld ? `a server or another command is using ${peer}. Stop the server, or wait for that command` : error
+      isLockTaken(error)
+        ? `a server or another command is using ${peer}. Stop the server, or wait for that command`
+        : error
     )
   })
-  try {
-    return await use()
-  } finally {
-    await lock.release()
-  }
+  return await whileHolding(lock, use)
 }

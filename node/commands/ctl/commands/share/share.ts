@@ -15,12 +15,10 @@ import {
 } from '../../../../../src/api/client/share-links.ts'
 import { linksApi } from '../../../../../src/api/definitions/links.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
-import { errorText } from '../../../../../src/base/component.ts'
 import { formatCount, plural } from '../../../../../src/base/encoding/counts.ts'
 import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
 import type { Infer } from '../../../../../src/base/encoding/json-codec.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
-import { errorCodeOf } from '../../../../../src/base/error-codes.ts'
 import { versionPrefix } from '../../../../../src/content/versions/syntax.ts'
 import {
   contains,
@@ -30,7 +28,6 @@ import {
   titleOf
 } from '../../../../../src/features/sharing/titles.ts'
 import { shareKey } from '../../../../../src/model/pin/sharing.ts'
-import { quoted } from '../../../invocation.ts'
 import type { CtlContext } from '../../command.ts'
 import { command, ifGiven, isForPerson, optional, toggle, UsageError } from '../../command.ts'
 import { duration } from '../../duration-flags.ts'
@@ -39,6 +36,7 @@ import { failOn } from '../../lists/lists.ts'
 import { siteAddress } from '../../lookup/address.ts'
 import { namesNote } from '../../lookup/resolve.ts'
 import { disableGateway, enableGateway } from './gateway.ts'
+import { hiddenFileAdvice } from './hidden-files.ts'
 import { attempt, failures, infoOf, linksOf, printNotes, requireLinks, targetsOf } from './targets.ts'
 
 function statusText (info: SharingInfo): string {
@@ -119,9 +117,8 @@ async function sharePublicly (
 ): Promise<readonly string[]> {
   const name = publishedName(pin)
   const cid = await makePublic(client, pin, { signal }).catch((cause: unknown) => {
-    if (name === undefined || errorCodeOf(cause) !== 'hidden_file') throw cause
-    // The peer's error suggests `--allow-hidden`, which `share` lacks, so append a command that accepts that option.
-    throw new SharingRefusedError(`${errorText(cause)} with: ${program} name set ${quoted(name)} --share`, { cause })
+    const advice = name === undefined ? undefined : hiddenFileAdvice(cause, program, name)
+    throw advice === undefined ? cause : new SharingRefusedError(advice, { cause })
   })
   const [shared, site] = [{ cid, name: pin.name }, siteAddress(name, info)]
   await out.value({ ...shared, url: site?.url ?? shareLink(info, shared) }, ({ url }) => `${url}\n`)
