@@ -183,6 +183,12 @@ function readConnector (connectors: Components, findings: Findings): IpfsConnect
     }
     // A public peer that was configured before `serve` existed keeps serving all pins.
     const servesAll = values.network === 'public' && isObject(helia) && lookUp(helia, 'serve') === undefined
+    if (servesAll) {
+      findings.warn(
+        'ipfs_connector.helia.serve',
+        ' is not set, so anyone can fetch every file, shared or not. Set it to "shared", or to "all" to confirm this'
+      )
+    }
     return { kind: 'helia', helia: servesAll ? { ...values, serve: 'all' } : values }
   }
   return {

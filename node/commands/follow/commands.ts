@@ -45,7 +45,8 @@ const cluster = command({
       notes:
         `Initialize the follower with \`init\` first, or pass --init. The follower waits for a running IPFS daemon (kubo). With
 \`--ipfs helia\`, it stores the content itself, and fetches it from the other machines and their IPFS nodes. With
-CLUSTER_HELIA_NETWORK=public and CLUSTER_HELIA_FETCH=all, it also fetches from the public IPFS network.
+CLUSTER_HELIA_NETWORK=public and CLUSTER_HELIA_FETCH=all, it also fetches from the public IPFS network. It then serves
+all of its files there, unless CLUSTER_HELIA_SERVE or the source sets "serve" to "shared".
 
 --max-storage is a hard limit. The size of each file is checked before it is fetched. A file that does not fit is left to
 other machines, and gets the status "remote". Files are ranked by a hash of the peer ID and the CID, so different followers

@@ -135,5 +135,5 @@ export const heliaSchema = schema({
 
 export type HeliaConfig = SchemaValues<typeof heliaSchema>
 
-/** The keys with which a new section differs from the defaults. */
-export const newStoreKeys = { gc_interval: '24h0m0s' } as const
+/** The keys that every new section needs, because a section without them behaves as in earlier releases. */
+export const newStoreKeys = { serve: 'shared', gc_interval: '24h0m0s' } as const

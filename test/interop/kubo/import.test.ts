@@ -7,6 +7,8 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { readConfig } from '../../../src/config/decode.ts'
+import type { JsonObject } from '../../../src/config/json.ts'
 import { isShared } from '../../../src/model/pin/sharing.ts'
 import { collect } from '../../contract/values.ts'
 import { kuboEnv } from '../../kubo/repository.ts'
@@ -202,6 +204,9 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     await writeFile(file, bytes)
     expect(await pinswarm(viaSpy, 'import-kubo', '--switch')).toMatchObject({ code: 0 })
     expect([await usesKubo(), spy.urls.filter((url) => url.includes(first))]).toEqual([false, []])
+    const document = JSON.parse(await readFile(join(peer.folder, 'service.json'), 'utf8')) as JsonObject
+    expect(readConfig(document, { CLUSTER_HELIA_NETWORK: 'public' }, { peername: '' }).config.ipfsConnector)
+      .toMatchObject({ helia: { network: 'public', serve: 'shared' } })
     expect(await pinswarm(peer, 'import-kubo', '--switch')).toMatchObject({
       code: 0,
       stderr: expect.stringContaining('Nothing to do')

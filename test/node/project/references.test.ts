@@ -66,3 +66,9 @@ test('docs/contributors/protocol.md lists every protocol, status and RPC method 
   )
   expect(documented.toSorted()).toEqual(methods.toSorted())
 })
+
+test('every example that enables the public network also sets `serve`, without which all files are public', () => {
+  const examples = [...pages.values()].flatMap((text) => text.match(/^.*"helia".*"network": "public".*$/gm) ?? [])
+  expect(examples).not.toEqual([])
+  expect(examples.filter((line) => !line.includes('"serve": "shared"'))).toEqual([])
+})

@@ -582,3 +582,14 @@ describe('environment variables', () => {
     ])
   })
 })
+
+test('warns if a public store serves all files only because `serve` is not set', () => {
+  const withStore = (helia: JsonObject) => read({ ...fresh('helia'), ipfs_connector: { helia } })
+  expect(withStore({ network: 'public' })).toMatchObject({
+    config: { ipfsConnector: { helia: { serve: 'all' } } },
+    warnings: [expect.stringContaining('serve is not set, so anyone can fetch every file')]
+  })
+  for (const helia of [{}, { network: 'public', serve: 'all' }, { network: 'public', serve: 'shared' }]) {
+    expect(withStore(helia).warnings).toEqual([])
+  }
+})
