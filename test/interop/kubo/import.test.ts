@@ -109,9 +109,14 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     expect((await collect(peer.client.pins())).filter(isShared)).toHaveLength(7)
     expect(shared.stdout).toMatch(/Made 6 pins public[^]*files \(public\)/)
     expect(await pinswarm(peer, ...command)).toMatchObject({ code: 0, stderr: expect.not.stringContaining('private') })
-    await kubo.sh('echo secret | ipfs files write --create /new.txt')
-    expect(await pinswarm(peer, ...command)).toMatchObject({ code: 1, stderr: expect.stringContaining('is shared') })
-    expect(await collect(peer.client.pins())).toHaveLength(8)
+    await kubo.sh('echo secret | ipfs files write --create /new.txt; echo unrelated | ipfs add')
+    expect(await pinswarm(peer, ...command)).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('Copied 1 pin'),
+      stderr: expect.stringContaining('this name is shared')
+    })
+    expect(await collect(peer.client.pins())).toHaveLength(9)
+    expect((await peer.client.names.get('files'))?.current.content).toBe(mfs)
     for (const url of spy.urls) {
       expect(url).toMatch(/^\/api\/v0\/(id|repo\/stat|pin\/ls|files\/stat|block\/get)\?.*offline=true/)
     }
@@ -186,9 +191,10 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     expect(await pinswarm(peer, 'import-kubo', '--prepare', '--storage-limit=1MB'))
       .toMatchObject(failure('Raise the limit with --storage-limit'))
     await killAt(spy, lastChunk, viaSpy.env, ['import-kubo', '--prepare'])
-    expect(await pinswarm(peer, 'import-kubo', '--prepare')).toMatchObject({
+    expect(await pinswarm(peer, 'import-kubo', '--prepare', '--storage-limit=10GB')).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining('Copied 1 pin')
+      stdout: expect.stringContaining('Copied 1 pin'),
+      stderr: expect.stringContaining('--switch --storage-limit 10GB')
     })
 
     const later = await kubo.sh('echo "added later" | ipfs add -Qw --stdin-name file')

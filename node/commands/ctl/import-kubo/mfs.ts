@@ -10,7 +10,6 @@ import { parseName } from '../../../../src/content/versions/syntax.ts'
 import { pinFromJson } from '../../../../src/model/pin/pin-json.ts'
 import { type Pin, pinWith } from '../../../../src/model/pin/pin.ts'
 import { rethrow } from '../backup/remote-cluster.ts'
-import { UsageError } from '../command.ts'
 import { hiddenFileAdvice } from '../commands/share/hidden-files.ts'
 import { findName, sendVersion } from '../lookup/requests.ts'
 import { untilStored, withoutCopy } from './cluster-copy.ts'
@@ -31,15 +30,15 @@ export interface Mfs {
 
 const temporaryName = (name: string): string => `${name} (being imported)`
 
-/** Returns what the import of the MFS needs, or undefined if the MFS is empty. */
+/** Returns what the import of the MFS needs. Returns undefined if the MFS is empty, or after it has reported a failure. */
 export async function planMfs (
   context: ImportContext,
-  { kubo }: ImportRun,
+  run: ImportRun,
   kuboId: string,
   pins: readonly Pin[]
 ): Promise<Mfs | undefined> {
-  const root = await kubo.mfsRoot()
-  if (entryLinks(root, await kubo.block(root, context)).length === 0) return undefined
+  const root = await run.kubo.mfsRoot()
+  if (entryLinks(root, await run.kubo.block(root, context)).length === 0) return undefined
   // With the ID in the name, the MFS of a second kubo does not replace that of the first.
   const name = parseName(context.flags.mfsName ?? `kubo-mfs-${kuboId.slice(-8)}`)
   const own = pins.find(({ cid, maxDepth }) => maxDepth < 0 && cid.equals(root))
@@ -48,9 +47,12 @@ export async function planMfs (
   const isPublished = current?.content === root.toString()
     && (await withoutCopy(context, [pinWith(CID.parse(current.cid))])).size === 0
   if (current?.shared === true && !isPublished && !context.flags.share) {
-    throw new UsageError(
-      `the MFS has changed, and its name ${name} is shared. Pass --share to share the changes too, or --no-mfs`
+    run.fail(
+      { ...pin, name },
+      'the MFS has changed, and this name is shared. Import the changes privately with another --mfs-name, leave them '
+        + "out with --no-mfs, or make them and all of kubo's pins public with --share"
     )
+    return undefined
   }
   const extraPins = own !== undefined || isPublished ? [] : [pin]
   return { name, pin, isPublished, isShared: current?.shared === true, extraPins }

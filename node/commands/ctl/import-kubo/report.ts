@@ -3,6 +3,7 @@ import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { networkNotes } from '../../../../src/api/client/share-links.ts'
 import { sharingApi, type SharingInfo } from '../../../../src/api/definitions/sharing.ts'
 import { plural } from '../../../../src/base/encoding/counts.ts'
+import { readSize } from '../../../../src/base/input/size.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { quoted } from '../../invocation.ts'
 import { DamageError } from '../command.ts'
@@ -12,7 +13,7 @@ import { PartlyFailedError } from '../many.ts'
 import { type ImportContext, storeFlags } from './context.ts'
 import type { ImportRun } from './import-run.ts'
 
-const publicSettings = '"network": "public" and "announce": true in ipfs_connector.helia'
+const publicSettings = '"network": "public", "serve": "shared" and "announce": true in ipfs_connector.helia'
 const entriesNote = 'kubo also announced the files inside folders. If you have given out their own CIDs, '
   + 'set ipfs_connector.helia.announce_entries to true.'
 
@@ -44,7 +45,9 @@ function linkNotes (
 ): readonly string[] {
   if (!flags.share && !info.serves_all && privateCount > 0) {
     return [
-      `${plural(privateCount, 'imported item is', 'imported items are')} private. Public links to private content stop `
+      `${
+        plural(privateCount, 'imported item is', 'imported items are')
+      } private. Existing IPFS links to such items stop `
       + 'working when you stop kubo. To keep them working, run this again with --share.'
     ]
   }
@@ -56,13 +59,19 @@ function linkNotes (
   ]
 }
 
+/** Formats a size as an argument that `--storage-limit` reads as the same number of bytes. */
+function exactSize (bytes: number): string {
+  const rounded = humanBytes(bytes).replace(' ', '')
+  return readSize(rounded) === bytes ? rounded : String(bytes)
+}
+
 /** Names the next step after `--prepare`, with the options that it needs too. */
 function prepareNote ({ program, configFolder, flags: { storageLimit, store } }: ImportContext): string {
   const words = [
     program,
     ...configFolder ? ['-c', quoted(configFolder)] : [],
     'import-kubo --switch',
-    ...storageLimit === undefined ? [] : ['--storage-limit', storageLimit],
+    ...storageLimit === undefined ? [] : ['--storage-limit', exactSize(storageLimit)],
     ...store === storeFlags.store.initial ? [] : ['--store', quoted(store)]
   ]
   return `The server still uses kubo. To finish, stop the server, and run: ${words.join(' ')}`

@@ -59,7 +59,8 @@ async function importInto (context: ImportContext, folder: Folder): Promise<void
   if (ipfs.kind === 'helia') {
     return err(wrapped(
       `Nothing to do: the server in ${folder.path} is already configured for the embedded store.`,
-      'While it runs, `pinswarm import-kubo` copies what it lacks, and `pinswarm settings set` changes its limit.'
+      'To copy more pins, start the server and run `pinswarm import-kubo`.',
+      'To change the storage limit, use `pinswarm settings set`.'
     ))
   }
   if (flags.switch && sourceOf(loaded.document) !== undefined) {
