@@ -77,7 +77,10 @@ describe.runIf(has('network', 'kubo', 'caddy'))(`moving in from kubo${needs('net
   afterAll(async () => await internet.remove())
 
   it('copies all pins and the MFS, although the command and the server are killed', async () => {
-    const state = 'ipfs pin ls --type=recursive --names | sort | sha256sum; ipfs files stat --hash /; ipfs repo stat'
+    // The size of the repository is left out, because a running kubo writes records of its own to its datastore.
+    const state = `ipfs pin ls --type=recursive --names | sort | sha256sum
+      ipfs files stat --hash /
+      ipfs refs local | sort | sha256sum`
     const before = await old.shell(state)
     await peer.run(documented('from-kubo', 'storage-limit'))
     const [program, ...args] = documented('from-kubo', 'import-kubo')
