@@ -68,17 +68,17 @@ console.log('modules', JSON.stringify({ text, isRouterNeeded, isResolved: resolv
 
 /** Installs the Helia modules into a project that has pinswarm, type-checks the app and builds it. Returns its folder. */
 export async function buildHeliaApp (project: string): Promise<string> {
-  const readme = await readFile(join(root, 'README.md'), 'utf8')
-  const [, example] = /```ts\n(import \{ unixfs \}[^]*?)```/.exec(readme) ?? []
-  if (example === undefined) throw new Error('the README has no Helia example')
+  const manual = await readFile(join(root, 'docs/library.md'), 'utf8')
+  const [, example] = /```ts\n(import \{ unixfs \}[^]*?)```/.exec(manual) ?? []
+  if (example === undefined) throw new Error('the library guide has no Helia example')
   const modules = ['unixfs', 'json', 'dag-cbor', 'car', 'interface', 'ipns@10', 'verified-fetch@8']
     .map((name) => `@helia/${name}`).concat('@orbitdb/core@4', 'events')
   command('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error', ...modules], project)
 
   const app = join(project, 'helia-app')
   await mkdir(app)
-  const guide = await readFile(join(root, 'docs/library.md'), 'utf8')
-  const [, router = ''] = /```ts\n(import \{ ipns \}[^]*?)```/.exec(guide) ?? []
+  const reference = await readFile(join(root, 'docs/reference/library-api.md'), 'utf8')
+  const [, router = ''] = /```ts\n(import \{ ipns \}[^]*?)```/.exec(reference) ?? []
   const pages = { write: example, read: reader, modules: modulesPage(router) }
   for (const [name, code] of Object.entries(pages)) {
     await writeFile(join(app, `${name}.ts`), code)

@@ -6,7 +6,7 @@
  * - An application gets one copy of each class, can tree-shake, and has source maps and a valid SBOM.
  * - All programs start and all entry points can be imported.
  * - A consumer project type-checks for Node and for bundlers.
- * - The Helia examples of the README and the library guide work as a Vite app.
+ * - The Helia examples of the library guide and its reference work as a Vite app.
  * - The smoke test passes for this clone, and for the README's global installation.
  *
  * The installed programs and entry points also run on the oldest supported Node.js.
@@ -189,6 +189,8 @@ async function checkTarball (): Promise<void> {
     'dist/web.js',
     'dist/media-worker.js',
     'docs/raft.md',
+    'docs/upgrade.md',
+    'docs/reference/recovery.md',
     'docs/ipfs-cluster.service',
     ...['pinswarm', ...programs].map((name) => `dist/bin/${name}.js`)
   ]) if (!files.includes(wanted)) throw new Error(`${wanted} is not in the package`)

@@ -1,6 +1,6 @@
 /**
  * Parses a list of pins: CIDs in text, a table, or the export of a pinning service. Every CID in the input is either
- * accepted as a pin, ignored for a stated reason, or reported as unexplained. docs/files.md describes the rules.
+ * accepted as a pin, ignored for a stated reason, or reported as unexplained. See docs/reference/file-rules.md.
  */
 import type { PinRequest } from '../../model/pin/pin.ts'
 import type { FoundCid } from './cids.ts'

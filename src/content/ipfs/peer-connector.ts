@@ -49,7 +49,7 @@ interface BuiltInMethods {
   readonly findBlocks: (options: AbortOptions) => Promise<void>
   readonly unclaimedBytes: () => number
   readonly unclaimed: (options: AbortOptions) => AsyncIterable<UnclaimedRoot>
-  /** Stops protecting the unclaimed blocks (see docs/storage.md), so that garbage collection can delete them. */
+  /** Stops protecting the unclaimed blocks (docs/reference/recovery.md), so that garbage collection can delete them. */
   readonly releaseUnclaimed: (options: AbortOptions) => Promise<void>
   /** Gives up on the blocks of a pin that no peer has, and returns the paths that they belong to. */
   readonly acceptLoss: (root: CID, options: AbortOptions) => Promise<readonly string[]>

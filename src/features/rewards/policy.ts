@@ -13,7 +13,7 @@ import { adapterNames } from './views.ts'
 export const maxAuditors = 64
 const day = 86_400_000
 
-/** The payer's terms. Each field is described in docs/community.md. */
+/** The payer's terms. Each field is described in docs/reference/reward-rules.md. */
 const termsSchema = v.strictObject({
   unit: v.pipe(v.string(), v.regex(/^[A-Za-z][A-Za-z\d]{0,15}$/, 'must be a short word, such as EUR')),
   rateMicroPerTiB: whole(),

@@ -28,7 +28,7 @@ const page = await readFile(join(root, 'docs/from-go.md'), 'utf8')
 const blocks = [...page.matchAll(/^ *```sh\n([\s\S]*?)^ *```$/gm)].map(([, block = '']) =>
   block.split('\n').map((line) => line.trim()).filter((line) => line !== '')
 )
-const [install, inspect, resync, alone, checks, makeBack, bringBack, runBack] = blocks
+const [install, inspect, resync, alone, checks, addGoPeer, makeBack, bringBack, runBack] = blocks
 
 /** One cluster peer: its folder, its kubo, and whichever implementation is currently running. */
 interface Host {
@@ -168,7 +168,10 @@ const runAll = async (member: Host, lines: readonly string[] = []): Promise<stri
 }
 
 test('docs/from-go.md contains the commands that these tests run', () => {
-  expect(blocks).toHaveLength(8)
+  expect(blocks).toHaveLength(9)
+  // test/network/community runs this command.
+  const addOwner = documented('community', '--consensus crdt', { PAYER_ADDRESS: 'MANAGER_ADDRESS' })
+  expect(addGoPeer).toEqual([addOwner.join(' ')])
   expect(install?.at(-1)).toMatch(/^npm install --global/)
   expect(inspect?.join()).toContain('config check')
   for (

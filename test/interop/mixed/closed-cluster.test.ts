@@ -1,4 +1,4 @@
-/** Adds a Go peer to a closed cluster, as docs/access.md describes. */
+/** Adds a Go peer to a closed cluster, as docs/from-go.md describes. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFailed, onTestFinished, test } from 'vitest'

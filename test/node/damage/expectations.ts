@@ -98,7 +98,7 @@ export async function expectExplanation ({ subject }: Cluster, { foundBy, says, 
     if (says !== undefined) expect(subject.messages).toMatch(says)
   })
   if (manual === undefined) return
-  expect(await readFile(join(import.meta.dirname, '../../../docs/backup.md'), 'utf8')).toContain(manual)
+  expect(await readFile(join(import.meta.dirname, '../../../docs/reference/recovery.md'), 'utf8')).toContain(manual)
 }
 
 export async function expectRecovered (cluster: Cluster, files: readonly StoredFile[]): Promise<void> {

@@ -28,7 +28,7 @@ export interface Outcome {
   readonly foundBy?: string
   /** The cause and the remedy, as the operator reads them. */
   readonly says?: RegExp
-  /** The words with which docs/backup.md says that one machine cannot detect the fault. */
+  /** The words with which docs/reference/recovery.md says that one machine cannot detect the fault. */
   readonly manual?: string
   /** Exactly the access that works again. */
   readonly returns?: readonly AccessName[]

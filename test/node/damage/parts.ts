@@ -1,6 +1,6 @@
 /**
  * The fault table: everything that a server stores, and the outcome of each fault. `expectations.ts` has what holds in
- * every cell. docs/backup.md has the same table for operators.
+ * every cell. docs/reference/recovery.md has the same table for operators.
  */
 import { leavesOf, type StoredFile } from './files.ts'
 import {

@@ -1,7 +1,7 @@
 /**
  * Protects unclaimed blocks from garbage collection, and lists their roots. A disk can be newer than the pin database,
  * for example after the database was restored from a backup. The blocks on such a disk that no pin uses are unclaimed:
- * they may be the only copy of a newer file. See docs/storage.md.
+ * they may be the only copy of a newer file. See docs/reference/recovery.md.
  */
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagPb from '@ipld/dag-pb'

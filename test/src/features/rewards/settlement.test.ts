@@ -112,7 +112,7 @@ describe('payout files', () => {
     }
   )
 
-  it('builds the Merkle leaves that the contract in docs/community.md computes', () => {
+  it('builds the Merkle leaves that the contract in docs/reference/reward-rules.md computes', () => {
     const file = JSON.parse(adapters.merkle.plan(report, bundle).text) as { root: string, claims: MerkleClaim[] }
     const hash = (hex: string): string => toHex(keccak(fromHex(hex)))
     const roots = file.claims.map(({ account, amountMicro, proof }) => {

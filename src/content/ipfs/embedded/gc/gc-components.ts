@@ -31,7 +31,7 @@ export interface GcComponents {
    */
   readonly fetch: (cid: CID, options: AbortOptions) => Promise<Uint8Array>
   readonly markIncomplete: (cid: CID, reason: string) => Promise<unknown>
-  /** Handles damaged blocks and unclaimed blocks (see docs/storage.md). It is set only on a server. */
+  /** Handles damaged blocks and unclaimed blocks (see docs/reference/recovery.md). It is set only on a server. */
   readonly recovery?: GcRecovery | undefined
 }
 
