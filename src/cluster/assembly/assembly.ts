@@ -112,6 +112,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     ...context,
     replicas: holders,
     draining: () => drains?.draining() ?? new Set(),
+    unreachable: () => members.unreachable(),
     space: () => replication?.space
   })
   const upload = (): PeerAdderComponents => adderComponents(context, pipeline, logger, replication?.space)

@@ -61,6 +61,8 @@ export class Members {
   readonly #known = new Map<string, KnownMember>()
   /** Peers that an operator removed and that have not pinged since. */
   readonly #removed = new Set<string>()
+  /** The peers of the running calls of `left`, once for each call. */
+  readonly #leaving: string[] = []
   readonly #unsaved = new Map<string, StoreOperation>()
   #searchedAt = -Infinity
   #isLoaded = false
@@ -107,6 +109,17 @@ export class Members {
     }, ...[...this.#known.values()].map(plain)]
   }
 
+  /**
+   * Returns the IDs of the disconnected peers that do not respond, or whose connection has just closed. Their metrics
+   * may still be valid.
+   */
+  unreachable (): ReadonlySet<string> {
+    const ids = new Set(this.#leaving)
+    for (const [key, { state }] of this.#known) if (state === 'silent') ids.add(key)
+    if (ids.size > 0) { for (const peer of this.#components.transport.connectedPeers()) ids.delete(peer.toString()) }
+    return ids
+  }
+
   /** Runs until the signal aborts. */
   async run (signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#components
@@ -132,6 +145,12 @@ export class Members {
    * last ping stays valid for a while even if it is gone.
    */
   async left (peer: PeerId, options: AbortOptions = {}): Promise<void> {
+    const key = peer.toString()
+    this.#leaving.push(key)
+    await this.#checkAlive(peer, options).finally(() => this.#leaving.splice(this.#leaving.indexOf(key), 1))
+  }
+
+  async #checkAlive (peer: PeerId, options: AbortOptions): Promise<void> {
     const { clock, transport } = this.#components
     const since = clock.now()
     await clock.sleep(reconnectGrace, options)

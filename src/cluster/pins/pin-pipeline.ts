@@ -35,6 +35,8 @@ interface Components
   extends AllocationComponents, Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal'>
 {
   readonly replicas: RepeatedAddComponents['replicas']
+  /** Returns the IDs of the peers that have probably stopped. */
+  readonly unreachable: () => ReadonlySet<string>
   /**
    * Returns the ledger that tracks the peers' free space. Without one, as in a browser tab, allocation ignores the size
    * of a pin.
@@ -118,10 +120,23 @@ export class PinPipeline {
     const pin = this.#prepare(pinWith(unknownCid, options), undefined)
     if (isEverywhere(pin)) return this.#livePeers(fitOf)
     try {
-      return this.allocation.allocate(pin, { current: [], fitOf })
+      return this.allocation.allocate(pin, { current: [], fitOf: this.#preferringReachable(fitOf) })
     } catch (error) {
       this.#logCandidates(pin, 'new content', error)
       throw error
+    }
+  }
+
+  /**
+   * Ranks unreachable peers after those with free space. The metrics of a stopped peer stay valid for a while, and an
+   * upload to it would fail. It is still chosen if the replication factors need it, and fetches its copy when it returns.
+   */
+  #preferringReachable (fitOf: FitOf | undefined): FitOf | undefined {
+    const unreachable = this.#components.unreachable()
+    if (unreachable.size === 0) return fitOf
+    return (peer) => {
+      const rank = fitOf?.(peer) ?? fit.free
+      return rank === fit.free && unreachable.has(peer.toString()) ? fit.reserved : rank
     }
   }
 

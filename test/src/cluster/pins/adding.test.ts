@@ -30,6 +30,27 @@ it('a light peer accepts an add before it has published its first ping', async (
 })
 
 describe('adding content to a cluster', () => {
+  it('avoids a peer that has just disconnected, unless the factors need it', async () => {
+    const cluster = new TestCluster()
+    const [a, , roomy] = [cluster.create(), cluster.create(), cluster.create({ storageMax: 10n ** 15n })]
+    await cluster.start()
+    const usesRoomy = async (name: string, replicationFactorMax = 2): Promise<boolean | undefined> => {
+      const pin = { ...defaultPinOptions, replicationFactorMin: 2, replicationFactorMax }
+      return (await collect(a.peer.add(files(name), { pin }))).at(-1)?.allocations.some((peer) => peer.equals(roomy.id))
+    }
+    expect(await usesRoomy('before')).toBe(true)
+    cluster.network.partition([roomy.id])
+    // The liveness check ends between these two adds.
+    for (const time of [100, 5000]) {
+      await cluster.clock.advance(time)
+      expect([a.peer.metrics('freespace').length, await usesRoomy(`after ${time}`)]).toEqual([3, false])
+    }
+    expect(await usesRoomy('three copies', 3)).toBe(true)
+    cluster.network.heal()
+    await cluster.network.connectAll()
+    expect(await usesRoomy('returned')).toBe(true)
+  })
+
   it('sends blocks only to the allocated peers', async () => {
     const cluster = await runningCluster(3, { replicationFactorMin: 2, replicationFactorMax: 2 })
     const added = await collect(
