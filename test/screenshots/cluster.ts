@@ -39,7 +39,13 @@ export async function createServers (): Promise<readonly PeerProcess[]> {
         name,
         secret,
         ipfs: 'helia',
-        env: { CLUSTER_HELIA_STORAGEMAX: limit, CLUSTER_HELIA_SYNC: 'false', CLUSTER_MONITORPINGINTERVAL: '5s' }
+        env: {
+          // Otherwise the overview warns that all copies are on one computer.
+          CLUSTER_HOSTID: name,
+          CLUSTER_HELIA_STORAGEMAX: limit,
+          CLUSTER_HELIA_SYNC: 'false',
+          CLUSTER_MONITORPINGINTERVAL: '5s'
+        }
       })
     )
   )
