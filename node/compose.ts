@@ -56,7 +56,7 @@ export async function runPeer (options: RunOptions, abort: AbortOptions = {}): P
     const repair = attachRepair(server)
     const alerts = attachAlerts(server, [repair, payouts, access, sharing])
     const listeners = [access.joinPage, sharing.gateway]
-    const settings = attachSettings(server, { webhook: alerts.webhook, createScrub: repair.createScrub, listeners })
+    const settings = attachSettings(server, { alerts, createScrub: repair.createScrub, listeners })
     // The features start in this order. Alerts and settings come last, because they monitor and reconfigure the other
     // features.
     const features: readonly Feature[] = [

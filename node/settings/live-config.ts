@@ -47,6 +47,8 @@ function describe (name: SettingName, values: SettingValues): string {
       return `Automatic repair is now ${values.repair ? 'on' : 'off'}`
     case 'alert_webhook_url':
       return values.alert_webhook_url === '' ? 'Removed the alert webhook' : 'Set the alert webhook'
+    case 'heartbeat_url':
+      return values.heartbeat_url === '' ? 'Removed the heartbeat' : 'Set the heartbeat'
   }
 }
 

@@ -1,4 +1,4 @@
-/** The settings of a running server: its configuration file, its API tokens and its webhook. */
+/** The settings of a running server: its configuration file, its API tokens, its webhook and its heartbeat. */
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isUploadToken } from '../../src/api/auth/scopes.ts'
@@ -13,6 +13,7 @@ import { webPageWarning, whyNoUploadTokens } from '../../src/config/open-apis.ts
 import { namesIn, settingKeys, settingNames, valuesOf, withSettings } from '../../src/config/settings/settings.ts'
 import { storageUseOf } from '../../src/config/settings/storage-use.ts'
 import type { SettingName, Settings } from '../../src/config/settings/types.ts'
+import type { Heartbeat } from '../../src/features/alerts/heartbeat.ts'
 import type { History } from '../../src/features/alerts/history.ts'
 import type { Webhook } from '../../src/features/alerts/webhook.ts'
 import type { Folder } from '../folder/folder.ts'
@@ -30,6 +31,7 @@ export interface SettingsComponents {
   readonly folder: Folder
   readonly history: History
   readonly webhook: Webhook
+  readonly heartbeat: Heartbeat
 }
 
 /** The settings must stay readable while kubo hangs. In ms. */
@@ -84,7 +86,7 @@ async function diskOf (folder: Folder, { ipfsConnector: ipfs }: Config): Promise
 }
 
 export const settingsHost = (
-  { cluster, config, file, folder, history, webhook }: SettingsComponents
+  { cluster, config, file, folder, history, webhook, heartbeat }: SettingsComponents
 ): SettingsHost => ({
   read: async (options) => {
     const [{ whyReadOnly, waiting }, disk, storage] = await Promise.all([
@@ -107,7 +109,8 @@ export const settingsHost = (
       storage_used: storage && Number(storage.repoSize),
       storage: storage && storageUseOf(storage),
       disk,
-      webhook: webhook.state()
+      webhook: webhook.state(),
+      heartbeat: heartbeat.state()
     }
   },
 

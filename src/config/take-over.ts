@@ -44,7 +44,7 @@ const withCredentials = <T extends HttpApiConfig | undefined>(
 
 /**
  * Returns the running `cluster` section with these settings taken from `next`: the peer name, the default replication
- * factors, repair, scrubbing, the bandwidth limits, the alert webhook and the join page.
+ * factors, repair, scrubbing, the bandwidth limits, the alert webhook, the heartbeat and the join page.
  */
 function withClusterSettings (running: Config['cluster'], next: Config['cluster']): Config['cluster'] {
   const { peername, replicationFactorMin, replicationFactorMax, disableRepinning, alertWebhookUrl } = next
@@ -56,6 +56,7 @@ function withClusterSettings (running: Config['cluster'], next: Config['cluster'
     replicationFactorMax,
     disableRepinning,
     alertWebhookUrl,
+    heartbeatUrl: next.heartbeatUrl,
     uploadLimit: next.uploadLimit,
     downloadLimit: next.downloadLimit,
     joinPageMultiaddress: next.joinPageMultiaddress,

@@ -3,18 +3,20 @@ import { clientOf } from '../../../src/api/client/client-of.ts'
 import { historyApi } from '../../../src/api/definitions/history.ts'
 import { memberListApi, type MemberListStatus } from '../../../src/api/definitions/member-list.ts'
 import { replicationApi } from '../../../src/api/definitions/replication.ts'
+import { settingsApi } from '../../../src/api/definitions/settings.ts'
 import { roleText, statusNotes } from '../../../src/api/overview/access.ts'
 import { activitiesOf } from '../../../src/api/overview/activities.ts'
 import { formatBytes, formatCount } from '../../../src/api/overview/format.ts'
 import { type Headline, headlineOf } from '../../../src/api/overview/headline.ts'
 import type { Machine } from '../../../src/api/overview/machines.ts'
+import { notificationProblems } from '../../../src/api/overview/notifications.ts'
 import type { Noun } from '../../../src/api/overview/phrases.ts'
 import { readmitCommand, type Situation, situationHeadline, situationOf } from '../../../src/api/overview/situation.ts'
 import { tasksOf } from '../../../src/api/overview/tasks.ts'
 import type { Inventory } from '../../../src/features/repair/inventory/report.ts'
 import type { Problem } from '../../../src/model/problem.ts'
 import { quoted } from '../invocation.ts'
-import { type CtlContext, nounOf } from './command.ts'
+import { type CtlContext, isForPerson, nounOf } from './command.ts'
 import { table, wrapped } from './format/table.ts'
 import { machineSelectors, stateText, withListed } from './lookup/machines.ts'
 import { loadInventory, loadMachines, unlessUnsupported } from './overview.ts'
@@ -25,6 +27,8 @@ interface Summary {
   readonly machines: readonly Machine[]
   readonly activities: readonly string[]
   readonly tasks: readonly Problem[]
+  /** The problems of the webhook and the heartbeat. Only a terminal shows them. */
+  readonly notifications: readonly Problem[]
 }
 
 /** The maximum number of entries in each list of the summary. Problems come first. */
@@ -35,12 +39,13 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
   const inventory = await loadInventory(context)
   if (inventory === undefined) return undefined
   const { client, signal } = context
-  const [machines = [], report, alerts = [], raft, list] = await Promise.all([
+  const [machines = [], report, alerts = [], raft, list, settings] = await Promise.all([
     loadMachines(context, inventory),
     unlessUnsupported(clientOf(replicationApi, client, { signal }).replication()),
     unlessUnsupported(clientOf(historyApi, client, { signal }).activeAlerts()),
     unlessUnsupported(client.raft({ signal })),
-    loadMemberList(context)
+    loadMemberList(context),
+    isForPerson(context) ? unlessUnsupported(clientOf(settingsApi, client, { signal }).settings()) : undefined
   ])
   const selectorOf = machineSelectors(machines)
   const situation = ownSituation(machines, list, inventory)
@@ -50,6 +55,7 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
     situation,
     machines,
     activities: situation === undefined ? activitiesOf(inventory, report, noun) : [],
+    notifications: settings === undefined ? [] : notificationProblems(settings),
     tasks: tasksOf(
       { machines, inventory, report, alerts, raft, situation, selectorOf: (machine) => quoted(selectorOf(machine)) },
       noun
@@ -79,7 +85,7 @@ const more = ({ length }: readonly unknown[]): string =>
   length > maxShown ? `and ${formatCount(length - maxShown)} more\n` : ''
 
 function formatSummary (
-  { headline: { sentence, cause, notes }, machines, activities, tasks }: Summary,
+  { headline: { sentence, cause, notes }, machines, activities, tasks, notifications }: Summary,
   noun: Noun
 ): string {
   const taskLines = ({ title, advice, commands = [] }: Problem): readonly string[] => [
@@ -92,7 +98,8 @@ function formatSummary (
     wrapped(...activities.slice(0, maxShown)) + more(activities),
     tasks.length === 0
       ? ''
-      : wrapped('What to do:', ...tasks.slice(0, maxShown).flatMap(taskLines)) + more(tasks)
+      : wrapped('What to do:', ...tasks.slice(0, maxShown).flatMap(taskLines)) + more(tasks),
+    notifications.length === 0 ? '' : wrapped('Monitoring:', ...notifications.flatMap(taskLines))
   ].filter((paragraph) => paragraph !== '').join('\n')
 }
 

@@ -1,9 +1,9 @@
-/** Attaches the event history and the alerts to a server, and implements the HTTP requests to the alert webhook. */
+/** Attaches the event history and the alerts to a server, and implements the requests of the webhook and the heartbeat. */
 import { alertRoutes, historyRoutes } from '../../../src/api/routes/history.ts'
 import { Alerting } from '../../../src/features/alerts/alerting.ts'
+import type { DeliveryComponents } from '../../../src/features/alerts/delivery.ts'
 import { localSources } from '../../../src/features/alerts/local-problems.ts'
 import { maxResponseLength } from '../../../src/features/alerts/webhook-reason.ts'
-import type { Webhook, WebhookComponents } from '../../../src/features/alerts/webhook.ts'
 import type { Server } from '../../assembly/server.ts'
 import { proxiedFetch } from '../../http/proxied-fetch.ts'
 import type { Feature } from '../feature.ts'
@@ -18,11 +18,13 @@ async function startOf (body: AsyncIterable<Uint8Array>): Promise<string> {
   return text
 }
 
-/** Does not follow redirects, because that would turn the request into a GET, and lose the message. */
-const post: WebhookComponents['post'] = async (url, headers, body, { signal = null }) => {
-  const response = await proxiedFetch(url, { method: 'POST', headers, body, redirect: 'manual', signal })
+/** Does not follow redirects, because a POST would lose its message, and a login page would count as a success. */
+const send: DeliveryComponents['send'] = async (url, request, { signal = null }) => {
+  const response = await proxiedFetch(url, { ...request, redirect: 'manual', signal })
   const { status, body: stream } = response
-  if (status >= 400 && stream !== null) return { status, text: await startOf(stream).catch(() => '') }
+  if ((status >= 400 || request.method === 'GET') && stream !== null) {
+    return { status, text: await startOf(stream).catch(() => '') }
+  }
   await stream?.cancel()
   return { status }
 }
@@ -31,7 +33,7 @@ const post: WebhookComponents['post'] = async (url, headers, body, { signal = nu
 export function attachAlerts (
   { peer, recorder, ipfs, config }: Server,
   features: readonly Feature[]
-): Feature & { readonly webhook: Webhook } {
+): Feature & Pick<Alerting, 'webhook' | 'heartbeat'> {
   const alerting = new Alerting({
     ...peer.context,
     history: recorder.history,
@@ -40,10 +42,13 @@ export function attachAlerts (
     members: () => peer.members(),
     report: async (isFresh) => await peer.replication?.report(isFresh),
     url: () => config().cluster.alertWebhookUrl,
-    post
+    heartbeatUrl: () => config().cluster.heartbeatUrl,
+    whyNotSafe: () => peer.replication === undefined ? 'this machine counts no copies' : peer.replication.whyNotSafe(),
+    send
   })
   return {
     webhook: alerting.webhook,
+    heartbeat: alerting.heartbeat,
     services: [alerting],
     routes: [...historyRoutes(recorder), ...alertRoutes(alerting.alerts)]
   }

@@ -17,7 +17,7 @@ import { handle } from './handle.ts'
 import type { RestRoute, RouteContext } from './route.ts'
 
 export interface SettingsHost {
-  /** Returns the settings, with the complete webhook URL. */
+  /** Returns the settings, with the complete URLs of the webhook and the heartbeat. */
   readonly read: (options: AbortOptions) => Promise<Omit<Settings, 'is_admin'>>
   /** Validates, saves and applies all of the changes, or none. */
   readonly change: (changes: JsonObject) => Promise<void>
@@ -55,9 +55,10 @@ function slowResponse ({ clock, request }: RouteContext, task: (options: AbortOp
 export function settingsRoutes (host: SettingsHost): readonly RestRoute[] {
   const read = async (context: RouteContext): Promise<Settings> => {
     const [settings, isAdmin] = [await host.read(context.request), context.rights.whyNot.admin === undefined]
-    const url = settings.values.alert_webhook_url
-    const shown = url === '' ? '' : isAdmin ? `${new URL(url).origin}/…` : '…'
-    return { ...settings, values: { ...settings.values, alert_webhook_url: shown }, is_admin: isAdmin }
+    const { values } = settings
+    const shown = (url = ''): string => url === '' ? '' : isAdmin ? `${new URL(url).origin}/…` : '…'
+    const urls = { alert_webhook_url: shown(values.alert_webhook_url), heartbeat_url: shown(values.heartbeat_url) }
+    return { ...settings, values: { ...values, ...urls }, is_admin: isAdmin }
   }
   return [
     handle(settingsApi.settings, read),

@@ -55,6 +55,17 @@ function missingPeerIdWarning (addresses: readonly Multiaddr[]): string | undefi
     : `: skipping addresses that do not end in /p2p/<peer ID>: ${skipped.join(', ')}`
 }
 
+const secretUrl = text('', {
+  extension: true,
+  hide: 'when zero',
+  zeroIsDefault: true,
+  secret: true,
+  check: (value) =>
+    value === '' || (/^https?:\/\/\S{1,2000}$/i.test(value) && URL.canParse(value))
+      ? undefined
+      : 'must be a URL that begins with http:// or https://'
+})
+
 /** General settings of the peer. This section is required. */
 export const clusterSchema = schema({
   /** The name under which other peers and tools display this peer. @default the host name */
@@ -236,16 +247,9 @@ export const clusterSchema = schema({
   /** The [limit](../setup.md#limit-bandwidth) for the content that this peer receives. At least `100kB/s`. */
   downloadLimit: field(rateKind, 0, { extension: true, hide: 'when zero' }),
   /** The URL to which the peer [sends alerts](../monitoring.md#webhook) and their resolutions. */
-  alertWebhookUrl: text('', {
-    extension: true,
-    hide: 'when zero',
-    zeroIsDefault: true,
-    secret: true,
-    check: (value) =>
-      value === '' || (/^https?:\/\/\S{1,2000}$/i.test(value) && URL.canParse(value))
-        ? undefined
-        : 'must be a URL that begins with http:// or https://'
-  }),
+  alertWebhookUrl: secretUrl,
+  /** The URL that the peer [requests every 20 s](../monitoring.md#heartbeat) while the files are safe. */
+  heartbeatUrl: secretUrl,
   /** The public key of the cluster's member list. `join` and `peers manage` set it. Requires CRDT consensus. */
   memberListKey: text('', {
     extension: true,

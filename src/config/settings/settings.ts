@@ -19,6 +19,7 @@ export const settingKeys: Readonly<Record<SettingName, string>> = {
   replication_factor_max: 'cluster.replication_factor_max',
   repair: 'cluster.replication.repair',
   alert_webhook_url: 'cluster.alert_webhook_url',
+  heartbeat_url: 'cluster.heartbeat_url',
   upload_limit: 'cluster.upload_limit',
   download_limit: 'cluster.download_limit'
 }
@@ -35,6 +36,7 @@ export const valuesOf = ({ cluster, ipfsConnector: ipfs }: Config): SettingValue
   replication_factor_max: cluster.replicationFactorMax,
   repair: replicationMode(cluster) !== undefined,
   alert_webhook_url: cluster.alertWebhookUrl,
+  heartbeat_url: cluster.heartbeatUrl,
   upload_limit: cluster.uploadLimit,
   download_limit: cluster.downloadLimit
 })
@@ -70,6 +72,7 @@ function stored (name: SettingName, value: unknown): Json | undefined {
     case 'repair':
       return typeof value === 'boolean' ? value : invalid('must be true or false')
     case 'alert_webhook_url':
+    case 'heartbeat_url':
       return typeof value === 'string' ? value.trim() || undefined : invalid('must be a URL, or empty')
   }
 }

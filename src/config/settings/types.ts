@@ -13,7 +13,7 @@ import {
   optional,
   text
 } from '../../base/encoding/json-codec.ts'
-import { webhookStateJson } from '../../features/alerts/types.ts'
+import { heartbeatStateJson, webhookStateJson } from '../../features/alerts/types.ts'
 
 const factor = integer.about({ description: 'the default for new pins; -1 = everywhere', minimum: -1 })
 const rate = optional(integer).about('in bytes per second; 0 = no limit. Absent up to pinswarm 0.3.0')
@@ -24,6 +24,7 @@ const values = {
   replication_factor_max: factor,
   repair: boolean,
   alert_webhook_url: text.about('empty for none. Responses contain only its origin, or `…` without admin rights'),
+  heartbeat_url: optional(text).about('empty for none, and hidden like the webhook. Absent up to pinswarm 0.4.0'),
   upload_limit: rate,
   download_limit: rate
 }
@@ -71,7 +72,8 @@ export const settingsJson = object({
     free: integer.about('the rest of the capacity')
   })).about('absent while the store does not respond, and up to pinswarm 0.3.0'),
   disk: optional(object(fieldsOf(['size', 'free'], integer.about('in bytes')))).about('absent with kubo'),
-  webhook: webhookStateJson
+  webhook: webhookStateJson,
+  heartbeat: optional(heartbeatStateJson).about('absent up to pinswarm 0.4.0')
 })
 export type Settings = Infer<typeof settingsJson>
 export type StorageUse = NonNullable<Settings['storage']>

@@ -92,3 +92,10 @@ export const webhookStateJson = object({
   error: optional(text).about('why the last delivery failed')
 })
 export type WebhookState = Infer<typeof webhookStateJson>
+
+export const heartbeatStateJson = object({
+  last_sent: optional(timeText).about('when the URL last accepted a request, since the peer started'),
+  withheld: optional(text).about('why the files are not known to be safe, so that no request is sent'),
+  error: optional(text).about('why the last request failed')
+})
+export type HeartbeatState = Infer<typeof heartbeatStateJson>

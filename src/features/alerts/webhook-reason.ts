@@ -13,14 +13,20 @@ const member = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
 
 /**
- * Extracts the message from a JSON response of Gotify, Google Chat, Discord or ntfy. Returns an empty string for HTML,
- * and keeps any other text.
+ * Extracts the message from a JSON response of Gotify, Google Chat, Discord, ntfy or Uptime Kuma. Returns an empty
+ * string for HTML, and keeps any other text.
  */
 function messageIn (body: string): string {
   try {
     const json: unknown = JSON.parse(body)
     const error = member(json, 'error')
-    const messages = [member(json, 'errorDescription'), member(error, 'message'), member(json, 'message'), error]
+    const messages = [
+      member(json, 'errorDescription'),
+      member(error, 'message'),
+      member(json, 'message'),
+      member(json, 'msg'),
+      error
+    ]
     return messages.find((message) => typeof message === 'string') ?? JSON.stringify(json)
   } catch {
     return body.trimStart().startsWith('<') ? '' : body

@@ -3,34 +3,19 @@
  * of the last delivered entry is stored.
  */
 import { backoffTime } from '../../base/async/backoff.ts'
-import { withTimeout } from '../../base/async/signals.ts'
-import type { AbortOptions, Clock, Logger } from '../../base/component.ts'
+import type { AbortOptions, Logger } from '../../base/component.ts'
 import { errorText, every, timeSince } from '../../base/component.ts'
 import { printable } from '../../base/encoding/printable.ts'
+import { deliver, type DeliveryComponents } from './delivery.ts'
 import type { History } from './history.ts'
 import type { HistoryEntry, HistoryKind, WebhookState } from './types.ts'
 import { webhookBody } from './webhook-formats.ts'
-import { webhookReason } from './webhook-reason.ts'
 
-export interface WebhookResponse {
-  readonly status: number
-  /** The start of the body of an error response. */
-  readonly text?: string
-}
-
-export interface WebhookComponents {
+export interface WebhookComponents extends DeliveryComponents {
   readonly history: History
   /** Returns the current URL, or an empty string. The URL is a secret. */
   readonly url: () => string
   readonly sender: () => { readonly id: string, readonly peername: string }
-  /** Sends a POST request without following redirects. */
-  readonly post: (
-    url: string,
-    headers: Record<string, string>,
-    body: string,
-    options: AbortOptions
-  ) => Promise<WebhookResponse>
-  readonly clock: Clock
   readonly log: Logger
 }
 
@@ -47,7 +32,6 @@ const statuses: Partial<Record<HistoryKind, WebhookEvent['status']>> = {
 
 const cursorKey = 'webhook'
 const pollInterval = 1_000
-const requestTimeout = 10_000
 const firstDelay = 5_000
 const longestDelay = 900_000
 /** The number of events that `text` spells out. Chat services truncate or reject long messages. */
@@ -131,8 +115,7 @@ export class Webhook {
 
   /** Rejects with an error that contains no part of the URL. */
   async #send (address: string, events: readonly WebhookEvent[], options: AbortOptions): Promise<void> {
-    const { sender, post, clock } = this.#components
-    const source = sender()
+    const source = this.#components.sender()
     const lines = events.slice(-maxLines).map(({ status, text }) => `${labels[status]}: ${text}`)
     const omitted = events.length > maxLines ? [`${events.length - maxLines} earlier events are in the history`] : []
     const message = {
@@ -140,41 +123,8 @@ export class Webhook {
       isUrgent: events.some(({ status }) => status === 'firing' || status === 'test'),
       details: { source, events }
     }
-    let failure: string
-    try {
-      const { url, headers } = withoutCredentials(address)
-      const { type, body } = webhookBody(new URL(url), message)
-      const { status, text = '' } = await withTimeout(
-        clock,
-        requestTimeout,
-        options,
-        async (limited) => await post(url, { ...headers, 'Content-Type': type }, body, limited)
-      )
-      if (status >= 200 && status <= 299) return
-      const reason = webhookReason(text, new URL(address), headers['Authorization'])
-      failure = `responded with HTTP status ${status}${reason === '' ? '' : ` (${reason})`}`
-    } catch (error) {
-      options.signal?.throwIfAborted()
-      // Report only the error code, because the error's message and cause may contain the secret URL.
-      failure = `is unreachable (${codeOf(error)})`
-    }
-    throw new Error(`the webhook ${failure}`)
+    const { type, body } = webhookBody(new URL(address), message)
+    const request = { method: 'POST', headers: { 'Content-Type': type }, body } as const
+    await deliver(this.#components, 'the webhook', address, request, options)
   }
-}
-
-/** Moves a user name and password from the URL into a header, because `fetch` rejects such URLs. */
-function withoutCredentials (address: string): { readonly url: string, readonly headers: Record<string, string> } {
-  const url = new URL(address)
-  if (url.username === '' && url.password === '') return { url: url.href, headers: {} }
-  const pair = `${url.username}:${url.password}`
-    .replaceAll(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
-  url.username = url.password = ''
-  return { url: url.href, headers: { Authorization: `Basic ${btoa(pair)}` } }
-}
-
-/** Returns the code of the innermost cause that has one, such as `ECONNREFUSED`, or else the error's name. */
-function codeOf (error: unknown): string {
-  if (!(error instanceof Error)) return 'unknown error'
-  if ('code' in error && typeof error.code === 'string') return error.code
-  return error.cause === undefined ? error.name : codeOf(error.cause)
 }

@@ -42,9 +42,12 @@ import { isOutdated, replicationCaveats, replicationStates } from './reconciler/
 import { Reporter, type ReporterFindings } from './reconciler/reporter.ts'
 import { Repair } from './repair.ts'
 import { ReplicationWarnings } from './replication-warnings.ts'
+import { caveatReason, whyNotSafe } from './safety.ts'
 
 /** The number of ping intervals after the start in which a holder that appears offline may just not have pinged yet. */
 const startupPings = 3
+/** How long a periodic check may take before the result of the previous one expires, in ms. */
+const allowedCheckTime = 60_000
 
 const blockedCodes = {
   'no source': 'no_source',
@@ -74,6 +77,8 @@ export class Replication implements ReplicationService {
   readonly #warnings: ReplicationWarnings
   #startedAt = Infinity
   #counts: ReplicationReport['counts'] | undefined
+  /** The report of the last periodic check, and the monotonic time of its expiry. Undefined if that check failed. */
+  #checked: { readonly report: ReplicationReport, readonly expiresAt: number } | undefined
   /** The result of the last request for the report of another peer. */
   #fetched: { readonly from: string, readonly at: number, readonly report: ReplicationReport | undefined } | undefined
 
@@ -199,7 +204,15 @@ export class Replication implements ReplicationService {
     await this.lagWatch.start()
     this.#startedAt = this.#host.monotonic()
     this.#tasks.spawn('repair', async ({ signal }) => await this.#repair?.run(signal))
-    this.#tasks.repeat('the replication check', interval, async () => await this.#check())
+    this.#tasks.repeat('the replication check', interval, async () => {
+      try {
+        const report = await this.#check()
+        this.#checked = report && { report, expiresAt: this.#host.monotonic() + interval + allowedCheckTime }
+      } catch (error) {
+        this.#checked = undefined
+        throw error
+      }
+    })
   }
 
   async stop (): Promise<void> {
@@ -213,6 +226,20 @@ export class Replication implements ReplicationService {
    */
   async report (isFresh = true): Promise<ReplicationReport> {
     return await this.#report(isFresh)
+  }
+
+  /**
+   * Returns why the files are not known to be safe, or undefined if they are. It uses this peer's current state and the
+   * report of the last periodic check, so it causes no scan and no request.
+   */
+  whyNotSafe (): string | undefined {
+    const { consensus, clock } = this.#components
+    if (consensus.trust.policy?.refusesSelf === true) return 'this machine has lost its access to the cluster'
+    const reason = caveatReason(this.#caveats())
+    if (reason !== undefined) return reason
+    return this.#checked === undefined || this.#host.monotonic() > this.#checked.expiresAt
+      ? 'the check of the copies has not finished'
+      : whyNotSafe(this.#checked.report, clock.now())
   }
 
   /** Lists the pins in the given state, as `report` counts them. Rejects if the list would come from a lagging peer. */
@@ -382,15 +409,17 @@ export class Replication implements ReplicationService {
     return replicationCaveats.filter((caveat) => applies[caveat])
   }
 
-  async #check (): Promise<void> {
+  /** Runs the periodic check. Returns its report, or undefined while this peer is starting. */
+  async #check (): Promise<ReplicationReport | undefined> {
     this.inventory.expire()
     await this.gaps.update(this.#tasks)
     await this.pinsetLoss.check()
-    if (this.#isStarting()) return
+    if (this.#isStarting()) return undefined
     const report = await this.#report(false)
     this.#counts = isOutdated(report) ? undefined : report.counts
-    if (this.#components.options.followerMode || isOutdated(report)) return
+    if (this.#components.options.followerMode || isOutdated(report)) return report
     this.#warnings.alert(report)
     this.#warnings.warnWithoutRepair(report, this.#reporter.hasAllocations)
+    return report
   }
 }

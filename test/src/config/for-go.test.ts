@@ -26,6 +26,8 @@ test('replaces LevelDB with Pebble, removes pinswarm-only settings and keeps all
       cluster: {
         peername: 'a',
         host_id: 'rack 1',
+        alert_webhook_url: 'https://hooks.invalid/secret',
+        heartbeat_url: 'https://ping.invalid/secret',
         allow_light_peers: true,
         replication: { grace_period: '2h', scrub_interval: '30d' },
         tls_cert_file: 'c',

@@ -1,13 +1,14 @@
 /** `ipfs-cluster-ctl settings show | set | test-webhook | link`. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { settingsApi } from '../../../../src/api/definitions/settings.ts'
+import { heartbeatText } from '../../../../src/api/overview/notifications.ts'
 import type { Json } from '../../../../src/base/encoding/go/json.ts'
 import { rateText } from '../../../../src/base/input/rate.ts'
 import type { SettingChanges, SettingName, Settings } from '../../../../src/config/settings/types.ts'
 import { copiesFlag, copiesText, parseCopies } from '../../copies.ts'
 import { command, UsageError } from '../command.ts'
 import { parseHosts, urlOf } from '../endpoints.ts'
-import { humanBytes } from '../format/humanize.ts'
+import { humanBytes, humanTime } from '../format/humanize.ts'
 
 function copiesOf (text: string): SettingChanges {
   const [min, max] = parseCopies(text)
@@ -45,6 +46,8 @@ const limitRow = (setting: 'upload_limit' | 'download_limit'): Row => ({
     rateText(rate) + (rate > 0 && store === 'kubo' ? ". kubo's own traffic is not limited" : '')
 })
 
+const urlText = (url: string): string => url === '' ? 'off' : url === '…' ? 'on' : url
+
 const rows: ReadonlyMap<string, Row> = new Map<string, Row>([
   ['name', { setting: 'peername', parse: (peername) => ({ peername }), format: ({ values }) => values.peername }],
   ['storage-limit', {
@@ -62,8 +65,13 @@ const rows: ReadonlyMap<string, Row> = new Map<string, Row>([
     setting: 'alert_webhook_url',
     parse: (url) => ({ alert_webhook_url: url === 'off' ? '' : url }),
     format: ({ values: { alert_webhook_url: url }, webhook: { pending, error } }) =>
-      (url === '' ? 'off' : url === '…' ? 'on' : url)
-      + (error === undefined ? '' : `. Undelivered events: ${pending}, because ${error}`)
+      urlText(url) + (error === undefined ? '' : `. Undelivered events: ${pending}, because ${error}`)
+  }],
+  ['heartbeat', {
+    setting: 'heartbeat_url',
+    parse: (url) => ({ heartbeat_url: url === 'off' ? '' : url }),
+    format: ({ values: { heartbeat_url: url = '' }, heartbeat = {} }) =>
+      urlText(url) + (url === '' ? '' : `\n${indent}${heartbeatText(heartbeat, (time) => humanTime(time, Date.now()))}`)
   }],
   ['upload-limit', limitRow('upload_limit')],
   ['download-limit', limitRow('download_limit')]
@@ -105,14 +113,16 @@ export const set = command({
   copies         the default for new files: a number, a range such as 2-3, or all
   repair         on or off. Set the same on every trusted server
   webhook        the URL that receives alerts, or off
+  heartbeat      the URL to request every 20 s while the files are safe, or off
   upload-limit   how fast files are sent, such as 1MB/s or 8Mbit/s, or off
   download-limit how fast files are received. Both must be at least 100kB/s
 
-The limits do not apply to heartbeats, changes to the list of files, audits, the APIs or kubo's own traffic.`,
+The limits do not apply to pings, changes to the list of files, audits, the APIs or kubo's own traffic.`,
   notes: rights,
   examples: [
     ['settings set storage-limit=2TB', 'raise the storage limit'],
     ['settings set upload-limit=1MB/s', 'leave bandwidth for the rest of the home'],
+    ['settings set heartbeat=https://hc-ping.com/UUID', 'let Healthchecks notice a cluster that is down'],
     ['settings set copies=2-3 repair=on', 'keep two or three copies of new files, and replace lost ones']
   ],
   run: async ({ client, args, flags, out, signal, err }) => {

@@ -52,7 +52,9 @@ async function watching (
     members: () => peer.members(),
     report: async (isFresh) => await replication.report(isFresh),
     url: () => 'https://hooks.invalid/secret',
-    post: async (_url, _headers, body) => {
+    heartbeatUrl: () => '',
+    whyNotSafe: () => replication.whyNotSafe(),
+    send: async (_url, { body = '' }) => {
       sent.push(...(JSON.parse(body) as Body).events.map(({ status, text }) => `${status}: ${text}`))
       return { status: 200 }
     }
@@ -214,13 +216,13 @@ it('a short outage raises no alert, a flapping peer raises few, and a restart re
 it('the webhook retries with backoff and after a restart, escapes names, and keeps its URL out of errors', async () => {
   const [clock, store] = [new ManualClock(), new MemoryStore()]
   const url = 'https://ana:p%40ss@hooks.invalid/secret'
-  const post = vi.fn<WebhookComponents['post']>().mockRejectedValue(new TypeError(`cannot reach ${url}`))
+  const send = vi.fn<WebhookComponents['send']>().mockRejectedValue(new TypeError(`cannot reach ${url}`))
   const warn = vi.fn()
   const start = async () => {
     const history = new History({ store, clock })
     await history.load()
     const sender = () => ({ id: 'id', peername: 'alpha' })
-    const webhook = new Webhook({ history, clock, log: { ...log, warn }, url: () => url, sender, post })
+    const webhook = new Webhook({ history, clock, log: { ...log, warn }, url: () => url, sender, send })
     const stopLoop = running(webhook)
     return { history, webhook, stop: async () => await stopLoop().then(async () => await history.save()) }
   }
@@ -229,21 +231,21 @@ it('the webhook retries with backoff and after a restart, escapes names, and kee
   first.history.add({ kind: 'pins:added', text: 'Added 1 pin' })
   await clock.advance(2 * minute)
   // The attempts are at 1, 6, 16, 36 and 76 s.
-  expect([post.mock.calls.length, warn.mock.calls.length]).toEqual([5, 1])
+  expect([send.mock.calls.length, warn.mock.calls.length]).toEqual([5, 1])
   expect(first.webhook.state()).toEqual({ pending: 1, error: 'the webhook is unreachable (TypeError)' })
   expect(JSON.stringify(warn.mock.calls)).not.toContain('secret')
   first.history.add({ kind: 'alert:resolved', text: 'It is online again' })
   await first.stop()
 
-  post.mockReset().mockResolvedValueOnce({ status: 302 }).mockResolvedValue({ status: 204 })
+  send.mockReset().mockResolvedValueOnce({ status: 302 }).mockResolvedValue({ status: 204 })
   const second = await start()
   await clock.advance(minute)
   await second.stop()
   await start()
   await clock.advance(minute)
-  expect(post).toHaveBeenCalledTimes(2)
-  const [address, headers, body = ''] = post.mock.lastCall ?? []
-  expect([address, headers?.['Authorization']]).toEqual(['https://hooks.invalid/secret', `Basic ${btoa('ana:p@ss')}`])
+  expect(send).toHaveBeenCalledTimes(2)
+  const [address, { headers = {}, body = '' } = {}] = send.mock.lastCall ?? []
+  expect([address, headers['Authorization']]).toEqual(['https://hooks.invalid/secret', `Basic ${btoa('ana:p@ss')}`])
   expect((JSON.parse(body) as Body).text).toBe(
     'ALERT: &lt;!channel&gt; is offline\nRESOLVED: It is online again\nReported by the pinswarm machine alpha'
   )
@@ -258,16 +260,16 @@ it('whatever the stored records contain, the history opens, and a new alert reac
       await store.batch(records.map(([key, value]) => ({ type: 'put', key: `/history/${key}`, value })))
       const history = new History({ store, clock })
       await history.load()
-      const post = vi.fn<WebhookComponents['post']>().mockResolvedValue({ status: 200 })
+      const send = vi.fn<WebhookComponents['send']>().mockResolvedValue({ status: 200 })
       const sender = () => ({ id: 'id', peername: 'alpha' })
       const survey = async () => ({ problems: [{ name: 'unavailable', text: 'lost' } as const], resolution: () => '' })
       const stops = [
         running(new Alerts({ history, clock, log, survey }, 100)),
-        running(new Webhook({ history, clock, log, url: () => 'https://hooks.invalid/', sender, post }))
+        running(new Webhook({ history, clock, log, url: () => 'https://hooks.invalid/', sender, send }))
       ]
       await clock.advance(2_000)
       for (const stop of stops) await stop()
-      expect([history.days(), post.mock.calls.length]).toEqual([[], 1])
+      expect([history.days(), send.mock.calls.length]).toEqual([[], 1])
     }),
     { seed: 29, numRuns: 50 }
   )

@@ -13,10 +13,10 @@ import { Button, ErrorState, Facts, Loading, Notice, Panel, Tag } from '../../ui
 import { formatBytes, toast, toastError, useInterval, useLoaded } from '../../ui/index.ts'
 import { refreshSpaces } from '../overview/use-health.ts'
 import { storeLabels } from '../storage.tsx'
+import { HeartbeatForm, WebhookForm } from './alerts.tsx'
 import { Bin } from './bin.tsx'
 import { CopiesForm, NameForm, RepairForm, StorageForm } from './forms.tsx'
 import { Tokens } from './tokens.tsx'
-import { WebhookForm } from './webhook.tsx'
 
 export function PeerSettings (
   { session, onRenamed }: { readonly session: Session, readonly onRenamed: () => void }
@@ -100,8 +100,8 @@ export function PeerSettings (
           <LimitForm key={`up ${values.upload_limit}`} name="upload_limit" {...props} />
           <LimitForm key={`down ${values.download_limit}`} name="download_limit" {...props} />
           <p class="field-note">
-            The limits apply to files that travel between machines or through share links. Heartbeats, changes to the
-            list of files and the connection to this dashboard are not limited.
+            The limits apply to files that travel between machines or through share links. Pings, changes to the list of
+            files and the connection to this dashboard are not limited.
             {settings.store === 'kubo' && ' Neither is kubo’s own traffic.'}
           </p>
         </Panel>
@@ -113,6 +113,11 @@ export function PeerSettings (
       <Panel title="Alerts" aside={ownOnly}>
         <WebhookForm session={session} {...props} />
       </Panel>
+      {settings.heartbeat !== undefined && (
+        <Panel title="Heartbeat" aside={ownOnly}>
+          <HeartbeatForm {...props} />
+        </Panel>
+      )}
       <Panel title="API tokens" aside={ownOnly}>
         <p class="muted">A token lets a script or an app use this machine’s API with limited rights.</p>
         {settings.is_admin ? <Tokens session={session} access={access} /> : (
