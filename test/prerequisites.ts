@@ -9,6 +9,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, rmdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
+import { lastRelease } from './releases.ts'
 
 /** Returns the path of a program on PATH, or undefined. */
 export const onPath = (name: string): string | undefined =>
@@ -59,6 +60,10 @@ const prerequisites = {
   firefox: {
     isMet: () => firefoxProgram() !== undefined,
     remedy: 'install Firefox (Debian packages it as firefox-esr) and put it on PATH, or set FIREFOX_PATH'
+  },
+  history: {
+    isMet: () => spawnSync('git', ['cat-file', '-e', lastRelease.commit], { cwd: import.meta.dirname }).status === 0,
+    remedy: 'run the tests in a git clone with the full history (`git fetch --unshallow`)'
   },
   age: { isMet: () => installed('age', 'age-keygen'), remedy: 'install age (Debian packages it) and put it on PATH' },
   btrfs: {

@@ -13,7 +13,7 @@ import { freePort } from './ports.ts'
 
 ensureBuilt()
 
-export const programPath = (name: string): string => join(programFolder, `${name}.js`)
+export const programPath = (name: string, folder = programFolder): string => join(folder, `${name}.js`)
 
 /**
  * Settings for tests that wait for a peer to count as offline, which takes up to 45 s by default. With these, a stall
@@ -46,9 +46,15 @@ const cacheFolder = join(import.meta.dirname, '../node_modules/.cache')
 export async function run (
   name: 'ipfs-cluster-service' | 'ipfs-cluster-ctl' | 'ipfs-cluster-follow' | 'pinswarm',
   args: readonly string[],
-  options: { readonly env?: NodeJS.ProcessEnv, readonly stdin?: Buffer, readonly cwd?: string } = {}
+  options: {
+    readonly env?: NodeJS.ProcessEnv,
+    readonly stdin?: Buffer,
+    readonly cwd?: string,
+    /** The folder with the programs. Defaults to that of the current build. */
+    readonly programs?: string | undefined
+  } = {}
 ): Promise<Output> {
-  const child = spawn(process.execPath, [programPath(name), ...args], {
+  const child = spawn(process.execPath, [programPath(name, options.programs), ...args], {
     env: { ...process.env, XDG_CACHE_HOME: cacheFolder, ...options.env },
     cwd: options.cwd
   })

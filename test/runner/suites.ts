@@ -127,6 +127,7 @@ export const suites: readonly Suite[] = [
   { ...vitest, name: 'timers', tier: 'ci', include: ['network/timers'], mostlyWaits: true },
   { ...vitest, name: 'topologies', tier: 'ci', include: ['network/topologies'], mostlyWaits: true },
   { ...vitest, name: 'hosts', tier: 'all', include: ['network/{hosts,relay-limits}'], mostlyWaits: true },
+  { ...vitest, name: 'rolling', tier: 'all', include: ['e2e/servers/rolling/*'], mostlyWaits: true },
   { runner: 'npm', name: 'types', tier: 'ci', script: ['types'] },
   { runner: 'npm', name: 'lint', tier: 'ci', script: ['lint'] },
   { runner: 'npm', name: 'api', tier: 'ci', script: ['api'] },

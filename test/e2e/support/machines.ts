@@ -30,9 +30,14 @@ async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
   const client = new ClusterClient({ url })
   let daemon: ChildProcess | undefined
   let log = ''
+  let programs: string | undefined
   /** Runs a command, and returns its stdout. Rejects with its stderr if it fails. */
   const pinswarm = async (line: string, stdin = ''): Promise<string> => {
-    const { code, stdout, stderr } = await run('pinswarm', line.split(' '), { env, stdin: Buffer.from(stdin) })
+    const { code, stdout, stderr } = await run('pinswarm', line.split(' '), {
+      env,
+      programs,
+      stdin: Buffer.from(stdin)
+    })
     if (code !== 0) throw new Error(`${name}: pinswarm ${line} exited with ${code}: ${stderr}`)
     return stdout.toString()
   }
@@ -46,10 +51,12 @@ async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
     pinswarm,
     id,
     log: () => log,
+    /** Uses the programs in this folder for later commands and starts. */
+    install: (from: string): void => void (programs = from),
     address: async () => `${loopback}${swarm}/p2p/${await id()}`,
     secret: async () => (await read<{ cluster: { secret: string } }>('service.json')).cluster.secret,
     start: async (...args: readonly string[]): Promise<void> => {
-      const child = daemon = spawn(process.execPath, [programPath('pinswarm'), ...args], {
+      const child = daemon = spawn(process.execPath, [programPath('pinswarm', programs), ...args], {
         env: { ...process.env, ...env }
       })
       child.stdin.end()
@@ -61,7 +68,7 @@ async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
     },
     /** Runs a command on a terminal, which the `script` program provides, and returns what it shows. With `prompt`, types only once that is shown. */
     onTerminal: async (line: string, typed = '', prompt?: RegExp): Promise<string> => {
-      const command = `stty cols 80; '${process.execPath}' '${programPath('pinswarm')}' ${line}`
+      const command = `stty cols 80; '${process.execPath}' '${programPath('pinswarm', programs)}' ${line}`
       const child = spawn('script', ['-qec', command, '/dev/null'], { env: { ...process.env, ...env } })
       let shown = ''
       child.stdout.on('data', (data: Buffer) => {
