@@ -5,6 +5,8 @@ export interface MemberRecord {
   readonly name: string
   /** Unix time in ms. Undefined if no ping was ever received. */
   readonly lastSeen?: number | undefined
+  /** Unix time in ms of the first ping. Records of 0.4.0 and earlier do not have it. */
+  readonly firstSeen?: number | undefined
   /** True if pins were allocated to the peer. */
   readonly isHolder: boolean
   /** True if an operator removed the peer. */
@@ -14,15 +16,19 @@ export interface MemberRecord {
 /** Maximum length of a peer name, in UTF-16 code units. */
 export const maxName = 256
 
-export const encodeMember = ({ name, lastSeen, isHolder, isRemoved }: MemberRecord): Uint8Array =>
+export const encodeMember = ({ name, lastSeen, firstSeen, isHolder, isRemoved }: MemberRecord): Uint8Array =>
   new TextEncoder().encode(
     JSON.stringify({
       name,
       seen: lastSeen,
+      first: firstSeen,
       ...isHolder ? { holder: true } : {},
       ...isRemoved === true ? { removed: true } : {}
     })
   )
+
+const timeOf = (value: unknown): number | undefined =>
+  typeof value === 'number' && value > 0 && value <= maxTime ? value : undefined
 
 /**
  * Decodes a record, or returns undefined if it is malformed. Skipping a record is safe, because the next ping of a live
@@ -36,11 +42,12 @@ export function decodeMember (bytes: Uint8Array): MemberRecord | undefined {
     return undefined
   }
   if (typeof value !== 'object' || value === null) return undefined
-  const { name, seen, holder, removed } = value as Readonly<Record<string, unknown>>
+  const { name, seen, first, holder, removed } = value as Readonly<Record<string, unknown>>
   if (typeof name !== 'string') return undefined
   return {
     name: name.slice(0, maxName),
-    lastSeen: typeof seen === 'number' && seen > 0 && seen <= maxTime ? seen : undefined,
+    lastSeen: timeOf(seen),
+    firstSeen: timeOf(first),
     isHolder: holder === true,
     isRemoved: removed === true
   }

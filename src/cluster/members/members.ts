@@ -1,7 +1,7 @@
 /**
  * Tracks current and recent peers for the API, its events and the dashboard. The Go implementation lists only peers
- * with a valid ping. Here, an unresponsive server stays listed for a week, or longer while pins are allocated to it.
- * An unresponsive browser tab is removed immediately.
+ * with a valid ping. Here, an unresponsive server stays listed until an operator removes it. If it is untrusted, or was
+ * online only briefly, it is forgotten after a week without allocations. An unresponsive tab is removed immediately.
  */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions } from '../../base/component.ts'
@@ -23,6 +23,8 @@ interface KnownMember extends Member {
   readonly state: 'present' | 'awaited' | 'silent'
   /** Unix time in ms at which the peer entered this state. */
   readonly since: number
+  /** Unix time in ms of the first ping, if it is recorded. */
+  readonly firstSeen?: number | undefined
   /** True if pins are known to be allocated to the peer. */
   readonly isHolder: boolean
   /** The value of `lastSeen` that was last written to the store, or 0 if none was written. */
@@ -45,8 +47,10 @@ const pollsPerLoad = 60
 const awaitedPings = 3
 /** Time in ms to wait for a disconnected peer to reconnect before checking whether it is still alive. */
 const reconnectGrace = 2_000
-/** Time in ms after which an unresponsive server is forgotten, unless pins are allocated to it. */
+/** Time in ms after which an unresponsive server is forgotten, unless it is permanent or pins are allocated to it. */
 const retention = 7 * 24 * 3_600_000
+/** A server that was seen for less than this many ms is probably a script with an embedded peer, and will not return. */
+const briefVisit = 3_600_000
 /** Interval in ms at which a live peer's `lastSeen` is written to the store. */
 const saveInterval = 3_600_000
 /**
@@ -203,6 +207,7 @@ export class Members {
         kind: ping === undefined ? before?.kind ?? 'server' : isTab(monitor, peer) ? 'tab' : 'server',
         state: 'present',
         lastSeen: at,
+        firstSeen: before?.lastSeen === undefined ? at : before.firstSeen,
         host: ping?.host,
         since: at,
         isHolder: before?.isHolder ?? false,
@@ -229,8 +234,19 @@ export class Members {
     }
     // With Raft, never drop an unresponsive peer, because a voter remains a member until it is explicitly removed.
     if (has !== undefined || clock.now() - (member.lastSeen ?? -Infinity) < retention || !this.isClockReliable()) return
+    if (this.#isPermanent(member)) return
     if (member.isHolder && timeSince(clock, this.#searchedAt) >= searchInterval) await this.#search(options)
     if (this.#known.get(key)?.isHolder === false) this.#drop(key, member)
+  }
+
+  /**
+   * Returns true if only an operator may remove this server. Forgetting it would end its alert, and the cluster would
+   * shrink unnoticed. Tabs and followers raise no alerts about other peers, and cannot remove them.
+   */
+  #isPermanent ({ id, firstSeen = -Infinity, lastSeen }: KnownMember): boolean {
+    const { consensus: { trust }, options: { lightPeer, followerMode } } = this.#components
+    if (lightPeer !== undefined || followerMode || lastSeen === undefined) return false
+    return trust.isTrusted(id) && Math.abs(lastSeen - firstSeen) >= briefVisit
   }
 
   #isRefused (peer: PeerId): boolean {
@@ -328,6 +344,7 @@ export class Members {
             id,
             name: record.name,
             lastSeen: record.lastSeen,
+            firstSeen: record.firstSeen,
             isHolder: record.isHolder,
             kind: 'server',
             state: 'awaited',

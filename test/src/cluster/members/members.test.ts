@@ -108,7 +108,7 @@ it('a peer without other members scans the pinset on its first start, but not af
   expect(await reads()).toBe(0)
 })
 
-it('forgets an unresponsive server after a week unless pins are allocated to it', async () => {
+it('forgets a server that was online only briefly after a week, unless pins are allocated to it', async () => {
   const cluster = new TestCluster()
   const store = new MemoryStore()
   const [idle, holder] = [testPeer(71), testPeer(72)]
@@ -117,7 +117,12 @@ it('forgets an unresponsive server after a week unless pins are allocated to it'
     [idle, holder].map((peer) => ({
       type: 'put',
       key: `/member/${peer.toString()}`,
-      value: encodeMember({ name: peer.equals(idle) ? 'idle' : 'holder', lastSeen, isHolder: true })
+      value: encodeMember({
+        name: peer.equals(idle) ? 'idle' : 'holder',
+        lastSeen,
+        firstSeen: lastSeen,
+        isHolder: true
+      })
     }))
   )
   const one = cluster.create({ components: { store } })
@@ -135,15 +140,42 @@ it('forgets an unresponsive server after a week unless pins are allocated to it'
   })
 })
 
+it('keeps a dead server until an operator removes it, except on peers that cannot act on it', async () => {
+  const cluster = new TestCluster()
+  const [server, dead] = [cluster.create(), cluster.create()]
+  const others = [
+    cluster.create({ followerMode: true }),
+    cluster.create({ lightPeer: { keepEverywhere: false } }),
+    cluster.create({ crdt: { trustedPeers: [server.id] } })
+  ]
+  await cluster.start()
+  const skip = async (time: number): Promise<void> => {
+    await cluster.clock.advance(60_000)
+    const { now } = cluster.clock
+    cluster.clock.now = () => now() + time
+    await cluster.clock.advance(180_000)
+  }
+  const listsDead = (peer: Running): boolean => seenBy(peer).some(([name]) => name === 'peer-2')
+  await skip(day)
+  expect(others.map(listsDead)).toEqual([true, true, true])
+  await dead.peer.stop()
+  await skip(30 * day)
+  expect(others.map(listsDead)).toEqual([false, false, false])
+  expect(seenBy(server)).toContainEqual(['peer-2', 'silent', 'server'])
+  await server.peer.peerRemove(dead.id)
+  expect(listsDead(server)).toBe(false)
+})
+
 it('stores peer records and scans the pinset on schedule even if the clock is set back', async () => {
   const cluster = new TestCluster()
   const store = new MemoryStore()
   const silent = testPeer(71)
+  const lastSeen = cluster.clock.now() - 10 * day
   const keyOf = (peer: PeerId): string => `/member/${peer.toString()}`
   await store.batch([{
     type: 'put',
     key: keyOf(silent),
-    value: encodeMember({ name: 'silent', lastSeen: cluster.clock.now() - 10 * day, isHolder: true })
+    value: encodeMember({ name: 'silent', lastSeen, firstSeen: lastSeen, isHolder: true })
   }])
   const [one, other] = [cluster.create({ components: { store } }), cluster.create()]
   await cluster.start()
