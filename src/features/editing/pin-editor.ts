@@ -9,6 +9,7 @@ import { ImportPlacement } from '../publishing/import-placement.ts'
 import { VersionPruner } from '../publishing/pruner.ts'
 import { nameHandlers } from '../publishing/rpc-handlers.ts'
 import { nameService } from '../publishing/service.ts'
+import { UploadQuotas } from '../publishing/upload-quota.ts'
 import { eraseHere } from './erase-here.ts'
 import { erasePins } from './erase.ts'
 import { InitialSync } from './initial-sync.ts'
@@ -39,7 +40,8 @@ export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): 
   const components = { ...peer, removals }
   const journal = unpinJournal({ ...components, initialSync })
   const pruner = new VersionPruner(peer, keepsVersion)
-  const names = upload && nameService({ ...peer, upload })
+  const quotas = new UploadQuotas(peer)
+  const names = upload && nameService({ ...peer, upload }, quotas)
   const placement = new ImportPlacement(peer)
   const tasks = new TaskGroup(peer, 'warn')
 
@@ -54,6 +56,7 @@ export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): 
         const ahead = clockLead(peer)
         if (ahead !== undefined) await removals.expire(clock.now() - ahead)
       })
+      tasks.repeat('expiring the daily counts of uploads', expiryInterval, async (abort) => await quotas.expire(abort))
       const { scan } = timingFor(peer.options.replicationGracePeriod)
       tasks.repeat('removing old versions', scan, async (abort) => await pruner.run(abort))
       await journal.start()

@@ -21,7 +21,7 @@ import { Publication, type PublicationComponents } from './publication.ts'
 import { validateOptions } from './publish-rules.ts'
 import { invalidRequest, timedEntries } from './sources.ts'
 import { type Attempt, UpdateTurns, type View } from './turns.ts'
-import { type Meter, stallTimeout, UploadQuotas } from './upload-quota.ts'
+import { type Meter, stallTimeout, type UploadQuotas } from './upload-quota.ts'
 
 /** Returns the result of an earlier request with the same ID. */
 function earlierResult (state: NameState | undefined, request: string): PublishResult | undefined {
@@ -29,11 +29,10 @@ function earlierResult (state: NameState | undefined, request: string): PublishR
   return version && { version, changed: true }
 }
 
-export function nameService (components: PublicationComponents): Names {
+export function nameService (components: PublicationComponents, quotas: UploadQuotas): Names {
   const { log } = components.consensus
   const reader = nameReader(log.pinset)
   const locks = new KeyedLock()
-  const quotas = new UploadQuotas(components)
   const turns = new UpdateTurns(components.clock, components.self.toString())
 
   /**

@@ -4,6 +4,7 @@ import { Semaphore } from '../../base/async/semaphore.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { formatBytes } from '../../base/encoding/format-number.ts'
 import { CodedError } from '../../base/error-codes.ts'
+import { prefixRange } from '../../base/store/store.ts'
 import type { PinEditorComponents } from '../../cluster/components.ts'
 import { minVersionBytes, type PublishRestrictions, type PublishResult } from '../../content/versions/names.ts'
 import { readNames } from '../../content/versions/reader.ts'
@@ -54,7 +55,8 @@ export interface Meter {
 const exceeded = (message: string): Error => new CodedError(message, { errorCode: 'quota_exceeded' })
 const dailyLimit = (limit: string): Error =>
   exceeded(`the upload exceeds the daily limit of ${limit}. Try again after midnight UTC`)
-const dailyKey = (prefix: string): string => `/names/daily/${encodeURIComponent(prefix)}`
+const dailyPrefix = '/names/daily/'
+const dailyKey = (prefix: string): string => dailyPrefix + encodeURIComponent(prefix)
 
 export class UploadQuotas {
   readonly #components: PinEditorComponents
@@ -87,6 +89,23 @@ export class UploadQuotas {
       account.permits.release()
       if (account.permits.isIdle) this.#accounts.delete(prefix)
     }
+  }
+
+  /** Deletes the daily counts of earlier days. Otherwise, a record would remain for every owner who ever uploaded. */
+  async expire ({ signal }: AbortOptions): Promise<void> {
+    const { store } = this.#components
+    for await (const keys of store.keys({ ...prefixRange(dailyPrefix), signal })) {
+      for (const key of keys) {
+        const prefix = decodeURIComponent(key.slice(dailyPrefix.length))
+        await this.#locks.run(prefix, async () => {
+          if ((await this.#load(prefix)).day < this.#day) await store.batch([{ type: 'del', key }])
+        })
+      }
+    }
+  }
+
+  get #day (): number {
+    return Math.floor(this.#components.clock.now() / dayLength)
   }
 
   /**
@@ -157,7 +176,7 @@ export class UploadQuotas {
   }
 
   #today (account: Account): DailyUse {
-    const day = Math.floor(this.#components.clock.now() / dayLength)
+    const day = this.#day
     if (account.daily?.day !== day) account.daily = { day, uploads: 0, bytes: 0 }
     return account.daily
   }

@@ -8,6 +8,7 @@ import { ClusterClient, localTransport, type UploadEntry } from '../../../../src
 import { nameRoutes } from '../../../../src/api/routes/names.ts'
 import { silentLogger } from '../../../../src/base/component.ts'
 import { MemoryStore } from '../../../../src/base/store/memory.ts'
+import { prefixRange } from '../../../../src/base/store/store.ts'
 import { readNames } from '../../../../src/content/versions/reader.ts'
 import { collect } from '../../../contract/values.ts'
 import { EditingCluster } from '../../features/editing/editing-cluster.ts'
@@ -192,6 +193,16 @@ test('an owner can send 1,000 uploads per day', async () => {
   await store.batch([{ type: 'put', key: '/names/daily/users%2Fana%2F', value }])
   await ana.publish('users/ana/a', 'a')
   await expect(ana.publish('users/ana/b', 'b')).rejects.toMatchObject(quotaError('1000 uploads'))
+})
+
+test('deletes the daily count of an owner after that day', async () => {
+  const store = new MemoryStore()
+  const { ana, user, cluster } = await setUp(store)
+  await ana.publish('users/ana/a', 'a')
+  vi.spyOn(cluster.clock, 'now').mockReturnValue(cluster.clock.now() + 86_400_000)
+  await (await user('ben')).publish('users/ben/a', 'b')
+  await cluster.clock.advance(3_600_000)
+  expect((await collect(store.keys(prefixRange('/names/daily/')))).flat()).toEqual(['/names/daily/users%2Fben%2F'])
 })
 
 test('logs the cause of a failure instead of sending it', async () => {
