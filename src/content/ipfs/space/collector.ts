@@ -91,7 +91,12 @@ export class Collector {
 
   get #dueAt (): number {
     if (this.#pauses > 0) return Infinity
-    return this.#last.endedAt + Math.min(this.#delay * this.#last.duration, 7 * day)
+    return this.#last.endedAt + this.#timeOf(this.#delay)
+  }
+
+  /** Converts one of the `delays` to ms. The result is limited, because a pass seems slow if the machine was suspended. */
+  #timeOf (delay: number): number {
+    return Math.min(delay * this.#last.duration, 7 * day)
   }
 
   /** The reason why the last collection failed, or an empty string. */
@@ -261,7 +266,7 @@ export class Collector {
     else if (repoSize < this.#last.size) this.#request(delays.soon)
     else if (hasChanged || hasProtections()) this.#request(delays.later)
     const isScheduled = this.#pauses === 0 && this.#now >= this.#collectAt
-    if (isScheduled) this.#collectAt = this.#now + Math.max(this.#interval, delays.soon * this.#last.duration)
+    if (isScheduled) this.#collectAt = this.#now + Math.max(this.#interval, this.#timeOf(delays.soon))
     if (isScheduled || this.#now >= this.#dueAt) {
       const { signal: paused } = this.#background = new AbortController()
       // Keep removals for at least a day, so that a mistake can be undone, unless the disk itself is nearly full.

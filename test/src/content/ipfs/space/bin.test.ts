@@ -76,6 +76,21 @@ it.each([[day, false], [0, true]])('expires a removal after 30 days, with gcInte
   expect(await store.space()).toEqual({ free: 10 * size, bin: 0 })
 })
 
+it('keeps collecting after the machine was suspended during a pass', async () => {
+  const store = await TestStore.open(10 * size, { gcInterval: day })
+  await store.add(a, b)
+  const get = store.storage.get.bind(store.storage)
+  vi.spyOn(store.storage, 'get').mockImplementationOnce(async (cid) => {
+    store.skip(20 * day)
+    return await get(cid)
+  })
+  await store.remove(a)
+  await store.wait()
+  expect(await store.has(a)).toEqual([true])
+  await store.wait(11 * day)
+  expect(await store.has(a)).toEqual([false])
+})
+
 it('keeps an upload without a pin for a day, also after a restart', async () => {
   const store = await TestStore.open(size + 100)
   await store.upload(a)

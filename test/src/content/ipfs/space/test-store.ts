@@ -143,9 +143,14 @@ export class TestStore {
     Object.assign(this.storage, { storageMax: BigInt(bytes) })
   }
 
+  /** Moves the clocks forward, without running any timer. */
+  skip (ms: number): void {
+    this.#skipped += ms
+  }
+
   /** Skips `ms`, and then runs the timers of 70 s. */
   async wait (ms = 0): Promise<void> {
-    this.#skipped += ms
+    this.skip(ms)
     await this.#clock.advance(70_000)
   }
 
