@@ -41,6 +41,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   storage_low: (peer) => `${peer} is no longer running out of space`,
   unavailable: () => 'Every file has a reachable copy again',
   under_replicated: () => 'Every file has its minimum number of copies again',
+  reappeared: () => 'The files that had reappeared were removed or added again',
   clock: (peer) => `The clock of ${peer} is correct again`,
   identity: (peer) => `Only one machine uses the identity of ${peer} now`,
   history_gap: () => 'No change of the pinset is missing any longer',
@@ -115,7 +116,7 @@ export class ProblemFinder {
         if (peer === undefined && report !== undefined && isOutdated(report)) return undefined
         if (name === 'history_gap' || name === 'no_reconciler') return resolutions[name]('')
         if (peer === undefined) {
-          const left = report?.counts[name === 'unavailable' ? name : 'under_replicated'] ?? 0
+          const left = report?.counts[name === 'unavailable' || name === 'reappeared' ? name : 'under_replicated'] ?? 0
           return left > 0 || report?.caveats.includes('syncing') === true ? undefined : resolutions[name]('')
         }
         const [member, server] = [byId.get(peer), states.find(({ id }) => id === peer)]

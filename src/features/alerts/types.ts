@@ -23,6 +23,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `storage_low`: a server has used 85% of its capacity.
  * - `unavailable`: pins have no reachable copy.
  * - `under_replicated`: pins have had too few copies for the grace period.
+ * - `reappeared`: pins were probably removed while repair changed them, and are therefore still in the pinset.
  * - `clock`: a peer's clock is wrong.
  * - `identity`: two machines use the same identity.
  * - `history_gap`: no peer has supplied a change of the pinset for the grace period.
@@ -42,6 +43,7 @@ export const alertNames = [
   'storage_low',
   'unavailable',
   'under_replicated',
+  'reappeared',
   'clock',
   'identity',
   'history_gap',

@@ -119,7 +119,10 @@ const reappeared: Source<'reappeared'> = {
     const count = facts.report?.counts.reappeared ?? 0
     return count === 0 ? [] : [{
       title: `${have(facts, count)} reappeared after a removal`,
-      advice: 'To list them, run "pinswarm health replication --list reappeared".'
+      advice: sentences(
+        'To list them, run "pinswarm health replication --list reappeared".',
+        'Add those again that you want to keep, and remove the others with "pinswarm pin rm --reappeared".'
+      )
     }]
   }
 }

@@ -66,7 +66,14 @@ async function watching (
     await cluster.until(() => expect(sent.toSorted()).toEqual(events), 10 * minute)
     sent.length = 0
   }
-  return { cluster, a, b, receives, active: () => alerting.alerts.active().map(({ name }) => name).toSorted() }
+  return {
+    cluster,
+    a,
+    b,
+    replication,
+    receives,
+    active: () => alerting.alerts.active().map(({ name }) => name).toSorted()
+  }
 }
 
 it('records a repair once its copies are complete, also on a server that is not the reconciler', async () => {
@@ -91,6 +98,18 @@ it('records a repair once its copies are complete, also on a server that is not 
   expect(await textsAfter(1.5 * minute)).toEqual([])
   expect((await replication.report()).transfers).toMatchObject([{ pins: 2 }])
   for (const time of [2 * minute, minute]) expect(await textsAfter(time)).toEqual(['Repaired 2 missing copies'])
+})
+
+it('a file that has reappeared raises an alert with the command that removes it', async () => {
+  const { replication, receives } = await watching()
+  const report = await replication.report()
+  const mock = vi.spyOn(replication, 'report').mockResolvedValue({
+    ...report,
+    counts: { ...report.counts, reappeared: 1 }
+  })
+  await receives(expect.stringMatching(/^firing: 1 file has reappeared.*"pinswarm pin rm --reappeared"/))
+  mock.mockResolvedValue({ ...report, counts: { ...report.counts, under_replicated: 1 } })
+  await receives('resolved: The files that had reappeared were removed or added again')
 })
 
 it('a dead server and its unreachable pin raise alerts, which end when it returns', async () => {
