@@ -81,6 +81,18 @@ function formatMachines (machines: readonly Machine[], noun: Noun, limit = Infin
   return [...table(header, rows)].join('')
 }
 
+/** Formats the machines with their roles. Closed browsers accumulate, so they are only counted once there are many. */
+export function formatListed (machines: readonly Machine[], list: MemberListStatus, noun: Noun): string {
+  const all = withListed(machines, list)
+  const others = all.filter(({ isTab, state }) => !isTab || state !== 'offline')
+  const closed = all.length - others.length
+  return closed <= maxShown
+    ? formatMachines(all, noun, Infinity, list)
+    : `${formatMachines(others, noun, Infinity, list)}and ${
+      formatCount(closed)
+    } closed browsers. To list them, run: pinswarm peers mode\n`
+}
+
 const more = ({ length }: readonly unknown[]): string =>
   length > maxShown ? `and ${formatCount(length - maxShown)} more\n` : ''
 
@@ -144,7 +156,7 @@ export async function printMachines (context: CtlContext): Promise<boolean> {
   await context.out.text(
     list?.key === undefined
       ? formatMachines(machines, noun)
-      : `${formatMachines(withListed(machines, list), noun, Infinity, list)}\n${
+      : `${formatListed(machines, list, noun)}\n${
         lostAccessNotice(ownSituation(machines, list)) ?? wrapped(...statusNotes(list))
       }`
   )

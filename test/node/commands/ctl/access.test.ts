@@ -2,6 +2,7 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect, it, onTestFinished } from 'vitest'
 import { runClient } from '../../../../node/commands/client.ts'
+import { formatListed } from '../../../../node/commands/ctl/summary.ts'
 import type { SignerOptions } from '../../../../node/features/access/open-signer.ts'
 import { serverMembership } from '../../../../node/features/access/server-membership.ts'
 import { createApi } from '../../../../src/api/api.ts'
@@ -15,7 +16,7 @@ import { listsInStore, MemberList } from '../../../../src/features/access/member
 import { modeId } from '../../../../src/features/access/records.ts'
 import type { Replication } from '../../../../src/features/repair/replication.ts'
 import type { Rewards } from '../../../../src/features/rewards/rewards.ts'
-import { testCid } from '../../../contract/values.ts'
+import { testCid, testPeer } from '../../../contract/values.ts'
 import { runningCluster } from '../../../src/cluster/test-cluster.ts'
 import { watched } from '../../../src/features/repair/watched.ts'
 import { MemoryCommunity } from '../../../src/features/rewards/in-memory.ts'
@@ -50,6 +51,26 @@ async function serve (size: number, rewards?: Rewards) {
     await runInProcess(runClient, ['--host', host, '--basic-auth', 'root:password', '--force-http', ...line.split(' ')])
   return { cluster, signer, run }
 }
+
+it('counts the closed browsers instead of listing them, once there are many', () => {
+  const listWith = (browsers: number): string => {
+    const peers = Array.from({ length: browsers + 1 }, (_, number) => {
+      const [id, kind] = [testPeer(number + 1).toString(), number === 0 ? 'server' : 'tab'] as const
+      return {
+        id,
+        kind,
+        name: `${kind}-${number}`,
+        role: 'member',
+        access: 'write',
+        online: false,
+        list: 'unknown'
+      } as const
+    })
+    return formatListed([], { mode: 'open', isManager: true, peers }, 'file')
+  }
+  expect(listWith(12).match(/\(browser\)/g)).toHaveLength(12)
+  expect(listWith(13)).toMatch(/^MACHINE.*\nserver-0 .*\nand 13 closed browsers/)
+})
 
 it('tells a revoked machine that it has lost its access, and to become a reader first', async () => {
   const { cluster, signer, run } = await serve(1)
