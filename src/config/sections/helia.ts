@@ -52,7 +52,7 @@ export const heliaSchema = schema({
   network: field(oneOf('private', 'public'), 'private', { extension }),
   /**
    * With `network: "public"`, the pins that anyone can fetch: the [shared](../sharing.md) ones, or `all`. If a public
-   * configuration lacks this key, as those of version 0.2.0 do, it is `all`.
+   * configuration lacks this key, it is `all`.
    */
   serve: field(oneOf('shared', 'all'), 'shared', { extension }),
   /**

@@ -255,6 +255,7 @@ function commandSummary (
     '',
     `  pinswarm join ${whole}`,
     ...[
+      'If systemd runs its server, use `pinswarm service join`, and start the service.',
       config.rewards !== undefined && rewardsHint,
       addresses.every((address) => isPrivate(multiaddr(address)))
       && 'This machine has only private addresses. For machines outside its network, set\ncluster.announce_multiaddress to its public address, and invite again.',

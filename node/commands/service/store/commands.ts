@@ -65,7 +65,7 @@ The command deletes nothing, and also works while the daemon runs. [folder] defa
       flags: { store },
       notes:
         `The daemon must be stopped. After an interruption, it refuses to start until this command has finished, with either
-format. Versions up to 0.3.0 need \`files\`.
+format.
 
 Exit code 4 means that the store is converted, but that damaged blocks were skipped.`,
       run: async (context) =>

@@ -9,7 +9,7 @@ export const healthRetained = command({
   usage: '[CID…]',
   description:
     `Lists the content that this machine keeps although its files were moved to other machines. A machine unpins such a copy once the minimum number of holders confirm that they have it.
-Go peers and pinswarm 0.2.0 confirm this only to machines that they trust. If they do not trust this machine, run "status CID" on a trusted machine, check that the new holders report PINNED, and then use --release.`,
+Go peers confirm this only to machines that they trust. If they do not trust this machine, run "status CID" on a trusted machine, check that the new holders report PINNED, and then use --release.`,
   examples: [
     ['health retained', 'list the copies that this machine retains, and why'],
     ['health retained --release bafy…', 'unpin a retained copy on this machine']
