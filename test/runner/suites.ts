@@ -179,6 +179,7 @@ export const suites: readonly Suite[] = [
   { ...vitest, name: 'servers', tier: 'ci', include: withServers },
   { ...vitest, name: 'packs', tier: 'ci', include: ['e2e/servers/packs/*'] },
   { ...vitest, name: 'damage', tier: 'ci', include: damageInCi },
+  { ...vitest, name: 'one-year', tier: 'ci', include: ['aging/one-year'], runsAlone: true },
   { ...vitest, name: 'more-damage', tier: 'all', include: damage, exclude: damageInCi },
   { ...vitest, name: 'slow', tier: 'all', include: slow },
   { ...vitest, name: 'image', tier: 'all', include: ['network/image'] },
@@ -195,7 +196,9 @@ export const suites: readonly Suite[] = [
   { ...playwright, name: 'firefox-pages', tier: 'all', browser: 'firefox', include: ['e2e/**/*'], runsAlone: true },
   { ...vitest, name: 'network', tier: 'all', include: ['network/{load,phone}'], runsAlone: true },
   { ...vitest, name: 'public-ipfs', tier: 'all', include: ['network/public-ipfs/*'], runsAlone: true },
-  { ...vitest, name: 'community', tier: 'all', include: ['network/community/*'], runsAlone: true }
+  { ...vitest, name: 'community', tier: 'all', include: ['network/community/*'], runsAlone: true },
+  { ...vitest, name: 'aging-mistakes', tier: 'all', include: ['aging/planted'], runsAlone: true },
+  { ...vitest, name: 'ten-years', tier: 'all', include: ['aging/ten-years'], runsAlone: true }
 ]
 
 export const root = join(import.meta.dirname, '../..')

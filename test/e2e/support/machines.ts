@@ -16,7 +16,7 @@ const loopback = '/ip4/127.0.0.1/tcp/'
 async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
   const folder = await mkdtemp(join(tmpdir(), `pinswarm-${name}-`))
   const [swarm, ws, rest] = [await freePort(), await freePort(), await freePort()]
-  const env = {
+  const env: NodeJS.ProcessEnv = {
     IPFS_CLUSTER_PATH: folder,
     CLUSTER_PEERNAME: name,
     CLUSTER_LISTENMULTIADDRESS: `${loopback}${swarm},${loopback}${ws}/ws`,
@@ -27,7 +27,8 @@ async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
     ...variables
   }
   const url = `http://127.0.0.1:${rest}`
-  const client = new ClusterClient({ url })
+  const [user = '', password] = env['CLUSTER_CREDENTIALS']?.split(':') ?? []
+  const client = new ClusterClient({ url, credentials: password === undefined ? undefined : { user, password } })
   let daemon: ChildProcess | undefined
   let log = ''
   let programs: string | undefined
@@ -46,6 +47,8 @@ async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
   return {
     name,
     folder,
+    /** The environment variables of the next command or start. */
+    env,
     url,
     client,
     pinswarm,
@@ -53,6 +56,8 @@ async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
     log: () => log,
     /** Uses the programs in this folder for later commands and starts. */
     install: (from: string): void => void (programs = from),
+    /** Returns the ID of the daemon's process, or undefined if it does not run. */
+    pid: () => daemon?.exitCode === null && daemon.signalCode === null ? daemon.pid : undefined,
     address: async () => `${loopback}${swarm}/p2p/${await id()}`,
     secret: async () => (await read<{ cluster: { secret: string } }>('service.json')).cluster.secret,
     start: async (...args: readonly string[]): Promise<void> => {

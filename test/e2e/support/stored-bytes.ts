@@ -17,7 +17,7 @@ interface Copy {
   readonly offset: number
 }
 
-const packsIn = async (folder: string): Promise<readonly string[]> =>
+export const packsIn = async (folder: string): Promise<readonly string[]> =>
   (await readdir(folder).catch(() => [])).filter((name) => name.endsWith('.car')).map((name) => join(folder, name))
 
 /** Returns the intact copies. A pack also has those that were deleted, until it is compacted. */
