@@ -121,9 +121,14 @@ async function isHeld (path: string, text: string): Promise<boolean> {
   const owner = ownerOf(text)
   if (owner === undefined) return await isLockedBySystem(path)
   if (owner.pid === process.pid && held.has(path)) return true
-  if (!isRunning(owner.pid) || await isFromEarlierBoot(owner)) return false
+  if (!isRunning(owner.pid)) return false
   const started = await startOf(owner.pid)
-  if (started !== '' && owner.started !== '') return started === owner.started
+  if (started !== '' && owner.started !== '') {
+    if (started === owner.started) return true
+    // Another boot ID alone proves no reboot. In a system container, a shell sees the container's boot ID, but a
+    // sandboxed service sees the host's.
+    if (started.split('@')[0] !== owner.started.split('@')[0]) return false
+  } else if (await isFromEarlierBoot(owner)) return false
   return owner.pid !== process.pid && !await startedAfter(owner.pid, path)
 }
 

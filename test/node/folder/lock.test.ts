@@ -100,6 +100,15 @@ test.runIf(hasNamespaces)(
   }
 )
 
+test('a lock is held if its owner runs but sees another boot ID, unless the file is older than that process', async () => {
+  const path = join(folder, 'cluster.lock')
+  const ticks = readFileSync(`/proc/${process.ppid}/stat`, 'utf8').split(') ').at(-1)?.split(' ')[19]
+  await writeFile(path, JSON.stringify({ pid: process.ppid, started: `${ticks}@the boot of the host` }))
+  await expect(lockFolder(folder)).rejects.toThrow('someone else has the lock')
+  await utimes(path, 1, 1)
+  await (await lockFolder(folder)).release()
+})
+
 test('exactly one of many concurrent attempts gets the lock', async () => {
   const results = await Promise.allSettled(Array.from({ length: 20 }, async () => await lockFolder(folder)))
   const won = results.filter((result) => result.status === 'fulfilled')
