@@ -28,7 +28,11 @@ function webhookProblem ({ values, read_only: { alert_webhook_url: readOnly }, w
     return { title: 'This machine sends its alerts to nobody', ...remedy(advice, 'webhook', readOnly) }
   }
   if (webhook.error === undefined) return undefined
-  const { advice, commands = [] } = remedy('It keeps trying.', 'webhook', readOnly)
+  const { advice, commands = [] } = remedy(
+    webhook.pending === 0 ? 'The last test failed.' : 'It keeps trying.',
+    'webhook',
+    readOnly
+  )
   return {
     title: `This machine cannot deliver its alerts, because ${webhook.error}`,
     advice,

@@ -71,9 +71,15 @@ export class Webhook {
 
   /** Sends a test message. Rejects with the reason if it is not accepted. */
   async test (options: AbortOptions = {}): Promise<void> {
-    const { url, clock } = this.#components
-    const time = new Date(clock.now()).toISOString()
-    await this.#send(url(), [{ id: 0, time, status: 'test', text: 'Alerts of this machine arrive here' }], options)
+    const url = this.#components.url()
+    const time = new Date(this.#components.clock.now()).toISOString()
+    try {
+      await this.#send(url, [{ id: 0, time, status: 'test', text: 'Alerts of this machine arrive here' }], options)
+    } catch (error) {
+      // `state` reports the failure, but it does not delay the next alert.
+      if (options.signal?.aborted !== true) this.#failed = { url, at: -Infinity, count: 0, error: errorText(error) }
+      throw error
+    }
     this.#failed = undefined
   }
 

@@ -158,6 +158,7 @@ it('an API without authentication needs an admin token, and only an admin sees t
   expect(await as().settings()).toMatchObject({ is_admin: false, values: { alert_webhook_url: '…' } })
   expect(await pinswarm('settings', 'test-webhook')).toMatch(/^0 /)
   expect(await pinswarm('settings', 'test-webhook')).toMatch(/^2 [^]*HTTP status 307/)
+  expect(await pinswarm('settings', 'show')).toMatch(/The last test failed, because[^]*307/)
   expect(bodies.map((body) => JSON.parse(body) as unknown)).toMatchObject([{ events: [{ status: 'test' }] }, {}])
 })
 

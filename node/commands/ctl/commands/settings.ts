@@ -65,7 +65,10 @@ const rows: ReadonlyMap<string, Row> = new Map<string, Row>([
     setting: 'alert_webhook_url',
     parse: (url) => ({ alert_webhook_url: url === 'off' ? '' : url }),
     format: ({ values: { alert_webhook_url: url }, webhook: { pending, error } }) =>
-      urlText(url) + (error === undefined ? '' : `. Undelivered events: ${pending}, because ${error}`)
+      urlText(url)
+      + (error === undefined
+        ? ''
+        : `. ${pending === 0 ? 'The last test failed' : `Undelivered events: ${pending}`}, because ${error}`)
   }],
   ['heartbeat', {
     setting: 'heartbeat_url',

@@ -91,12 +91,16 @@ export function WebhookForm ({ session, ...props }: SectionProps & { readonly se
     <>
       <p class="muted">
         This machine sends a message when a machine or a disk fails, storage is full or files have no reachable copy,
-        and again when that is over. Set a webhook on two machines, because a dead machine cannot report itself.
+        and again when that is over. Set a webhook on every server, because a dead machine cannot report itself.
       </p>
       <UrlForm name="webhook" onTest={test} {...props}>
         {webhook.error !== undefined && (
           <Notice tone="warning">
-            {plural(webhook.pending, 'event')} could not be delivered: {webhook.error}. This machine keeps trying.
+            {webhook.pending === 0
+              ? `The last test failed: ${webhook.error}.`
+              : `${
+                plural(webhook.pending, 'event')
+              } could not be delivered: ${webhook.error}. This machine keeps trying.`}
           </Notice>
         )}
       </UrlForm>
