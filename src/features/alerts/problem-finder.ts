@@ -1,6 +1,7 @@
 /** Gathers this server's view of the cluster, and runs the checks in `problemSources` on it. */
 import type { PeerId } from '@libp2p/interface'
 import { raceSignal } from '../../base/async/signals.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
@@ -84,6 +85,8 @@ const findingsOf = (facts: ClusterFacts): readonly Finding[] =>
 export class ProblemFinder {
   readonly #components: ProblemComponents
   readonly #readings: StorageReadings
+  /** The names of the offline servers, for the message that ends their alerts after a removal. */
+  readonly #offlineNames = new LruMap<string, string>(1000)
   #peerProblems = ''
   #freshLeft = 0
 
@@ -97,6 +100,7 @@ export class ProblemFinder {
     // A follower cannot fix other peers or the pinset, so it watches only itself.
     const servers = members().filter(({ id, kind }) => followerMode ? id.equals(self) : kind === 'server')
     const byId = new Map(servers.map((member) => [member.id.toString(), member]))
+    for (const [id, { name, state }] of byId) if (state === 'silent') this.#offlineNames.set(id, name)
     const announced = this.#announcedSpace(byId)
     await this.#readings.update(announced, options)
     const factsOf = this.#monitorFacts()
@@ -120,7 +124,9 @@ export class ProblemFinder {
           return left > 0 || report?.caveats.includes('syncing') === true ? undefined : resolutions[name]('')
         }
         const [member, server] = [byId.get(peer), states.find(({ id }) => id === peer)]
-        if (member === undefined || server === undefined) return `${machineName(peer)} is no longer in the cluster`
+        if (member === undefined || server === undefined) {
+          return `${machineName(peer, this.#offlineNames.get(peer))} is no longer in the cluster`
+        }
         if (name === 'storage_low' && !hasAmpleSpace(server)) {
           return this.#readings.get(peer) === 'refused' ? `${server.name} no longer reports its capacity` : undefined
         }

@@ -72,6 +72,20 @@ it('counts the closed browsers instead of listing them, once there are many', ()
   expect(listWith(13)).toMatch(/^MACHINE.*\nserver-0 .*\nand 13 closed browsers/)
 })
 
+it('tells machines with the same name apart', async () => {
+  const { cluster, signer, run } = await serve(1)
+  const ids = [testPeer(71), testPeer(72)].map(String)
+  const [old, other] = ids.map((id) => `attic@${id.slice(-6)}`)
+  await signer.set([
+    { id: cluster.at(0).id.toString(), name: '', value: 'manager' },
+    ...ids.map((id) => ({ id, name: 'attic', value: 'member' as const }))
+  ])
+  expect((await run('peers mode')).stdout).toContain(old)
+  const { stdout } = await run(`peers rm --revoke ${old}`)
+  expect(stdout).toContain(`Revoked ${old}.`)
+  expect(stdout).toContain(`Not confirmed yet by: ${other}.`)
+})
+
 it('tells a revoked machine that it has lost its access, and to become a reader first', async () => {
   const { cluster, signer, run } = await serve(1)
   const id = cluster.at(0).id.toString()

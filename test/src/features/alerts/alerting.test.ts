@@ -112,6 +112,15 @@ it('a file that has reappeared raises an alert with the command that removes it'
   await receives('resolved: The files that had reappeared were removed or added again')
 })
 
+it('names a dead server when its removal ends the alert', async () => {
+  const { a, b, receives } = await watching()
+  await a.peer.unpin(testCid(1))
+  await b.peer.stop()
+  await receives(expect.stringContaining('firing: peer-2 is offline'))
+  await a.peer.peerRemove(b.id)
+  await receives('resolved: peer-2 is no longer in the cluster')
+})
+
 it('a dead server and its unreachable pin raise alerts, which end when it returns', async () => {
   const { cluster, a, b, receives, active } = await watching()
   cluster.network.partition([b.id])

@@ -26,6 +26,7 @@ import { type CtlContext, repeated, toggle, UsageError, type Values } from '../.
 import { table, wrapped } from '../../format/table.ts'
 import { askToConfirm } from '../../lists/lists.ts'
 import { resolveMachine } from '../../lookup/machines.ts'
+import { withTag } from '../../lookup/resolve.ts'
 import { prettyJson } from '../../output.ts'
 
 export const adminNote =
@@ -58,9 +59,18 @@ export async function requireMemberList ({ client, signal }: CtlContext): Promis
 export const print = async ({ out }: CtlContext, value: Json, text: string): Promise<void> =>
   await out.text(out.encoding === 'json' ? prettyJson(value) : text)
 
+/** Adds a tag to the name of a peer if another one has the same name, such as the machine that it has replaced. */
+const distinctAmong = (peers: readonly ListedPeer[]) => (peer: ListedPeer): ListedPeer =>
+  peer.name !== '' && peers.some(({ id, name }) => name === peer.name && id !== peer.id)
+    ? { ...peer, name: withTag({ name: peer.name, cid: peer.id }) }
+    : peer
+
 /** Formats peers with their full IDs, because a peer can give itself any name. */
 export const formatRoles = (peers: readonly ListedPeer[]): string =>
-  [...table(['MACHINE', 'ROLE', 'ID'], peers.map((peer) => [nameOf(peer), roleText(peer), peer.id]))].join('')
+  [...table(
+    ['MACHINE', 'ROLE', 'ID'],
+    peers.map(distinctAmong(peers)).map((peer) => [nameOf(peer), roleText(peer), peer.id])
+  )].join('')
 
 async function askForGroup ({ err, signal }: CtlContext, peer: ListedPeer): Promise<Group> {
   err(`\n${printable(nameOf(peer))} (${peer.online ? 'online' : 'offline'}) is not listed.\n  ID: ${peer.id}\n`)
@@ -111,7 +121,8 @@ export async function changeAccess (
     )
   }
   const result = await requestChange(calls, change, { ...decisions, force: options.force }).catch(explainForce)
-  await print(context, memberListApi.memberSet.response.encode(result), wrapped(...resultNotes(change, result)))
+  const notes = resultNotes(change, { ...result, unconfirmed: result.unconfirmed.map(distinctAmong(list.peers)) })
+  await print(context, memberListApi.memberSet.response.encode(result), wrapped(...notes))
   if (result.warnings.length > 0) {
     throw new Error(`the change is incomplete: ${result.warnings.join('; ')}. Run the command again`)
   }
@@ -135,7 +146,8 @@ export async function changeRole (
 ): Promise<void> {
   const list = await requireMemberList(context)
   const peer = await resolveMachine(context, machine, list)
-  const name = machineName(peer, list.peers.find(({ id }) => id === peer)?.name)
+  const listed = list.peers.find(({ id }) => id === peer)
+  const name = machineName(peer, listed && distinctAmong(list.peers)(listed).name)
   await changeAccess(context, list, { peer, name, role }, options)
   const isExcluded = list.peers.some(({ id, access }) => id === peer && access !== 'write')
   if (role === 'reader' && list.mode === 'open' && !isExcluded) await offerToRestrict(context)
