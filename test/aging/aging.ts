@@ -101,16 +101,15 @@ export class Aging implements World {
     for (const server of cluster.running) await expectReadable(server, choices.oneOf([...users.files]))
   }
 
+  /** Runs the days in one batch for each server. Single days would take twice as long. */
   async #runDays (lastDay: number, { interrupt }: Fault = {}): Promise<void> {
-    const waiting = [...this.cluster.servers]
-    while (this.#day < lastDay) {
-      const day = ++this.#day
-      const server = day % 7 === 2 || day % 7 === 5 ? waiting.pop() : undefined
-      await Promise.all([
-        this.users.day(day),
-        server && interrupt?.(this, server),
-        day % 7 === 0 && visit(this.cluster, day / 7)
-      ])
+    const { cluster, users } = this
+    for (const [index, server] of cluster.servers.entries()) {
+      const length = Math.round((lastDay - this.#day) / (cluster.servers.length - index))
+      const days = Array.from({ length }, () => ++this.#day)
+      const weeks = days.filter((day) => day % 7 === 0).map((day) => day / 7)
+      if (interrupt !== undefined) await Promise.all([users.runDays(days.splice(0, 1)), interrupt(this, server)])
+      await Promise.all([users.runDays(days), ...weeks.map(async (week) => await visit(cluster, week))])
     }
   }
 

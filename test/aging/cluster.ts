@@ -21,7 +21,7 @@ const settings = {
 /** An API without credentials would ignore the upload tokens. */
 const credentials = { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'admin:password', CLUSTER_CREDENTIALS: 'admin:password' }
 
-/** The periods that must end within the half minute that the events of a month take. */
+/** The periods that must end about once or more during the events of a month. */
 const shortPeriods = {
   CLUSTER_MONITORPINGINTERVAL: '3s',
   CLUSTER_PUBSUBMON_CHECKINTERVAL: '3s',
@@ -29,8 +29,9 @@ const shortPeriods = {
   CLUSTER_STATESYNCINTERVAL: '10s',
   CLUSTER_PINRECOVERINTERVAL: '30s',
   CLUSTER_CRDT_REBROADCASTINTERVAL: '5s',
+  CLUSTER_TAGS_METRICTTL: '10s',
   CLUSTER_DISK_METRICTTL: '10s',
-  CLUSTER_REPLICATION_GRACEPERIOD: '24s',
+  CLUSTER_REPLICATION_GRACEPERIOD: '18s',
   CLUSTER_REPLICATION_SCRUBINTERVAL: '1m'
 }
 

@@ -1,6 +1,7 @@
 /** The daily requests of the users, and the record of the files that the cluster owes them. */
 import assert from 'node:assert/strict'
 import { type AddRequest, ApiError, ClusterClient } from '../../src/api/client.ts'
+import { forEachConcurrently } from '../../src/base/async/concurrently.ts'
 import { toArray } from '../../src/base/async/to-array.ts'
 import type { Machine } from '../e2e/support/machines.ts'
 import type { Choices } from './choices.ts'
@@ -44,6 +45,8 @@ export class Users {
   readonly #choices: Choices
   /** The files that every server is known to have in its pinset. Only these are removed or linked. */
   #known: ReadonlySet<StoredFile> = new Set()
+  /** The server that publishes the site in this month. */
+  #publisher: Machine | undefined
   #serial = 0
 
   constructor (cluster: AgingCluster, choices: Choices) {
@@ -51,35 +54,38 @@ export class Users {
     this.#choices = choices
   }
 
-  /** Adds the files with which the cluster begins. */
+  /** Adds files until the levels are reached, at the beginning and after failed adds. */
   async fill (): Promise<void> {
-    for (const kind of ['archive', 'document'] as const) {
-      for (let count = 0; count < levels[kind]; count++) await this.add(kind)
-    }
+    const missing = (['archive', 'document'] as const).flatMap((kind) =>
+      Array.from({ length: levels[kind] - this.#of(kind).length }, () => kind)
+    )
+    await forEachConcurrently(missing, 8, async (kind) => void await this.add(kind))
   }
 
-  /** Sends the requests of one day at the same time, each to a random server. */
-  async day (number: number): Promise<void> {
-    const [linked, ...removed] = this.#draw('document', 3)
+  /** Sends the requests of these days at the same time. Only the versions follow each other, to avoid conflicts. */
+  async runDays (days: readonly number[]): Promise<void> {
+    const documents = this.#draw('document', 3 * days.length)
     await Promise.all([
-      this.#publish(),
-      this.add('document'),
-      this.add('document'),
-      this.add('expiring', { expireAt: this.#cluster.now() + 7 * day }),
-      // Failed adds leave fewer files, so removals pause until the level is reached again.
-      ...this.#of('document').length < levels.document ? [] : removed.map(async (file) => await this.#remove(file)),
-      linked && this.#link(linked, number),
-      this.#useWebApp(number % 7 === 0)
+      forEachConcurrently(days, 1, async () => await this.#publish()),
+      ...days.flatMap((number) => [
+        this.add('document'),
+        this.add('document'),
+        this.add('expiring', { expireAt: this.#cluster.now() + 7 * day }),
+        ...documents.splice(0, 2).map(async (file) => await this.#remove(file)),
+        ...documents.splice(0, 1).map(async (file) => await this.#link(file, number)),
+        this.#useWebApp(number % 7 === 0)
+      ])
     ])
   }
 
-  /** Call this while the servers agree on the pinset. */
+  /** Removes and replaces the files whose time is over. Call this while the servers agree on the pinset. */
   async beginMonth (): Promise<void> {
     this.#known = new Set(this.files)
+    this.#publisher = undefined
     const ended = [...this.#draw('archive', 1), ...this.#of('bulk'), ...this.#of('upload')]
-    for (const file of ended) await this.#remove(file)
-    await this.add('archive')
+    await Promise.all(ended.map(async (file) => await this.#remove(file)))
     await this.#removeUncertain()
+    await this.fill()
   }
 
   /** Removes what the failed requests have left, as their users would. */
@@ -115,7 +121,8 @@ export class Users {
 
   async #publish (bytes = this.#content()): Promise<void> {
     const pages = { 'index.html': bytes, 'style.css': 'body { margin: 0 }' }
-    const isPublished = await this.#request(undefined, async ({ client }) => {
+    const isPublished = await this.#request(undefined, async (server) => {
+      const { client } = this.#publisher ??= server
       const entries = Object.entries(pages).map(([path, content]) => ({ kind: 'file' as const, path, content }))
       const { version: { cid } } = await client.names.publish('site', entries, { share: true })
       this.#keep({ kind: 'site', name: sitePin, cid, path: '/content/index.html', bytes })
@@ -175,7 +182,7 @@ export class Users {
     return [...this.files].filter((file) => file.kind === kind)
   }
 
-  #draw (kind: FileKind, count: number): readonly StoredFile[] {
+  #draw (kind: FileKind, count: number): StoredFile[] {
     const files = this.#of(kind).filter((file) => this.#known.has(file))
     return Array.from({ length: count }, () => files.splice(this.#choices.below(files.length), 1)).flat()
   }
