@@ -86,14 +86,14 @@ export class Aging implements World {
       this.#log(`  ${plural(failures.length, 'request')} failed. The last one: ${failures.at(-1)}`)
     }
 
-    if (fault?.alert !== undefined) {
+    if (fault?.alerts !== undefined) {
       // The cluster must restore the copies before anyone helps.
       await expectCopies(cluster, users)
-      await this.#operator.expectAlert(fault.alert)
+      await this.#operator.expectAlert(fault.alerts)
     }
     await waitUntil('the pinsets differ', async () => await agreedPinset(cluster))
     await this.#skipMonth()
-    if (fault?.alert !== undefined) await sleep(settlingTime)
+    if (fault?.alerts !== undefined) await sleep(settlingTime)
     await this.#operator.visit()
     assert.equal(cluster.running.length, serverCount, 'no alert is active, but a server is missing')
     await cluster.connected()
@@ -101,7 +101,7 @@ export class Aging implements World {
     for (const server of cluster.running) await expectReadable(server, choices.oneOf([...users.files]))
   }
 
-  /** Runs the days in one batch for each server. Single days would take twice as long. */
+  /** Runs the days in one batch for each server. A batch costs less than single days, because writes are combined. */
   async #runDays (lastDay: number, { interrupt }: Fault = {}): Promise<void> {
     const { cluster, users } = this
     for (const [index, server] of cluster.servers.entries()) {

@@ -24,8 +24,8 @@ export interface Fault {
   readonly begin?: (world: World) => Promise<void>
   /** Runs once for each server, during the requests of a day. */
   readonly interrupt?: (world: World, server: Machine) => Promise<void>
-  /** The alert that the operator must find at the end of the month. */
-  readonly alert?: AlertName
+  /** One of these alerts must be active at the end of the month. */
+  readonly alerts?: readonly AlertName[]
 }
 
 /**
@@ -59,15 +59,15 @@ export const faults = {
   restarts: restartWith('SIGTERM'),
   kills: restartWith('SIGKILL'),
   'dead-disk': {
-    alert: 'storage_failed',
+    alerts: ['storage_failed'],
     begin: async (world) => {
       const store = join(victimOf(world).folder, 'helia')
       await rename(store, `${store}.dead`)
       await rm(`${store}.dead`, { recursive: true })
     }
   },
-  'dead-machine': { alert: 'offline', begin: async (world) => await world.cluster.destroy(victimOf(world)) },
-  outage: { alert: 'offline', begin: async (world) => await world.cluster.stop(victimOf(world), 'SIGKILL') },
+  'dead-machine': { alerts: ['offline'], begin: async (world) => await world.cluster.destroy(victimOf(world)) },
+  outage: { alerts: ['offline'], begin: async (world) => await world.cluster.stop(victimOf(world), 'SIGKILL') },
   'bit-rot': {
     begin: async (world) => {
       const packs = await packsOf(world.choices.oneOf(world.cluster.servers))
@@ -75,7 +75,8 @@ export const faults = {
     }
   },
   'full-store': {
-    alert: 'storage_full',
+    // The removals of the month can leave more than 5% free.
+    alerts: ['storage_full', 'storage_low'],
     begin: async ({ cluster, users, choices }) => {
       const server = choices.oneOf(cluster.servers)
       const request = { userAllocations: [await server.id()], chunker: 'size-262144' }

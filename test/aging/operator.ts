@@ -21,11 +21,11 @@ export class Operator {
     this.#log = log
   }
 
-  /** Waits until a server has this alert. */
-  async expectAlert (name: AlertName): Promise<void> {
-    await waitUntil(`no server has the alert ${name}`, async () => {
+  /** Waits until a server has one of these alerts. */
+  async expectAlert (expected: readonly AlertName[]): Promise<void> {
+    await waitUntil(`no server has the alert ${expected.join(' or ')}`, async () => {
       const names = (await this.#alerts()).map((alert) => alert.name)
-      assert(names.includes(name), `the alerts are [${names.join(', ')}]`)
+      assert(expected.some((name) => names.includes(name)), `the alerts are [${names.join(', ')}]`)
     })
   }
 
