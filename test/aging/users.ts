@@ -47,6 +47,8 @@ export class Users {
   #known: ReadonlySet<StoredFile> = new Set()
   /** The server that publishes the site in this month. */
   #publisher: Machine | undefined
+  /** The last publishes of the site. A failed one is undefined, and counts because it may have created a version. */
+  readonly #versions: Array<StoredFile | undefined> = []
   #serial = 0
 
   constructor (cluster: AgingCluster, choices: Choices) {
@@ -121,14 +123,17 @@ export class Users {
 
   async #publish (bytes = this.#content()): Promise<void> {
     const pages = { 'index.html': bytes, 'style.css': 'body { margin: 0 }' }
-    const isPublished = await this.#request(undefined, async (server) => {
+    let version: StoredFile | undefined
+    await this.#request(undefined, async (server) => {
       const { client } = this.#publisher ??= server
       const entries = Object.entries(pages).map(([path, content]) => ({ kind: 'file' as const, path, content }))
       const { version: { cid } } = await client.names.publish('site', entries, { share: true })
-      this.#keep({ kind: 'site', name: sitePin, cid, path: '/content/index.html', bytes })
+      version = { kind: 'site', name: sitePin, cid, path: '/content/index.html', bytes }
+      this.#keep(version)
     })
-    // A publish that has failed may still have displaced a version.
-    for (const old of this.#of('site').slice(0, isPublished ? -keptVersions : 1)) this.files.delete(old)
+    this.#versions.push(version)
+    const displaced = this.#versions.length > keptVersions ? this.#versions.shift() : undefined
+    if (displaced !== undefined) this.files.delete(displaced)
   }
 
   async #remove (file: StoredFile): Promise<void> {
