@@ -23,8 +23,8 @@ export interface AgingOptions extends Omit<ClusterOptions, 'months'> {
 const quietMonths = 2
 /** The real time of such a month, in ms. The collector polls every 10 s, and a compaction follows it. */
 const quietTime = 15_000
-/** The time in ms in which the servers act on the new date. An alert that ends with age does so before the operator looks. */
-const settlingTime = 7000
+/** The time in ms between a change of the date and the operator's visit. It reveals an alert that ends with age. */
+const operatorDelay = 7000
 /** The fraction of the requests that may fail. A request fails if one of its servers has just failed, or is full. */
 const allowedFailures = 0.1
 
@@ -93,7 +93,7 @@ export class Aging implements World {
     }
     await waitUntil('the pinsets differ', async () => await agreedPinset(cluster))
     await this.#skipMonth()
-    if (fault?.alerts !== undefined) await sleep(settlingTime)
+    if (fault?.alerts !== undefined) await sleep(operatorDelay)
     await this.#operator.visit()
     assert.equal(cluster.running.length, serverCount, 'no alert is active, but a server is missing')
     await cluster.connected()

@@ -21,7 +21,7 @@ const settings = {
 /** An API without credentials would ignore the upload tokens. */
 const credentials = { CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'admin:password', CLUSTER_CREDENTIALS: 'admin:password' }
 
-/** The periods that must end about once or more during the events of a month. */
+/** A month takes about 30 s, so the pings, the repair and the scrub need shorter periods to keep up with it. */
 const shortPeriods = {
   CLUSTER_MONITORPINGINTERVAL: '3s',
   CLUSTER_PUBSUBMON_CHECKINTERVAL: '3s',

@@ -7,8 +7,8 @@ import { readFileSync } from 'node:fs'
 
 /** Shorter timers keep their real duration, because they include the timeouts of running requests. */
 const longTimer = 600_000
-/** The time in which the peers compare their clocks again. Before that, their periodic tasks would delete nothing. */
-const settlingTime = 7000
+/** The long timers wait for this many ms, because their tasks delete nothing until the peers have compared clocks. */
+const clockCheckTime = 7000
 
 const readOffset = (): number => Number(readFileSync(process.env['CLOCK_OFFSET_FILE'] ?? '', 'utf8'))
 const firstOffset = readOffset()
@@ -41,5 +41,5 @@ Object.assign(globalThis, {
 process.on('SIGUSR2', () => {
   offset = readOffset()
   // The clock moves by a month, which is longer than any timer.
-  for (const timer of longTimers.keys()) real.setTimeout(() => longTimers.get(timer)?.(), settlingTime).unref()
+  for (const timer of longTimers.keys()) real.setTimeout(() => longTimers.get(timer)?.(), clockCheckTime).unref()
 })
