@@ -76,7 +76,6 @@ export class Replication implements ReplicationService {
   readonly #repair: Repair | undefined
   readonly #warnings: ReplicationWarnings
   #startedAt = Infinity
-  #counts: ReplicationReport['counts'] | undefined
   /** The report of the last periodic check, and the monotonic time of its expiry. Undefined if that check failed. */
   #checked: { readonly report: ReplicationReport, readonly expiresAt: number } | undefined
   /** The result of the last request for the report of another peer. */
@@ -152,7 +151,8 @@ export class Replication implements ReplicationService {
    * to arrive, and while the report comes from a peer that lags.
    */
   get counts (): ReplicationReport['counts'] | undefined {
-    return this.#counts
+    const report = this.#checked?.report
+    return report === undefined || isOutdated(report) ? undefined : report.counts
   }
 
   get minimumOfAll (): number {
@@ -416,7 +416,6 @@ export class Replication implements ReplicationService {
     await this.pinsetLoss.check()
     if (this.#isStarting()) return undefined
     const report = await this.#report(false)
-    this.#counts = isOutdated(report) ? undefined : report.counts
     if (this.#components.options.followerMode || isOutdated(report)) return report
     this.#warnings.alert(report)
     this.#warnings.warnWithoutRepair(report, this.#reporter.hasAllocations)
