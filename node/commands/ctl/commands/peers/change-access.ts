@@ -26,7 +26,7 @@ import { type CtlContext, repeated, toggle, UsageError, type Values } from '../.
 import { table, wrapped } from '../../format/table.ts'
 import { askToConfirm } from '../../lists/lists.ts'
 import { resolveMachine } from '../../lookup/machines.ts'
-import { withTag } from '../../lookup/resolve.ts'
+import { selectorsOf } from '../../lookup/resolve.ts'
 import { prettyJson } from '../../output.ts'
 
 export const adminNote =
@@ -59,11 +59,12 @@ export async function requireMemberList ({ client, signal }: CtlContext): Promis
 export const print = async ({ out }: CtlContext, value: Json, text: string): Promise<void> =>
   await out.text(out.encoding === 'json' ? prettyJson(value) : text)
 
-/** Adds a tag to the name of a peer if another one has the same name, such as the machine that it has replaced. */
-const distinctAmong = (peers: readonly ListedPeer[]) => (peer: ListedPeer): ListedPeer =>
-  peer.name !== '' && peers.some(({ id, name }) => name === peer.name && id !== peer.id)
-    ? { ...peer, name: withTag({ name: peer.name, cid: peer.id }) }
-    : peer
+/** Returns a function that tags a peer's name if another peer has it too, such as the machine that it has replaced. */
+function distinctAmong (peers: readonly ListedPeer[]): (peer: ListedPeer) => ListedPeer {
+  const named = ({ id, name }: ListedPeer) => ({ name, cid: id })
+  const selectorOf = selectorsOf(peers.map(named))
+  return (peer) => peer.name === '' ? peer : { ...peer, name: selectorOf(named(peer)) }
+}
 
 /** Formats peers with their full IDs, because a peer can give itself any name. */
 export const formatRoles = (peers: readonly ListedPeer[]): string =>
