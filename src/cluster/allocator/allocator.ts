@@ -27,8 +27,8 @@ export interface AllocationRequest {
   readonly chance?: ((peer: PeerId, free: number) => number) | undefined
   /**
    * Ranks a peer by its free space for the pin, from 0 (best) to 3. A peer of rank 2 or 3 lacks the space, and should
-   * be chosen only to reach the minimum replication factor. For an upload, an unreachable peer has at least rank 1.
-   * Undefined if the size of the pin is unknown, and no peer is ranked as unreachable.
+   * be chosen only to reach the minimum replication factor. An upload never gives rank 0 to an unreachable peer.
+   * Undefined if there is nothing to rank by, for example because the size of the pin is unknown.
    */
   readonly fitOf?: FitOf | undefined
   /**

@@ -65,7 +65,7 @@ export class Members {
   readonly #known = new Map<string, KnownMember>()
   /** Peers that an operator removed and that have not pinged since. */
   readonly #removed = new Set<string>()
-  /** The peers of the running calls of `left`, once for each call. */
+  /** The IDs of the peers that `left` is checking. A peer that disconnects again during its check appears twice. */
   readonly #leaving: string[] = []
   readonly #unsaved = new Map<string, StoreOperation>()
   #searchedAt = -Infinity
@@ -120,7 +120,8 @@ export class Members {
   unreachable (): ReadonlySet<string> {
     const ids = new Set(this.#leaving)
     for (const [key, { state }] of this.#known) if (state === 'silent') ids.add(key)
-    if (ids.size > 0) { for (const peer of this.#components.transport.connectedPeers()) ids.delete(peer.toString()) }
+    if (ids.size === 0) return ids
+    for (const peer of this.#components.transport.connectedPeers()) ids.delete(peer.toString())
     return ids
   }
 

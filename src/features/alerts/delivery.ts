@@ -11,8 +11,8 @@ interface OutgoingRequest {
 
 export interface DeliveryComponents {
   /**
-   * Sends a request without following redirects. `text` is the start of the body, which only an error or a response to
-   * GET must have.
+   * Sends a request without following redirects. `text` is the start of the response's body. It is omitted if a POST
+   * request has succeeded.
    */
   readonly send: (
     url: string,
