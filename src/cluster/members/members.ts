@@ -53,9 +53,7 @@ const retention = 7 * 24 * 3_600_000
 const briefVisit = 3_600_000
 /** Interval in ms at which a live peer's `lastSeen` is written to the store. */
 const saveInterval = 3_600_000
-/**
- * Minimum time in ms between scans of the pinset that check whether pins are still allocated to an unresponsive peer.
- */
+/** Time in ms between scans of the pinset that check whether pins are still allocated to an unresponsive peer. */
 const searchInterval = 24 * 3_600_000
 /** Maximum number of tracked peers. The limit is needed because any peer can send pings under new peer IDs. */
 const maxMembers = 4096
@@ -227,17 +225,24 @@ export class Members {
       return this.#drop(key, member)
     }
     if (member.state === 'present') return this.#missed(key, { ...member, since: clock.now() })
-    if (member.state === 'awaited') {
-      if (timeSince(clock, member.since) >= awaitedPings * monitorPingInterval) {
-        this.#put(key, { ...member, state: 'silent' })
-      }
-      return
-    }
+    if (member.state === 'awaited' && timeSince(clock, member.since) < awaitedPings * monitorPingInterval) return
     // With Raft, never drop an unresponsive peer, because a voter remains a member until it is explicitly removed.
-    if (has !== undefined || clock.now() - (member.lastSeen ?? -Infinity) < retention || !this.isClockReliable()) return
-    if (this.#isPermanent(member)) return
-    if (member.isHolder && timeSince(clock, this.#searchedAt) >= searchInterval) await this.#search(options)
-    if (this.#known.get(key)?.isHolder === false) this.#drop(key, member)
+    const isExpired = has === undefined && clock.now() - (member.lastSeen ?? -Infinity) >= retention
+      && this.isClockReliable() && !this.#isPermanent(member)
+    if (isExpired && member.isHolder && this.#isSearchDue(member)) await this.#search(options)
+    const current = this.#known.get(key)
+    if (isExpired && current?.isHolder === false) this.#drop(key, current)
+    else if (current?.state === 'awaited') this.#put(key, { ...current, state: 'silent' })
+  }
+
+  /**
+   * A new peer receives the history of the pinset, which names holders that were retired long ago. To avoid alerts
+   * about them, a holder that has never sent a ping is checked at once, and then at doubling intervals.
+   */
+  #isSearchDue ({ lastSeen, since }: KnownMember): boolean {
+    const { clock } = this.#components
+    const interval = lastSeen === undefined ? Math.min(timeSince(clock, since) / 2, searchInterval) : searchInterval
+    return timeSince(clock, this.#searchedAt) >= interval
   }
 
   /**

@@ -214,6 +214,32 @@ it('lists peers that are known only from pin allocations, and lets an operator r
   expect(changes).toEqual([' awaited', ' silent', ' gone'])
 })
 
+it('soon forgets the former holders that it knows only from the history of the pinset', async () => {
+  const cluster = await runningCluster(2)
+  const one = cluster.at(0)
+  const { log } = one.peer.consensus
+  await cluster.until(() => expect(seenBy(one)).toHaveLength(1))
+  const changes = changesAt(one)
+  const allocate = async (holder: PeerId): Promise<void> =>
+    await log.put({
+      ...pinWith(testCid(1), { replicationFactorMin: 1, replicationFactorMax: 1 }),
+      allocations: [holder]
+    })
+  await allocate(testPeer(77))
+  await allocate(one.id)
+  await cluster.clock.advance(60_000)
+  expect(changes.splice(0)).toEqual([' awaited', ' gone'])
+
+  // In a long history, the change that replaces a holder arrives later.
+  const scans = vi.spyOn(log.pinset, 'listed')
+  await allocate(testPeer(78))
+  await cluster.clock.advance(300_000)
+  await allocate(one.id)
+  await cluster.clock.advance(300_000)
+  expect(changes).toEqual([' awaited', ' silent', ' gone'])
+  expect(scans.mock.calls.length).toBeLessThan(10)
+})
+
 it('decodes stored peer records and tolerates corrupt ones', () => {
   const random = seeded(7)
   expect(decodeMember(encodeMember({ name: 'é"', lastSeen: 5, isHolder: true }))).toEqual({
