@@ -17,11 +17,16 @@ import { waitUntil } from './wait.ts'
 export const packsOf = async ({ folder }: Machine): Promise<readonly string[]> =>
   await packsIn(join(folder, 'helia/blocks/packs'))
 
-/** Returns the intact blocks in the packs of a server, by their SHA-256 in hex. */
-async function blocksOf (server: Machine): Promise<ReadonlyMap<string, Buffer>> {
+interface StoreContent {
+  readonly packs: readonly Buffer[]
+  /** The blocks of the intact records, by their SHA-256 in hex. */
+  readonly blocks: ReadonlyMap<string, Buffer>
+}
+
+async function readStore (server: Machine): Promise<StoreContent> {
+  const packs = await Promise.all((await packsOf(server)).map(async (path) => await bytesIfExists(path) ?? Buffer.of()))
   const blocks = new Map<string, Buffer>()
-  for (const path of await packsOf(server)) {
-    const pack = await bytesIfExists(path) ?? Buffer.of()
+  for (const pack of packs) {
     for (let at = 0; at < pack.length; at++) {
       const layout = parseLayout(pack, at)
       if (layout === undefined) continue
@@ -32,12 +37,19 @@ async function blocksOf (server: Machine): Promise<ReadonlyMap<string, Buffer>> 
       at += layout.length - 1
     }
   }
-  return blocks
+  return { packs, blocks }
 }
 
-function hasDag (blocks: ReadonlyMap<string, Buffer>, cid: CID): boolean {
-  const block = blocks.get(Buffer.from(cid.multihash.digest).toString('hex'))
-  return block !== undefined && linksOf(cid, block).every((link) => hasDag(blocks, link))
+/**
+ * Returns true if a store has the bytes of all blocks of a DAG. A block also counts if the length or the CID before it
+ * is damaged, because the store finds it through its index. `known` has the blocks of all stores.
+ */
+function hasDag (store: StoreContent | undefined, cid: CID, known: StoreContent['blocks']): boolean {
+  const digest = Buffer.from(cid.multihash.digest).toString('hex')
+  const block = known.get(digest)
+  if (store === undefined || block === undefined) return false
+  const isStored = store.blocks.has(digest) || store.packs.some((pack) => pack.includes(block))
+  return isStored && linksOf(cid, block).every((link) => hasDag(store, link, known))
 }
 
 /** Returns the pins by CID. Throws unless all running servers have applied the same changes. */
@@ -52,11 +64,12 @@ export async function agreedPinset ({ running, manager }: AgingCluster): Promise
 export async function expectCopies (cluster: AgingCluster, { files }: Users): Promise<void> {
   await waitUntil('a file lacks copies', async () => {
     const pins = await agreedPinset(cluster)
-    const stores = new Map<string, ReadonlyMap<string, Buffer>>()
-    for (const server of cluster.running) stores.set(await server.id(), await blocksOf(server))
+    const stores = new Map<string, StoreContent>()
+    for (const server of cluster.running) stores.set(await server.id(), await readStore(server))
+    const known = new Map([...stores.values()].flatMap(({ blocks }) => [...blocks]))
     for (const { name, cid } of files) {
       const { allocations } = pins.get(cid) ?? assert.fail(`${name} is not in the pinset`)
-      const intact = allocations.filter((peer) => hasDag(stores.get(peer.toString()) ?? new Map(), CID.parse(cid)))
+      const intact = allocations.filter((peer) => hasDag(stores.get(peer.toString()), CID.parse(cid), known))
       assert(
         intact.length === copies && allocations.length === copies,
         `${name} (${cid}) is intact on ${intact.length} of its ${allocations.length} holders`
