@@ -1,6 +1,9 @@
 /** Browser tests of a server's settings, and of the history of a tab. */
 import type { Page } from '@playwright/test'
+import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { expectAccessible } from '../support/dashboard.ts'
 import { expect, joinTab, test } from '../support/fixtures.ts'
@@ -43,4 +46,24 @@ test('settings ask for the admin token and take effect, and a tab keeps its hist
   await expect(tab.locator('body[data-ready=yes]')).toBeAttached()
   await tab.evaluate(async () => await lab.join({}))
   expect(await historyOf(tab)).toContain('pins:added')
+})
+
+test('a failed test of the webhook is shown until its URL is corrected', async ({ page, cluster }) => {
+  await using receiver = createServer(({ url }, response) => response.writeHead(url === '/right' ? 200 : 404).end())
+  await once(receiver.listen(0, '127.0.0.1'), 'listening')
+  const node = await cluster.peer('node')
+  await page.goto(`${node.base}/webui/#admin=${(await readFile(join(node.folder, 'admin.token'), 'utf8')).trim()}`)
+  const save = async (path: string): Promise<void> => {
+    await page.getByLabel('Webhook URL').fill(`http://127.0.0.1:${(receiver.address() as AddressInfo).port}/${path}`)
+    await page.getByRole('button', { name: 'Save webhook' }).click()
+  }
+  const failure = page.getByRole('main').getByText('responded with HTTP status 404')
+
+  await save('wrong')
+  await page.getByRole('button', { name: 'Send a test' }).click()
+  await expect(failure).toHaveText([/^The last test failed/])
+  await save('right')
+  await expect(failure).toHaveCount(0)
+  await page.getByRole('button', { name: 'Send a test' }).click()
+  await expect(page.getByText('The webhook accepted the test message')).toBeVisible()
 })

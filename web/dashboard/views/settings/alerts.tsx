@@ -6,7 +6,7 @@ import { settingsApi } from '../../../../src/api/definitions/settings.ts'
 import { heartbeatText } from '../../../../src/api/overview/notifications.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin } from '../../ui/admin.tsx'
-import { Button, Failure, Field, formatAge, Notice, plural, toast } from '../../ui/index.ts'
+import { Button, Failure, Field, formatAge, Notice, plural, toast, toastError } from '../../ui/index.ts'
 import type { SectionProps } from './section.tsx'
 import { SettingForm, useAction } from './section.tsx'
 
@@ -59,7 +59,7 @@ function UrlForm ({ name, settings, save, onTest, children }: UrlFormProps): JSX
           </div>
         </div>
       )}
-      {error !== undefined && <Failure what="That did not work" error={error} />}
+      {error !== undefined && <Failure what={`Could not remove the ${name}`} error={error} />}
       {current !== '' && children}
       <SettingForm
         name={name}
@@ -79,13 +79,16 @@ function UrlForm ({ name, settings, save, onTest, children }: UrlFormProps): JSX
   )
 }
 
-export function WebhookForm ({ session, ...props }: SectionProps & { readonly session: Session }): JSX.Element {
+export function WebhookForm (
+  { session, onTested, ...props }: SectionProps & { readonly session: Session, readonly onTested: () => void }
+): JSX.Element {
   const { webhook } = props.settings
   const test = async (): Promise<void> => {
     await asAdmin(session, async ({ json }) => {
       await clientOf(settingsApi, json).webhookTest()
       toast({ text: 'The webhook accepted the test message' })
-    })
+    }).catch((error: unknown) => toastError('The test failed', error))
+    onTested()
   }
   return (
     <>

@@ -111,7 +111,7 @@ export function PeerSettings (
         <RepairForm key={String(values.repair)} {...props} />
       </Panel>
       <Panel title="Alerts" aside={ownOnly}>
-        <WebhookForm session={session} {...props} />
+        <WebhookForm session={session} onTested={reload} {...props} />
       </Panel>
       {settings.heartbeat !== undefined && (
         <Panel title="Heartbeat" aside={ownOnly}>
