@@ -229,21 +229,23 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     const roots = new Map<string, string>()
     let last: JsonObject | undefined
     const entries = entriesOf(sources, signal)
-    for await (
-      const one of client.add(encryption?.encrypt(entries) ?? entries, { ...adapted, signal, onUpload: bar?.update })
-    ) {
-      last = one
-      const [name, cid] = [asText(one['name'] ?? '', 'name'), one['cid']]
-      if (given.wait && typeof cid === 'string' && cid !== '' && hasOwnPin(name, CID.parse(cid), request)) {
-        roots.set(name, cid)
+    const results = client.add(encryption?.encrypt(entries) ?? entries, { ...adapted, signal, onUpload: bar?.update })
+    try {
+      for await (const one of results) {
+        last = one
+        const [name, cid] = [asText(one['name'] ?? '', 'name'), one['cid']]
+        if (given.wait && typeof cid === 'string' && cid !== '' && hasOwnPin(name, CID.parse(cid), request)) {
+          roots.set(name, cid)
+        }
+        if (given.quieter) continue
+        if (isStreamed) {
+          bar?.clear()
+          await printOne(one, given, out)
+        } else added.push(out.encoding === 'json' ? one : { name, cid: cid ?? null })
       }
-      if (given.quieter) continue
-      if (isStreamed) {
-        bar?.clear()
-        await printOne(one, given, out)
-      } else added.push(out.encoding === 'json' ? one : { name, cid: cid ?? null })
+    } finally {
+      bar?.clear()
     }
-    bar?.clear()
     if (last === undefined) return
     if (given.quieter) await printOne(last, given, out)
     else if (given.noStream && out.encoding === 'json') await out.text(prettyJson(added))

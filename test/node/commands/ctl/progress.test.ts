@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { progressBar, waitBar } from '../../../../node/commands/ctl/progress.ts'
 import { createApi } from '../../../../src/api/api.ts'
 import { programPath, run } from '../../../processes.ts'
@@ -72,19 +72,31 @@ async function prepare (): Promise<{ readonly cluster: MemoryCluster, readonly h
   return { cluster, host: host, file: join(folder, 'big') }
 }
 
+/** Runs a command on a terminal, and returns its exit code and what it shows. */
+async function onTerminal (host: string, line: string): Promise<readonly [code: unknown, shown: string]> {
+  const command = `'${process.execPath}' '${programPath('ipfs-cluster-ctl')}' --host ${host} ${line}`
+  const child = spawn('script', ['-qec', command, '/dev/null'], { stdio: ['ignore', 'pipe', 'inherit'] })
+  const [shown, [code]] = await Promise.all([text(child.stdout), once(child, 'close')])
+  return [code, shown.replaceAll('\r\u001b[K', '<clear>')]
+}
+
 test.skipIf(!isInstalled('script'))('progress bars are shown and cleared on a terminal', async () => {
   const { host } = await prepare()
-  const program = programPath('ipfs-cluster-ctl')
-  const child = spawn('script', [
-    '-qec',
-    `'${process.execPath}' '${program}' --host ${host} pin add --wait ${cid}`,
-    '/dev/null'
-  ], { stdio: ['ignore', 'pipe', 'inherit'] })
-  const [shown, [code]] = await Promise.all([text(child.stdout), once(child, 'close')])
-  expect([code, shown.replaceAll('\r\u001b[K', '<clear>')]).toEqual([
+  expect(await onTerminal(host, `pin add --wait ${cid}`)).toEqual([
     0,
     expect.stringMatching(/ 0 of 2 pinned, 2 pinning, \d s[\s\S]* 2 of 2 pinned, \d s<clear>QmT78z/)
   ])
+})
+
+test.skipIf(!isInstalled('script'))('the bar of a failed upload is cleared before the error', async () => {
+  const { cluster, host, file } = await prepare()
+  const add = cluster.add.bind(cluster)
+  vi.spyOn(cluster, 'add').mockImplementation(async function* (...args) {
+    yield* add(...args)
+    throw new Error('the disk has failed')
+  })
+  const [, shown] = await onTerminal(host, `add '${file}'`)
+  expect(shown).toMatch(/B\/s<clear>[^<[]*the disk has failed/)
 })
 
 test('no progress bar is written to a pipe', async () => {
