@@ -70,6 +70,31 @@ export async function run (
   return { code, stdout: Buffer.concat(stdout), stderr }
 }
 
+/** Runs a program on a terminal of 80 columns, which `script` provides. A shell splits `line` into arguments. */
+export async function runOnTerminal (
+  program: string,
+  line: string,
+  { env, typed = '', prompt }: {
+    readonly env?: NodeJS.ProcessEnv,
+    readonly typed?: string,
+    /** Delays typing until the terminal shows this text. */
+    readonly prompt?: RegExp | undefined
+  } = {}
+): Promise<{ readonly code: number | null, readonly shown: string }> {
+  // Without `exec`, Ctrl-C would kill the shell, and its exit code would be reported instead of the program's.
+  const command = `stty cols 80; exec '${process.execPath}' '${program}' ${line}`
+  const child = spawn('script', ['-qec', command, '/dev/null'], { env: { ...process.env, ...env } })
+  let shown = ''
+  child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    const wasShown = prompt?.test(shown)
+    shown += text
+    if (wasShown === false && prompt?.test(shown) === true) child.stdin.write(typed)
+  })
+  if (prompt === undefined) child.stdin.write(typed)
+  const [code] = await once(child, 'close') as [number | null]
+  return { code, shown }
+}
+
 export interface PeerProcess {
   readonly folder: string
   readonly env: NodeJS.ProcessEnv

@@ -1,6 +1,5 @@
 /** Runs machines as the manual describes: with plain `pinswarm` and `pinswarm join`, and all default timers. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,7 +8,7 @@ import { clientOf } from '../../../src/api/client/client-of.ts'
 import { memberListApi } from '../../../src/api/definitions/member-list.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
 import { freePort } from '../../ports.ts'
-import { end, programPath, run } from '../../processes.ts'
+import { end, programPath, run, runOnTerminal } from '../../processes.ts'
 
 const loopback = '/ip4/127.0.0.1/tcp/'
 
@@ -71,20 +70,9 @@ async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
         child.on('close', (code) => reject(new Error(`${name} exited with ${code}: ${log}`)))
       })
     },
-    /** Runs a command on a terminal, which the `script` program provides, and returns what it shows. With `prompt`, types only once that is shown. */
-    onTerminal: async (line: string, typed = '', prompt?: RegExp): Promise<string> => {
-      const command = `stty cols 80; '${process.execPath}' '${programPath('pinswarm', programs)}' ${line}`
-      const child = spawn('script', ['-qec', command, '/dev/null'], { env: { ...process.env, ...env } })
-      let shown = ''
-      child.stdout.on('data', (data: Buffer) => {
-        const wasShown = prompt?.test(shown)
-        shown += data.toString()
-        if (wasShown === false && prompt?.test(shown) === true) child.stdin.write(typed)
-      })
-      if (prompt === undefined) child.stdin.write(typed)
-      await once(child, 'close')
-      return shown
-    },
+    /** Runs a command on a terminal, and returns what it shows. */
+    onTerminal: async (line: string, typed = '', prompt?: RegExp): Promise<string> =>
+      (await runOnTerminal(programPath('pinswarm', programs), line, { env, typed, prompt })).shown,
     stop: async (signal?: NodeJS.Signals) => daemon && await end(daemon, signal),
     /** Adds a file whose content is its name, and returns its CID. */
     add: async (file: string, ...flags: readonly string[]) =>

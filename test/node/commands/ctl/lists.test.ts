@@ -1,6 +1,6 @@
 /** Tests `ipfs-cluster-ctl` with multiple CIDs, pin lists and imports from a remote pinning service. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { mkdtemp, rm, truncate, writeFile } from 'node:fs/promises'
@@ -14,7 +14,7 @@ import { runCtl } from '../../../../node/commands/ctl/program.ts'
 import { createApi } from '../../../../src/api/api.ts'
 import { createPinsvcApi } from '../../../../src/api/pinsvc/pinsvc.ts'
 import { testCid, testPeer } from '../../../contract/values.ts'
-import { programPath, run } from '../../../processes.ts'
+import { programPath, run, runOnTerminal } from '../../../processes.ts'
 import { MemoryCluster } from '../../../src/api/memory-cluster.ts'
 import { serveApi } from '../../http/serve-api.ts'
 import { runInProcess } from '../run-in-process.ts'
@@ -133,18 +133,11 @@ describe('a pin list given with --from', () => {
     async () => {
       const file = await list('old.txt', one)
       await ctl('pin', 'add', one)
-      const child = spawn('script', [
-        '-qec',
-        // Use `exec` to replace the shell. Without it, dash would be killed by the signal, and its exit status would be
-        // reported instead of the program's.
-        `exec '${process.execPath}' '${programPath('ipfs-cluster-ctl')}' --host ${host} pin rm --from '${file}'`,
-        '/dev/null'
-      ], { stdio: ['pipe', 'pipe', 'inherit'] })
-      let shown = ''
-      child.stdout.on('data', (data: Buffer) => {
-        if (!shown.includes('[y/N]') && (shown += data.toString()).includes('[y/N]')) child.stdin.write('\u0003')
+      const { code } = await runOnTerminal(programPath('ipfs-cluster-ctl'), `--host ${host} pin rm --from '${file}'`, {
+        typed: '\u0003',
+        prompt: /\[y\/N\]/
       })
-      expect([await once(child, 'exit'), cluster.pinset.size]).toEqual([[125, null], 1])
+      expect([code, cluster.pinset.size]).toEqual([125, 1])
     }
   )
 

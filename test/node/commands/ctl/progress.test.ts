@@ -1,16 +1,13 @@
 /**
  * Tests that progress bars are shown only on a terminal. The `script` utility, if installed, simulates the terminal.
  */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { expect, test, vi } from 'vitest'
 import { progressBar, waitBar } from '../../../../node/commands/ctl/progress.ts'
 import { createApi } from '../../../../src/api/api.ts'
-import { programPath, run } from '../../../processes.ts'
+import { programPath, run, runOnTerminal } from '../../../processes.ts'
 import { MemoryCluster } from '../../../src/api/memory-cluster.ts'
 import { serveApi } from '../../http/serve-api.ts'
 import { temporaryFolder } from '../../temporary-folder.ts'
@@ -74,9 +71,7 @@ async function prepare (): Promise<{ readonly cluster: MemoryCluster, readonly h
 
 /** Runs a command on a terminal, and returns its exit code and what it shows. */
 async function onTerminal (host: string, line: string): Promise<readonly [code: unknown, shown: string]> {
-  const command = `'${process.execPath}' '${programPath('ipfs-cluster-ctl')}' --host ${host} ${line}`
-  const child = spawn('script', ['-qec', command, '/dev/null'], { stdio: ['ignore', 'pipe', 'inherit'] })
-  const [shown, [code]] = await Promise.all([text(child.stdout), once(child, 'close')])
+  const { code, shown } = await runOnTerminal(programPath('ipfs-cluster-ctl'), `--host ${host} ${line}`)
   return [code, shown.replaceAll('\r\u001b[K', '<clear>')]
 }
 
