@@ -148,7 +148,7 @@ export class Replication implements ReplicationService {
 
   /**
    * The number of pins in each state at the last periodic check. Undefined until the pings of other peers have had time
-   * to arrive, and while the report comes from a peer that lags.
+   * to arrive, after a failed check, and while the report comes from a peer that lags.
    */
   get counts (): ReplicationReport['counts'] | undefined {
     const report = this.#checked?.report
