@@ -4,8 +4,9 @@ import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 
 /**
- * Returns the kernel's boot ID, or else the host name. Containers on one machine share the boot ID, and cloned virtual
- * machines do not. `/etc/machine-id` is not used, because it often differs between containers and is shared by clones.
+ * Returns the kernel's boot ID, or else the host name. Docker containers on one machine share the boot ID, and cloned
+ * virtual machines do not. `/etc/machine-id` is not used, because it often differs between containers and is shared by
+ * clones. A system container can have its own boot ID, and then needs a configured name.
  */
 function machineName (): string {
   try {
