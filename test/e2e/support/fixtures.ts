@@ -3,6 +3,7 @@ import type { Browser, Page } from '@playwright/test'
 import { expect, test as base } from '@playwright/test'
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
+import { raceSignal } from '../../../src/base/async/signals.ts'
 import type { WebPeerOptions } from '../../../web/web-peer.ts'
 import { joinLinkOf } from '../../join-link.ts'
 import type { PeerProcess, PeerSettings } from '../../processes.ts'
@@ -59,13 +60,31 @@ export async function joinTab (page: Page, options: WebPeerOptions): Promise<str
   return id
 }
 
+/** The time in ms that a peer or a tab gets to report its state after a failed test. */
+const reportTimeout = 3000
+
+/** Prints the end of a peer's log, and whether its API responds. This tells a crashed peer from a hung one. */
+async function printPeerLog ({ base, log }: PeerProcess): Promise<void> {
+  const state = await fetch(`${base}/id`, { signal: AbortSignal.timeout(reportTimeout) }).then(
+    ({ status }) => `HTTP ${status}`,
+    (error: Error) => String(error.cause ?? error)
+  )
+  process.stderr.write(`--- peer at ${base} (${state})\n${log().slice(-3000)}\n`)
+}
+
+async function printTabLog (page: Page, index: number): Promise<void> {
+  const log = await raceSignal(page.evaluate(() => lab.logs.slice(-50).join('\n')), AbortSignal.timeout(reportTimeout))
+    .catch(String)
+  process.stderr.write(`--- tab ${index + 1}\n${log}\n`)
+}
+
 export const test = base.extend<{ cluster: Cluster, machines: Machines, tabs: Tabs }, { site: StaticSite }>({
   site: [async ({}, use) => {
     const site = await serveFolder(process.env[pagesVariable] ?? '')
     await use(site)
     await site.close()
   }, { scope: 'worker' }],
-  cluster: async ({}, use) => {
+  cluster: async ({}, use, info) => {
     const secret = randomBytes(32).toString('hex')
     const peers: PeerProcess[] = []
     await use({
@@ -78,6 +97,7 @@ export const test = base.extend<{ cluster: Cluster, machines: Machines, tabs: Ta
       },
       link: joinLinkOf
     })
+    if (info.status !== 'passed') await Promise.all(peers.map(printPeerLog))
     for (const peer of peers) await peer.stop()
     for (const peer of peers) await peer.remove()
   },
@@ -87,7 +107,7 @@ export const test = base.extend<{ cluster: Cluster, machines: Machines, tabs: Ta
     if (info.status !== 'passed') machines.printLogs()
     await machines.remove()
   },
-  tabs: async ({ site }, use) => {
+  tabs: async ({ site }, use, info) => {
     const opened: Page[] = []
     const visit = async (page: Page): Promise<Page> => {
       opened.push(page)
@@ -99,6 +119,7 @@ export const test = base.extend<{ cluster: Cluster, machines: Machines, tabs: Ta
       open: async (browser) => await visit(await (await browser.newContext()).newPage()),
       another: async (page) => await visit(await page.context().newPage())
     })
+    if (info.status !== 'passed') await Promise.all(opened.map(printTabLog))
     for (const context of new Set(opened.map((page) => page.context()))) await context.close()
   }
 })
