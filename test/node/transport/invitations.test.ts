@@ -4,10 +4,11 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
 import { multiaddr } from '@multiformats/multiaddr'
+import { RTCPeerConnection } from 'node-datachannel/polyfill'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { InvitingCluster } from '../../../node/invitations/issuer.ts'
 import { Issuer } from '../../../node/invitations/issuer.ts'
 import { nodeTransports } from '../../../node/transport/node-transports.ts'
@@ -144,6 +145,52 @@ describe.each(Object.keys(ports) as Kind[])('over %s', (kind) => {
     await expect(redeem(await newcomer(), { key: (await invite()).key, addresses: wrong, name: '' }))
       .rejects.toMatchObject({ reason: 'unreachable' })
     expect(listed).toEqual([])
+  })
+})
+
+describe('if the membership proof over WebRTC does not complete', () => {
+  /**
+   * Makes the issuer's next `count` proof channels behave like those whose close event libdatachannel has lost. Returns
+   * a function that counts the issuer's proof channels.
+   */
+  function silenceIssuer (count: number): () => number {
+    const create = RTCPeerConnection.prototype.createDataChannel
+    let channels = 0
+    const spy = vi.spyOn(RTCPeerConnection.prototype, 'createDataChannel')
+    spy.mockImplementation(function (this: RTCPeerConnection, label, options) {
+      const isIssuer = this.localDescription?.type === 'answer'
+      if (!isIssuer || options?.id !== 1000 || ++channels > count) return create.call(this, label, options)
+      return { readyState: 'connecting' } as ReturnType<typeof create>
+    })
+    onTestFinished(() => spy.mockRestore())
+    return () => channels
+  }
+
+  it.each([['its only address', 0], ['one of its addresses', 1]])(
+    'dials the issuer again at %s',
+    async (_, closedPorts) => {
+      const { invite, addresses, transport, listed } = await startIssuer('WebRTC')
+      const closed = multiaddr(`/ip4/127.0.0.1/tcp/1/p2p/${transport.peerId.toString()}`)
+      const channels = silenceIssuer(1)
+      const { key } = await invite()
+      const welcome = await redeem(await newcomer(), {
+        key,
+        addresses: [...addresses, ...Array(closedPorts).fill(closed)],
+        name: ''
+      })
+      expect(welcome.link.secret).toBe(secret)
+      expect(channels()).toBeGreaterThan(1)
+      expect(listed).toHaveLength(1)
+    }
+  )
+
+  it('gives up after three dials, and neither blames a firewall nor spends the invitation', async () => {
+    const { invite, use } = await startIssuer('WebRTC')
+    const channels = silenceIssuer(3)
+    const { key } = await invite()
+    expect(await use(key)).toContain('It responded, but the handshake did not finish')
+    expect(channels()).toBe(3)
+    expect(await use(key)).toBe(secret)
   })
 })
 

@@ -45,17 +45,21 @@ export async function openProven<T> (
   const channel = given.role === 'dialler' ? { dialler: local, listener: remote } : { dialler: remote, listener: local }
   const parts = { ...given, secret, channel, nonce: crypto.getRandomValues(new Uint8Array(32)) }
   while (true) {
-    const adopted = await new Exchange(
-      connection.createDataChannel('', { negotiated: true, id: channelId }),
-      parts,
-      adopt
-    ).run(signal)
+    const adopted = await new Exchange(createChannel(connection), parts, adopt).run(signal)
     if (adopted !== closed) return adopted
     // The channel closed because the remote end was not open yet, so retry on a new channel. Browsers just drop data
     // that arrives too early, but libdatachannel closes the channel.
     await systemClock.sleep(repeatInterval, { signal }).catch(() => {
       throw unproven(signal)
     })
+  }
+}
+
+function createChannel (connection: PeerConnection): DataChannel {
+  try {
+    return connection.createDataChannel('', { negotiated: true, id: channelId })
+  } catch (cause) {
+    throw new MemberProofError('failed to create the data channel for the membership proof', { cause })
   }
 }
 
