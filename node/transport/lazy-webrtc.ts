@@ -142,6 +142,8 @@ export interface LazyWebRtcOptions {
 async function library (): Promise<{ readonly webRtcTransports: typeof webRtcTransports }> {
   const failure = await addonFailure()
   if (failure !== undefined) throw new Error(failure)
+  const { deferUnsafeCloses } = await import('./deferred-close.ts')
+  deferUnsafeCloses()
   return await import('../../src/network/transport/webrtc/webrtc.ts')
 }
 
