@@ -10,7 +10,7 @@ import { RTCPeerConnection } from 'node-datachannel/polyfill'
 /** The time in ms that the native thread gets. A connection that failed during its setup never closes by itself. */
 const closeDelay = 5000
 
-const { close } = RTCPeerConnection.prototype
+const close = Reflect.get(RTCPeerConnection.prototype, 'close')
 
 /**
  * Defers `close()` on connections that a native thread is closing. This changes the prototype, because `@libp2p/webrtc`

@@ -4,6 +4,7 @@ import { expect, test as base } from '@playwright/test'
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { raceSignal } from '../../../src/base/async/signals.ts'
+import { errorText } from '../../../src/base/component.ts'
 import type { WebPeerOptions } from '../../../web/web-peer.ts'
 import { joinLinkOf } from '../../join-link.ts'
 import type { PeerProcess, PeerSettings } from '../../processes.ts'
@@ -67,7 +68,7 @@ const reportTimeout = 3000
 async function printPeerLog ({ base, log }: PeerProcess): Promise<void> {
   const state = await fetch(`${base}/id`, { signal: AbortSignal.timeout(reportTimeout) }).then(
     ({ status }) => `HTTP ${status}`,
-    (error: Error) => String(error.cause ?? error)
+    (error: Error) => errorText(error.cause ?? error)
   )
   process.stderr.write(`--- peer at ${base} (${state})\n${log().slice(-3000)}\n`)
 }

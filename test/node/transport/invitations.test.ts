@@ -154,7 +154,7 @@ describe('if the membership proof over WebRTC does not complete', () => {
    * a function that counts the issuer's proof channels.
    */
   function silenceIssuer (count: number): () => number {
-    const create = RTCPeerConnection.prototype.createDataChannel
+    const create = Reflect.get(RTCPeerConnection.prototype, 'createDataChannel')
     let channels = 0
     const spy = vi.spyOn(RTCPeerConnection.prototype, 'createDataChannel')
     spy.mockImplementation(function (this: RTCPeerConnection, label, options) {
