@@ -9,7 +9,7 @@ import { preparePin } from '../../cluster/pins/pin-rules.ts'
 import { partsOf } from '../../cluster/pins/shards.ts'
 import type { AdderComponents, ChoosePeers } from '../../content/adder/components.ts'
 import { streamTo } from '../../content/adder/sinks/sink.ts'
-import { hasPbLinks } from '../../model/blocks/block.ts'
+import { hasPbLinks, inlineBlock } from '../../model/blocks/block.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import { type ImportResult, type PinImport, placementOf } from '../../model/pin/editing.ts'
 import { withoutExternalEntry } from '../../model/pin/external.ts'
@@ -122,6 +122,9 @@ async function deliver (
       // node with links, and otherwise the last block. The root was sent first, so if it is not such a node, send it
       // again at the end.
       if (root !== undefined && count > 1 && !hasPbLinks(root)) await streamer.put(root)
+      // A CAR file omits content that is inlined in its CID, but a holder rejects an upload without blocks.
+      const inline = inlineBlock(pin.cid)
+      if (count === 0 && inline !== undefined) await streamer.put({ cid: pin.cid, bytes: inline })
       await streamer.finish()
       return streamer.delivery.delivered
     } catch (cause) {

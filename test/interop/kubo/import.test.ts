@@ -128,6 +128,15 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     expect((await pinswarm(peer, 'cat', 'my site/docs/long')).stdout).toMatch(/\n200000\n$/)
   })
 
+  test('copies pins whose content is inlined in their CIDs, alone and in a batch', async () => {
+    const [kubo, peer] = await Promise.all([newKubo(), startPeer({ name: 'home', ipfs: 'helia' })])
+    for (const words of [['one'], ['two', 'three']]) {
+      for (const word of words) await kubo.sh(`echo ${word} | ipfs add --inline --cid-version 1 --pin-name ${word}`)
+      expect(await pinswarm(peer, 'import-kubo', '--api', kubo.api.toString())).toMatchObject({ code: 0 })
+      for (const word of words) expect((await pinswarm(peer, 'cat', word)).stdout).toBe(`${word}\n`)
+    }
+  })
+
   test('checks the space first, and reports each pin that is not complete', async () => {
     const [kubo, peer] = await Promise.all([newKubo(), startPeer({ name: 'home', ipfs: 'helia' })])
     const [good = '', corrupt = '', missing = '', shallow = ''] = (await kubo.sh(`

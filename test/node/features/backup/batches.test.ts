@@ -1,5 +1,7 @@
 /** Tests that backup and restore handle many small files with few requests, and still report each failure. */
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { identity } from 'multiformats/hashes/identity'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, vi } from 'vitest'
@@ -56,6 +58,15 @@ it('backs up and restores 300 small files with two requests each way', async () 
   for (const each of cids) await target.cluster.pinnedOn(1, each)
   expect((await target.ctl('restore', source.folder)).code).toBe(0)
   expect(target.requests).toHaveLength(2)
+})
+
+it('restores a file whose content is inlined in its CID, so that the backup has no block of it', async () => {
+  const [source, target] = [await start(), await start({ peers: 2 })]
+  const cid = CID.createV1(raw.code, identity.digest(new TextEncoder().encode('tiny')))
+  await source.peer.pin(cid)
+  expect((await source.ctl('backup', source.folder)).code).toBe(0)
+  expect(await target.ctl('restore', source.folder)).toMatchObject({ code: 0, error: '' })
+  await target.cluster.pinnedOn(2, cid)
 })
 
 it('backs up the files of a folder with one request', async () => {
