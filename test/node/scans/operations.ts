@@ -230,6 +230,7 @@ export const scans: Readonly<Record<string, readonly string[]>> = {
     'pinswarm status',
     'pinswarm name ls'
   ],
+  'It takes the numbers of copies from the inventory of all files': ['pinswarm ls $TITLE', 'pinswarm ls $NAME'],
   'It checks or repairs the whole store': [
     'recoverAll',
     'verify',
