@@ -60,7 +60,7 @@ export async function smokeTest (start: string, cwd: string, environment: NodeJS
     if (add.includes('npx')) throw new Error(`npx may query the registry: ${add}`)
     const path = join(folder, 'note.txt')
     await writeFile(path, content)
-    const [, cid = ''] = /^added (\w+) note\.txt$/m.exec(run(add.replace(/FILE$/, path))) ?? []
+    const [, cid = ''] = /^added (\w+) note\.txt$/m.exec(run(add.replace(/FILE$/, `--wait ${path}`))) ?? []
     const ctl = add.replace(/ add FILE$/, '')
     if (!run(`${ctl} status ${cid}`).includes(': PINNED |')) throw new Error(`${cid} is not pinned`)
     if (run(`${ctl} cat ${cid}`) !== content) throw new Error(`the content of ${cid} differs from the added file`)

@@ -8,7 +8,7 @@ import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { create } from 'multiformats/hashes/digest'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { blockPutPath, multipartOf } from '../../../src/content/ipfs/kubo/blocks.ts'
 import type { Block } from '../../../src/model/blocks/connector.ts'
 import { hashFunctions } from '../../../src/model/blocks/hashes.ts'
@@ -79,8 +79,10 @@ for (const store of ['kubo', 'helia'] as const) {
         body.append('file', await carOf(root.cid, [...leaves, { cid: inline, bytes: inline.multihash.digest }, root]))
         const response = await fetch(`${peer.base}/add?format=car&stream-channels=false`, { method: 'POST', body })
         expect([response.status, await response.text()]).toEqual([200, expect.stringContaining(root.cid.toString())])
-        const { code: ended, stdout } = await peer.ctl('status', root.cid.toString())
-        expect([ended, stdout.toString()]).toEqual([0, expect.stringContaining(': PINNED')])
+        await vi.waitFor(async () => {
+          const { code: ended, stdout } = await peer.ctl('status', root.cid.toString())
+          expect([ended, stdout.toString()]).toEqual([0, expect.stringContaining(': PINNED')])
+        })
         if (kubo !== undefined) expect(await kubo.call(`pin/ls?arg=${root.cid.toString()}`)).toContain('recursive')
       }
     )

@@ -65,7 +65,7 @@ describe.runIf(has('kubo'))(
     })
 
     test('reports errors while kubo is down and recovers the pins after it restarts', async () => {
-      const kept = await add('kept')
+      const kept = await add('kept', '--wait')
       const late = await add('late', '--no-pin')
       await kubo.stop()
       await vi.waitFor(async () => {

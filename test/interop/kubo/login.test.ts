@@ -43,7 +43,7 @@ async function peerWith (
 }
 
 async function addsAndPins (peer: PeerProcess): Promise<string> {
-  const added = await peer.ctl('add', '-Q', join(peer.folder, 'identity.json'))
+  const added = await peer.ctl('add', '-Q', '--wait', join(peer.folder, 'identity.json'))
   expect(added.code, added.stderr).toBe(0)
   const cid = added.stdout.toString().trim()
   const status = await peer.ctl('status', cid)

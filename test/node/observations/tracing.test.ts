@@ -243,12 +243,12 @@ test('a daemon traces each API request down to the IPFS calls, and flushes its s
   expect(await send(`${peer.base}/peers`, 'GET')).toBe(200)
   expect(await send(`${peer.base}/nothing`, 'GET')).toBe(404)
   expect(await send(`${proxy}/api/v0/pin/ls`, 'POST')).toBe(200)
-  expect(
-    await send(`${pinsvc}/pins`, 'POST', JSON.stringify({ cid, name: 'again' }), { 'content-type': 'application/json' })
-  ).toBe(202)
   await vi.waitFor(async () => {
     expect(await (await fetch(`${peer.base}/pins/${cid}?local=true`)).text()).toContain('pin_error')
   })
+  expect(
+    await send(`${pinsvc}/pins`, 'POST', JSON.stringify({ cid, name: 'again' }), { 'content-type': 'application/json' })
+  ).toBe(202)
   await peer.stop()
   expect(problems).toEqual([])
 
