@@ -55,6 +55,20 @@ async function flipBit ({ choices }: World, pack: string): Promise<void> {
   })
 }
 
+async function spaceOf ({ client }: Machine): Promise<{ free: number, limit: number }> {
+  const { storageMax, repoSize, reclaimable = 0n } = await client.storage()
+  return { free: Number(storageMax - repoSize + reclaimable), limit: Number(storageMax) }
+}
+
+/** Returns the number of bytes that fit into the cluster with one copy on `server`, and two on other servers. */
+async function capacityWith ({ servers }: AgingCluster, server: Machine): Promise<number> {
+  const freeOf = async (machine: Machine): Promise<number> => (await spaceOf(machine)).free
+  const others = await Promise.all(servers.filter((other) => other !== server).map(freeOf))
+  const total = others.reduce((sum, free) => sum + free)
+  // The largest of the other stores can hold only one of the two copies.
+  return Math.min(await freeOf(server), total / 2, total - Math.max(...others))
+}
+
 export const faults = {
   restarts: restartWith('SIGTERM'),
   kills: restartWith('SIGKILL'),
@@ -80,10 +94,12 @@ export const faults = {
     begin: async ({ cluster, users, choices }) => {
       const server = choices.oneOf(cluster.servers)
       const request = { userAllocations: [await server.id()], chunker: 'size-262144' }
-      const { storageMax, repoSize, reclaimable = 0n } = await server.client.storage()
       const size = 200_000
-      for (let free = Number(storageMax - repoSize + reclaimable); free > -2 * size; free -= size) {
-        assert(await users.add('bulk', request, choices.bytes(size)) || free < storageMax / 2n, users.failures.at(-1))
+      for (let free = await capacityWith(cluster, server); free > -2 * size; free -= size) {
+        if (await users.add('bulk', request, choices.bytes(size))) continue
+        // The operator raises the limits one by one, so the store of another copy can fill up first.
+        const stores = await Promise.all(cluster.servers.map(spaceOf))
+        assert(stores.some((store) => store.free < store.limit / 2), users.failures.at(-1))
       }
     }
   }
