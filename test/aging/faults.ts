@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { codeOf, withHandle } from '../../node/system/files.ts'
 import { shuffled } from '../../src/base/collections/shuffle.ts'
+import { freeSpaceOf } from '../../src/content/ipfs/disk-space.ts'
 import type { AlertName } from '../../src/features/alerts/types.ts'
 import { seededRandom } from '../doubles/random.ts'
 import type { Machine } from '../e2e/support/machines.ts'
@@ -56,8 +57,8 @@ async function flipBit ({ choices }: World, pack: string): Promise<void> {
 }
 
 async function spaceOf ({ client }: Machine): Promise<{ free: number, limit: number }> {
-  const { storageMax, repoSize, reclaimable = 0n } = await client.storage()
-  return { free: Number(storageMax - repoSize + reclaimable), limit: Number(storageMax) }
+  const stat = await client.storage()
+  return { free: Number(freeSpaceOf(stat)), limit: Number(stat.storageMax) }
 }
 
 /** Returns the number of bytes that fit into the cluster with one copy on `server`, and two on other servers. */
