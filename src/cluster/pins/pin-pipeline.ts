@@ -230,9 +230,9 @@ export class PinPipeline {
       peer.equals(self) || (!isTab(monitor, peer) && admission?.()?.exclusionOf(peer.toString()) === undefined)
     )
     if (alive.length === 0) {
-      // If this peer is a browser tab, let it store the blocks itself. It may not have published its first ping yet,
-      // for example if it has only just been chosen as the tab that runs the peer.
-      if (options.lightPeer !== undefined) return [self]
+      // A server that has published a ping is ready, even if a slow disk has delayed the next one. A browser tab may
+      // not have published its first ping yet, for example if it has only just been chosen to run the peer.
+      if (monitor.latestPing(self) !== undefined || options.lightPeer !== undefined) return [self]
       throw new NoDestinationsError(`${this.#nameOf(self)}: not ready, because its IPFS node has not responded`)
     }
     // Skip peers that lack the space. Such a peer would empty its bin of removed files to make space, and the upload
