@@ -1,6 +1,6 @@
 /** Mounts small file systems for tests, for example to simulate a full disk. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
-import { renameSync, rmSync } from 'node:fs'
+import { renameSync, rmSync, truncateSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 /**
@@ -35,6 +35,8 @@ export interface LoopDisk {
   readonly cutPower: () => void
   /** Aborts the journal, as an I/O error does. The disk is then read-only until `mountAgain`. */
   readonly abort: () => void
+  /** Makes all reads and writes of the device fail. The file system stays mounted, and its page cache still works. */
+  readonly kill: () => void
   readonly mountAgain: () => void
   readonly remove: () => void
 }
@@ -59,6 +61,11 @@ export function mountExt4 (folder: string, mebibytes: number): LoopDisk | undefi
       mount()
     },
     abort: () => void spawnSync('mount', ['-o', 'remount,abort', folder]),
+    kill: () => {
+      const device = execFileSync('findmnt', ['-no', 'SOURCE', folder], { encoding: 'utf8' }).trim()
+      truncateSync(image)
+      execFileSync('losetup', ['--set-capacity', device])
+    },
     mountAgain: () => {
       // The open files of a process keep the old mount, so the new one needs a copy.
       execFileSync('umount', ['-l', folder])

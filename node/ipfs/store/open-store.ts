@@ -9,6 +9,7 @@ import { openLevelStore } from '../../store/level-store.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { fileVersion, lacksDescriptors } from '../../system/files.ts'
 import { endUpgrade, predatesCounters, startCounting } from '../disks/counter.ts'
+import { DirectReads } from '../disks/direct-reads.ts'
 import { nodeFileSystem } from '../disks/file-system.ts'
 import { type WatchedDatabase, watchedDatabase } from '../disks/watched.ts'
 import { FileBlocks } from '../files/file-blocks.ts'
@@ -64,6 +65,7 @@ interface Context extends OpenStoreComponents {
   readonly records: Store
   readonly id: string | undefined
   readonly locks: DiskLocks
+  readonly reads: DirectReads
   readonly tasks: TaskGroup
 }
 
@@ -80,7 +82,8 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
   await refuseHalfConverted(folders)
   const format = await formatOf(store) ?? options.format ?? defaultStoreFormat
   const parts = essentialParts(store, format, await readDisks(store))
-  const { state, id: found } = await identify(peer, parts)
+  const reads = new DirectReads()
+  const { state, id: found } = await identify(peer, parts, reads)
   if (format === 'packs') {
     // Write this marker file before creating the folders. If creation is interrupted, `formatOf` uses it to recognize a
     // pack store.
@@ -108,18 +111,22 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
       await forgetSize(blocks)
     }
     const id = state === 'known' ? found : await saveId(components, parts, found)
-    const context = { ...components, records, id, locks, tasks }
+    const context = { ...components, records, id, locks, reads, tasks }
     const opened =
       await (format === 'packs' ? openPackBlocks(context, options) : openFileBlocks(context, parts, options))
     const databases = [database, ...opened.index === undefined ? [] : [opened.index]]
     const failures = (): readonly Error[] => databases.flatMap(({ failure }) => failure() ?? [])
+    const problems = (): readonly string[] => [...opened.problems(), ...failures().map(({ message }) => message)]
+    let knownProblems = ''
     let { finds } = opened.blocks
     return {
       records,
       blocks: opened.blocks,
       databaseFailure: () => failures()[0],
-      problems: () => [...opened.problems(), ...failures().map(({ message }) => message)],
+      problems,
       poll: async () => {
+        // A new problem, such as a failed write, may be the first sign of a dead disk.
+        if (knownProblems !== (knownProblems = problems().join())) reads.expire()
         await opened.poll()
         for (const { probe } of databases) tasks.spawn('testing a database', probe)
         if (finds !== (finds = opened.blocks.finds)) components.onMoreBlocks?.()
@@ -162,11 +169,11 @@ async function saveId (
  * Once a check has found the disk lost, all later calls fail too, so that a write that began before the loss is never
  * acknowledged.
  */
-function checker ({ folders, id, lose }: Context, parts: () => readonly string[]): () => Promise<void> {
+function checker ({ folders, id, reads, lose }: Context, parts: () => readonly string[]): () => Promise<void> {
   let checking: Promise<void> | undefined
   const check = async (expected: string): Promise<void> => {
     try {
-      await requireId(folders.peer, parts(), expected)
+      await requireId(folders.peer, parts(), expected, reads)
     } catch (error) {
       if (!lacksDescriptors(error)) throw lose(error)
       checking = undefined
@@ -210,7 +217,7 @@ async function openFileBlocks (
 }
 
 async function openPackBlocks (context: Context, options: OpenStoreOptions): Promise<OpenBlocks> {
-  const { folders, folders: { store }, records, reserves, id, locks, tasks, log, lose } = context
+  const { folders, folders: { store }, records, reserves, id, locks, reads, tasks, log, lose } = context
   let version = await fileVersion(diskListFile(store))
   let disks = await readDisks(store)
   const check = checker(context, () => essentialParts(store, 'packs', disks))
@@ -220,7 +227,7 @@ async function openPackBlocks (context: Context, options: OpenStoreOptions): Pro
     check: async () =>
       await locks.check(pathOfDisk(store, disk), async () => {
         await check()
-        if (id !== undefined && hasAddedDisks([disk, ...disks])) await requireDisk(folders, disk, id)
+        if (id !== undefined && hasAddedDisks([disk, ...disks])) await requireDisk(folders, disk, id, reads)
       })
   })
   const onDamage = async (remove: () => Promise<void>): Promise<void> => {

@@ -10,6 +10,7 @@ import { namesIn } from '../../store/level-folder.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { codeOf, lacksDescriptors } from '../../system/files.ts'
 import { syncFolder } from '../../system/fsync-directory.ts'
+import type { DirectReads } from '../disks/direct-reads.ts'
 import { accessRemedy } from '../disks/health.ts'
 import { packIdOf } from '../packs/records.ts'
 import { hasAddedDisks, type ListedDisk, pathOfDisk, readDisks } from './disk-list.ts'
@@ -50,9 +51,12 @@ const wrongId = (folder: string, found: string | undefined, remedy: string): Wro
     }. Mount the right disk, or run ${remedy}`
   )
 
-export async function readId (folder: string): Promise<string | undefined> {
+/** Returns the store ID of a folder, if it has one. With `reads`, rejects if only the page cache still has the ID. */
+export async function readId (folder: string, reads?: DirectReads): Promise<string | undefined> {
+  const path = join(folder, idFileName)
   try {
-    return new TextDecoder().decode((await readFile(join(folder, idFileName))).subarray(0, maxLength)).trim()
+    await reads?.check(path)
+    return new TextDecoder().decode((await readFile(path)).subarray(0, maxLength)).trim()
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return undefined
     throw error
@@ -80,8 +84,13 @@ export const conversionParts = (store: string, format: StoreFormat): readonly st
 ]
 
 /** Throws WrongDiskError unless every folder in `parts` has this store ID. */
-export async function requireId (peer: string, parts: readonly string[], id: string): Promise<void> {
-  const ids = await Promise.all(parts.map(async (folder) => ({ folder, found: await readId(folder) })))
+export async function requireId (
+  peer: string,
+  parts: readonly string[],
+  id: string,
+  reads?: DirectReads
+): Promise<void> {
+  const ids = await Promise.all(parts.map(async (folder) => ({ folder, found: await readId(folder, reads) })))
   const wrong = ids.find(({ found }) => found !== id)
   if (wrong === undefined) return
   throw wrongId(
@@ -92,10 +101,15 @@ export async function requireId (peer: string, parts: readonly string[], id: str
 }
 
 /** Throws WrongDiskError unless a disk of a pack store is present, and belongs to that store. */
-export async function requireDisk ({ peer, store }: StoreFolders, disk: ListedDisk, id: string): Promise<void> {
+export async function requireDisk (
+  { peer, store }: StoreFolders,
+  disk: ListedDisk,
+  id: string,
+  reads?: DirectReads
+): Promise<void> {
   const folder = pathOfDisk(store, disk)
   const remedy = `\`${storeCommand(peer)} disk forget "${folder}"\` to give it up`
-  const found = await readId(folder).catch((cause: unknown) => {
+  const found = await readId(folder, reads).catch((cause: unknown) => {
     if (lacksDescriptors(cause)) throw cause
     const advice = accessRemedy(folder, cause) ?? `Check the disk, or run ${remedy}`
     throw new WrongDiskError(`cannot read ${folder} (${codeOf(cause)}). ${advice}`, { cause })
@@ -126,12 +140,12 @@ export interface Identified {
  * Compares the store IDs of the peer's folder and of the folders in `parts`, without changing anything. Throws
  * WrongDiskError if the peer must not use the store.
  */
-export async function identify (peer: string, parts: readonly string[]): Promise<Identified> {
+export async function identify (peer: string, parts: readonly string[], reads?: DirectReads): Promise<Identified> {
   const [remembered, mark] = (await readId(peer))?.split(' ') ?? []
   let id = remembered
   for (const folder of parts.toReversed()) id ??= await readId(folder)
   if (id === undefined || id === pending) return { state: 'unknown' }
-  await requireId(peer, parts, id)
+  await requireId(peer, parts, id, reads)
   return { id, state: remembered === undefined ? 'unknown' : mark === accepted ? 'accepted' : 'known' }
 }
 
