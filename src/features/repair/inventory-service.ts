@@ -77,7 +77,11 @@ export class InventoryService {
     await this.#components.checkPinset()
     const table = await this.#current()
     const members = new Map(this.#components.members().map((member) => [member.id.toString(), member]))
-    const { peers, ...totals } = table.totals((id) => members.get(id)?.host)
+    const { peers, ...totals } = table.totals((id) => {
+      // The members follow the pings with a delay, during which a copy already counts.
+      const member = members.get(id)
+      return member && (this.#components.monitor.latestPing(member.id)?.host ?? member.host)
+    })
     return {
       source: this.#host.self,
       version: table.version,

@@ -119,8 +119,11 @@ export class PeerHost implements ReconcilerHost {
 
   #presenceOf ({ id, state, kind }: Member): PeerPresence {
     const { self, monitor, lag: ownLag } = this.#components
-    const { partial, storageFailed, lag } = monitor.latestPing(id) ?? {}
+    const ping = monitor.latestPing(id)
+    const { partial, storageFailed, lag } = ping ?? {}
     const online = state === 'present'
+    // A peer that was dialed at the start is online through a placeholder ping, which says nothing about its storage.
+    const hasOnlyPlaceholder = online && ping === undefined && !id.equals(self) && this.isStarting()
     return {
       id: id.toString(),
       online,
@@ -128,7 +131,7 @@ export class PeerHost implements ReconcilerHost {
       partial,
       storageFailed: online && storageFailed,
       lag: id.equals(self) ? ownLag?.()?.state : online ? lag : undefined,
-      awaited: state === 'awaited'
+      awaited: state === 'awaited' || hasOnlyPlaceholder
     }
   }
 

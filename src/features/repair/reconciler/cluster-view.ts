@@ -212,10 +212,9 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
 
   /** Returns the reason why no copy of a peer counts, or null if it responds. */
   problemOf (peer: string): 'offline' | 'unresponsive' | 'unverified' | null {
-    if (!this.isOnline(peer)) {
-      const known = this.peers.get(peer)
-      return (known === undefined ? this.#host.isStarting?.() : known.awaited) === true ? 'unverified' : 'offline'
-    }
+    const known = this.peers.get(peer)
+    if ((known === undefined ? this.#host.isStarting?.() : known.awaited) === true) return 'unverified'
+    if (!this.isOnline(peer)) return 'offline'
     if (!this.isUp(peer)) return 'unresponsive'
     const { failures, incomplete } = this.statuses
     return failures.has(peer) || incomplete.has(peer) || this.#poll?.asked.has(peer) === false ? 'unverified' : null
@@ -340,7 +339,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   differsFrom (summary: string | undefined): boolean {
     const inputs: unknown[] = [this.peers.size, this.#holdersOfAll.length, this.#host.isStarting?.(), ...this.draining]
     for (const { id, online, storageFailed, awaited, lag } of this.peers.values()) {
-      if (!online || storageFailed === true || lag !== undefined) inputs.push(id, online, awaited, lag)
+      const isInDoubt = !online || awaited === true || storageFailed === true || lag !== undefined
+      if (isInDoubt) inputs.push(id, online, awaited, lag)
     }
     const before = this.#compared
     this.#compared = [summary, inputs, ...this.statuses.failures].join()

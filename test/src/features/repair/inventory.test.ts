@@ -103,6 +103,26 @@ it('counts only the copies that holders have, without repair', async () => {
   expect(await healthOf(client, 1)).toEqual(['unavailable 0 unresponsive offline'])
 })
 
+it('after a start, counts the copies of a holder only when its ping has identified its computer', async () => {
+  const cluster = await runningCluster(2, { hostId: 'shared' })
+  const [a, b] = [cluster.at(0), cluster.at(1)]
+  await allocate(a, 1, [a.id, b.id])
+  await cluster.clock.advance(minute)
+  const client = await clientOf(a)
+  const headline = async (): Promise<string> =>
+    headlineOf({ kind: 'loaded', inventory: await client.inventory() }).short
+  const { monitor } = (a.peer as ClusterPeer).context
+  const pings = monitor.latestValid('ping').filter(({ peer }) => peer.equals(b.id))
+
+  // A starting peer stores such a placeholder for each peer that it has dialed.
+  for (const ping of pings) monitor.log({ ...ping, value: '' })
+  await cluster.clock.advance(1_000)
+  expect(await headline()).toBe('1 file could not be checked')
+
+  for (const ping of pings) monitor.log(ping)
+  expect(await headline()).toBe('1 file is on one computer')
+})
+
 it('does not count a holder that has not received a new pin', async () => {
   const cluster = await runningCluster(2)
   const [a, b] = [cluster.at(0), cluster.at(1)]
