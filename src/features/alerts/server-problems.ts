@@ -81,8 +81,10 @@ const storageFailed = eachServer('storage_failed', 'task', ({ name, state, stora
       ? `${name} is not responding`
       : `The storage of ${name} does not work: ${storageError}`,
     advice: sentences(
-      storageError === undefined && 'It is connected, but does not report its copies.',
-      'Check its disk and its IPFS daemon.'
+      storageError === undefined
+        ? 'It does not report its copies. Check that it is still running, and that its disk works.'
+        : 'Repair or replace a failed disk.',
+      'If the server uses kubo, check that kubo is running.'
     ),
     action: 'show-files',
     commands: [listFiles],

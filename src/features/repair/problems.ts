@@ -1,7 +1,7 @@
 /** Finds the problems to show for a replication report. Each source detects one kind of problem. */
 import { machineName } from '../../cluster/members/machine-name.ts'
 import { addMachine, type ProblemSource, sentences } from '../../model/problem.ts'
-import type { ReplicationReport } from './reconciler/report.ts'
+import type { OfflineHolder, ReplicationReport } from './reconciler/report.ts'
 
 export interface RepairFacts {
   /** Undefined in a browser tab, and on a peer in follower mode. */
@@ -22,6 +22,9 @@ type Source<Name extends string> = ProblemSource<RepairFacts, Name>
 
 const have = ({ files }: RepairFacts, count: number): string => `${files(count)} ${count === 1 ? 'has' : 'have'}`
 
+const namesOf = (holders: readonly OfflineHolder[]): string =>
+  holders.slice(0, 3).map(({ id, name }) => machineName(id, name)).join(', ')
+
 const unavailable: Source<'unavailable'> = {
   name: 'unavailable',
   shownAs: 'headline',
@@ -32,10 +35,13 @@ const unavailable: Source<'unavailable'> = {
     // only after the grace period.
     const waited = facts.hasFailedServer === true ? counts.unavailable : Math.min(counts.unavailable, overdue)
     const count = Math.max(states?.unavailable ?? 0, waited)
-    const names = offline.slice(0, 3).map(({ id, name }) => machineName(id, name))
+    const failed = offline.filter(({ storageFailed }) => storageFailed === true)
+    const stopped = offline.filter(({ storageFailed }) => storageFailed !== true)
+    const remedy = failed.length > 0 && stopped.length === 0 ? 'Repair the storage' : 'Start a machine that has a copy'
     const advice = sentences(
-      names.length > 0 && `Offline: ${names.join(', ')}.`,
-      'Start a machine that has a copy, or add the content again.'
+      stopped.length > 0 && `Offline: ${namesOf(stopped)}.`,
+      failed.length > 0 && `Failed storage: ${namesOf(failed)}.`,
+      `${remedy}, or add the content again.`
     )
     return count === 0 ? [] : [{ title: `${have(facts, count)} no reachable copy`, advice }]
   }

@@ -179,11 +179,20 @@ it('a full disk and a dead disk raise alerts, and a disk that dies while full do
   await receives(expect.stringMatching(/^firing: peer-2 is full\. .*ipfs gc --local/))
   repoStat.mockRejectedValue(new Error('EIO'))
   await receives(
-    'firing: The storage of peer-2 does not work: EIO. Check its disk and its IPFS daemon. To see the state of each file, run "pinswarm ls"'
+    'firing: The storage of peer-2 does not work: EIO. Repair or replace a failed disk. If the server uses kubo, check that kubo is running. To see the state of each file, run "pinswarm ls"'
   )
   expect(active()).toEqual(['storage_failed', 'storage_full'])
   repoStat.mockRestore()
   await receives('resolved: The storage of peer-2 works again', 'resolved: peer-2 has free space again')
+})
+
+it('does not call a server offline if only its storage has failed', async () => {
+  const { b, receives } = await watching()
+  b.connector.fail('id', new Error('EIO'))
+  await receives(
+    'firing: 1 file has no reachable copy. Failed storage: peer-2. Repair the storage, or add the content again',
+    expect.stringContaining('firing: The storage of peer-2 does not work')
+  )
 })
 
 it('warns while there is still room, once for a store near the threshold, and not for a full bin', async () => {
