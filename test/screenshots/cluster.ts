@@ -18,9 +18,19 @@ const unusualNames = [
 ]
 const kinds = ['Invoice #.txt', 'Field notes #.md', 'sensor-readings-#.csv', 'backup-#.json', 'Letter #.txt']
 
-/** Returns the name of the generated file with this index. */
-export const fileName = (index: number): string =>
-  unusualNames[index] ?? kinds[index % kinds.length]?.replace('#', String(index)) ?? ''
+export interface GeneratedFile {
+  readonly name: string
+  readonly copies: number
+}
+
+/** Describes files with two copies. With `hasSpecialCases`, a few have unusual names, and one in 125 has one copy. */
+export const generateFiles = (count: number, hasSpecialCases: boolean): readonly GeneratedFile[] =>
+  Array.from({ length: count }, (_, index) => {
+    const name = kinds[index % kinds.length]?.replace('#', String(index + 1)) ?? ''
+    return hasSpecialCases
+      ? { name: unusualNames[index] ?? name, copies: index % 125 === 5 ? 1 : 2 }
+      : { name, copies: 2 }
+  })
 
 /** Repeats `check` until it returns true. */
 export async function until (what: string, check: () => Promise<boolean>): Promise<void> {
@@ -62,20 +72,15 @@ export async function startServers (first: PeerProcess, others: readonly PeerPro
   }
 }
 
-/**
- * Adds `count` generated files with two copies each, and then every entry of `folder`. One generated file in 125 has its
- * only copy on the server `fragile`.
- */
+/** Adds the generated files, and then every entry of `folder`. A file with one copy goes to the server `fragile`. */
 export async function addContent (
   server: PeerProcess,
   fragile: PeerProcess,
-  { count, folder }: { readonly count: number, readonly folder: string | undefined }
+  { generated, folder }: { readonly generated: readonly GeneratedFile[], readonly folder: string | undefined }
 ): Promise<void> {
   const client = new ClusterClient({ url: server.base })
   const { id } = await new ClusterClient({ url: fragile.base }).id()
-  await forEachConcurrently(Array(count).keys(), 16, async (index) => {
-    const name = fileName(index)
-    const copies = index % 125 === 5 ? 1 : 2
+  await forEachConcurrently(generated, 16, async ({ name, copies }) => {
     const content = new Blob([`${name}\n${randomBytes(randomInt(200, 20_000)).toString('base64')}`])
     const added = client.add([{ kind: 'file', path: name, content }], {
       name,

@@ -3,17 +3,17 @@ import AxeBuilder from '@axe-core/playwright'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { chromium, type Page } from 'playwright'
+import { type Browser, chromium, type Page } from 'playwright'
 import { ClusterClient } from '../../src/api/client.ts'
 import type { Pin } from '../../src/model/pin/pin.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../src/network/join/join-link.ts'
 import { chromiumOptions } from '../launch-options.ts'
 import type { PeerProcess } from '../processes.ts'
-import { addContent, createServers, fileName, startServers, until } from './cluster.ts'
+import { addContent, createServers, generateFiles, startServers, until } from './cluster.ts'
 
 const usage = `Usage: npx node test/screenshots/run.ts [OPTIONS] [FOLDER]
 
-Starts three servers, adds generated files and each entry of FOLDER, and writes STATE-VIEW-WIDTH-SCHEME.png for every
+Starts three servers and a tab, adds generated files and each entry of FOLDER, and writes STATE-VIEW-WIDTH-SCHEME.png for every
 combination. Exits with 1 if a page has an accessibility finding or logs an error. Lists are separated by commas.
 
   --views LIST    overview, details, files, add, settings, invite, pin (one page per entry of FOLDER),
@@ -24,7 +24,7 @@ combination. Exits with 1 if a page has an accessibility finding or logs an erro
   --pins N        the number of generated files (default: 5000)
   --tab           show a peer in the browser instead of a server
   --out FOLDER    default: test-results/screenshots
-  --readme        also write the healthy overview to docs/dashboard.png
+  --readme        use only ordinary files, and also write the healthy overview to docs/dashboard.png
   --serve         take no screenshots: print the servers' addresses, and run until interrupted`
 
 const { values: options, positionals: [folder] } = parseArgs({
@@ -42,6 +42,8 @@ const { values: options, positionals: [folder] } = parseArgs({
     help: { type: 'boolean', default: false }
   }
 })
+
+const generated = generateFiles(Number(options.pins), !options.readme)
 
 interface View {
   readonly name: string
@@ -62,9 +64,9 @@ const fixedViews: readonly View[] = [
 const slug = (text: string): string => text.toLowerCase().match(/[a-z\d]+/g)?.join('-') ?? 'unnamed'
 
 async function selectedViews (client: ClusterClient): Promise<readonly View[]> {
-  const generated = new Set(Array.from({ length: Number(options.pins) }, (_, index) => fileName(index)))
+  const withoutPage = new Set(generated.toSpliced(5, 1).map(({ name }) => name))
   const pins: Pin[] = []
-  for await (const pin of client.pins()) if (!generated.has(pin.name) || pin.name === fileName(5)) pins.push(pin)
+  for await (const pin of client.pins()) if (!withoutPage.has(pin.name)) pins.push(pin)
   return options.views.split(',').flatMap((view) => {
     if (view.startsWith('#')) return { name: slug(view), route: view }
     if (view === 'pin') {
@@ -120,14 +122,17 @@ async function capture (page: Page, state: string, { name, route, button }: View
   if (button !== undefined) await page.keyboard.press('Escape')
 }
 
-async function open (page: Page, server: PeerProcess): Promise<void> {
+async function open (browser: Browser, server: PeerProcess, isTab: boolean): Promise<Page> {
+  const page = await (await browser.newContext({ locale: 'en-US' })).newPage()
+  page.setDefaultTimeout(60_000)
   page.on('pageerror', (error) => report(`${page.url()}: ${error.message}`))
   page.on('console', (message) => {
     if (message.type() === 'error') report(`${page.url()}: ${message.text()} ${message.location().url}`)
   })
-  await page.goto(`${server.base}/webui/${options.tab ? await joinFragment(server) : ''}`)
-  if (options.tab) await page.getByRole('button', { name: 'Join' }).click()
+  await page.goto(`${server.base}/webui/${isTab ? await joinFragment(server) : ''}`)
+  if (isTab) await page.getByRole('button', { name: 'Join' }).click()
   await page.getByRole('navigation', { name: 'Main' }).waitFor()
+  return page
 }
 
 async function joinFragment ({ base, env }: PeerProcess): Promise<string> {
@@ -148,7 +153,7 @@ async function main (): Promise<void> {
     process.once(signal, () => void cleanup.disposeAsync().finally(() => process.exit(1)))
   }
   await startServers(first, servers.slice(1))
-  await addContent(first, fragile, { count: Number(options.pins), folder })
+  await addContent(first, fragile, { generated, folder })
   if (options.serve) {
     for (const { env, base, pid } of servers) print(`${env['CLUSTER_PEERNAME']}: ${base}/ (process ${pid()})`)
     await once(process, 'exit')
@@ -157,9 +162,9 @@ async function main (): Promise<void> {
   const views = await selectedViews(client)
   const browser = await chromium.launch(chromiumOptions)
   cleanup.defer(async () => await browser.close())
-  const page = await (await browser.newContext({ locale: 'en-US' })).newPage()
-  page.setDefaultTimeout(60_000)
-  await open(page, first)
+  const tab = await open(browser, first, true)
+  await until('the tab', async () => (await client.members()).length > servers.length)
+  const page = options.tab ? tab : await open(browser, first, false)
   for (const state of ['healthy', 'dead'].filter((each) => options.states.split(',').includes(each))) {
     if (state === 'dead') {
       await fragile.stop('SIGKILL')

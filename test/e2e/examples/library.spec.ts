@@ -1,4 +1,4 @@
-/** Tests the examples of the library guide and the API reference that run a peer in a web app. */
+/** Tests the examples of the README, the library guide and the API reference that run a peer in a web app. */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,14 +7,17 @@ import { examplesIn } from '../../public-api/examples.ts'
 import { ctl, expect, root, test } from '../support/fixtures.ts'
 import { serveFolder } from '../support/static-site.ts'
 
-const guide = await readFile(join(root, 'docs/library.md'), 'utf8')
-const examples = {
-  'the example of the library guide': /```ts\n(import \{ createWebPeer \}[\s\S]*?)```/.exec(guide)?.[1],
-  'the example of createWebPeer': (await examplesIn('web/create-web-peer.ts'))[0]
-}
+const exampleOf = async (page: string): Promise<string | undefined> =>
+  /```ts\n(import \{ createWebPeer \}[\s\S]*?)```/.exec(await readFile(join(root, page), 'utf8'))?.[1]
+const examples = [
+  { name: 'the README', code: await exampleOf('README.md') },
+  { name: 'the library guide', code: await exampleOf('docs/library.md') },
+  { name: 'createWebPeer', code: (await examplesIn('web/create-web-peer.ts'))[0] }
+]
 
-for (const [name, example = ''] of Object.entries(examples)) {
-  test(`runs ${name} unmodified`, async ({ browser, cluster }) => {
+// Identical examples run only once.
+for (const [example, copies] of Map.groupBy(examples, ({ code = '' }) => code.trim())) {
+  test(`runs the example of ${copies.map(({ name }) => name).join(' and ')} unmodified`, async ({ browser, cluster }) => {
     expect(example).toContain("from 'pinswarm/web'")
     expect(example.trim().split('\n').filter((line) => line !== '').length).toBeLessThanOrEqual(10)
     const folder = await mkdtemp(join(tmpdir(), 'pinswarm-readme-'))
