@@ -78,7 +78,6 @@ export const clusterSchema = schema({
   /**
    * The cluster secret, as 64 hexadecimal characters. Only peers with the same secret can connect. If it is empty, the
    * network is open to anyone.
-   * @default a random secret; `""` if absent
    */
   secret: text('', {
     zeroIsDefault: true,
@@ -110,8 +109,8 @@ export const clusterSchema = schema({
   /** Whether a Raft peer removes itself from the peerset when it shuts down. No effect with CRDT consensus. */
   leaveOnShutdown: flag(false),
   /**
-   * The addresses on which the peer accepts connections from other peers. QUIC addresses are skipped. With the embedded
-   * store, `init` adds WebSocket and WebRTC addresses on port 9098 for browsers.
+   * The addresses on which the peer accepts connections from other peers. QUIC addresses are skipped. The WebSocket and
+   * WebRTC addresses are for browsers.
    */
   listenMultiaddress: field(
     stringsOfMultiaddrs,
@@ -260,7 +259,8 @@ export const clusterSchema = schema({
   /**
    * The host names that an API without credentials accepts on loopback, besides `localhost` and IP addresses. Setting
    * this key, even to an empty list, also stops [other websites](../security.md#web-pages) from using such an API.
-   * Without it, any web page that you open can read the files. A new configuration has an empty list.
+   * Without it, any web page that you open can read the files.
+   * @default no restriction
    */
   allowedApiHosts: optionalList({
     extension: true,

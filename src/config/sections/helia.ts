@@ -51,8 +51,8 @@ export const heliaSchema = schema({
    */
   network: field(oneOf('private', 'public'), 'private', { extension }),
   /**
-   * With `network: "public"`, the pins that anyone can fetch: the [shared](../sharing.md) ones, or `all`. If a public
-   * configuration lacks this key, it is `all`.
+   * With `network: "public"`, the pins that anyone can fetch: the [shared](../sharing.md) ones, or `all`.
+   * @default `"all"`
    */
   serve: field(oneOf('shared', 'all'), 'shared', { extension }),
   /**
@@ -121,7 +121,7 @@ export const heliaSchema = schema({
   storageMax: field(sizeKind, 10e9, { extension, zeroIsDefault: true }),
   /**
    * How often the store deletes garbage, including removed files whose time in [the bin](../storage.md#the-bin) is
-   * over. With 0, it does so only when it needs space. New configurations have `24h`.
+   * over. With 0, it does so only when it needs space.
    */
   gcInterval: optionalDuration(0, { extension, hide: 'when zero' }),
   /** How long a pin may go without receiving a block before it fails. */
