@@ -170,7 +170,7 @@ const runAll = async (member: Host, lines: readonly string[] = []): Promise<stri
 test('docs/from-go.md contains the commands that these tests run', () => {
   expect(blocks).toHaveLength(9)
   // test/network/community runs this command.
-  const addOwner = documented('community', '--consensus crdt', { PAYER_ADDRESS: 'MANAGER_ADDRESS' })
+  const addOwner = documented('docs/community.md', '--consensus crdt', { PAYER_ADDRESS: 'MANAGER_ADDRESS' })
   expect(addGoPeer).toEqual([addOwner.join(' ')])
   expect(install?.at(-1)).toMatch(/^npm install --global/)
   expect(inspect?.join()).toContain('config check')
@@ -276,7 +276,8 @@ describe.runIf(has('go', 'kubo'))(
     })
 
     test('moves a Go peer to the embedded store, which has every copy from its first start', async () => {
-      const step = async (text: string): Promise<string> => await one.shell(documented('from-kubo', text).join(' '))
+      const step = async (text: string): Promise<string> =>
+        await one.shell(documented('docs/from-kubo.md', text).join(' '))
       await step('import-kubo --prepare')
       await expect(step('import-kubo --switch')).rejects.toThrow('a server is running')
       await expectConverged()

@@ -83,21 +83,22 @@ export class Community {
   /** Starts the payer as in "Pay for storage". */
   static async create (internet: Internet, contents: readonly Content[]): Promise<Community> {
     const daemon = new Daemon(internet, (await internet.server('payer')).host, settings)
-    await daemon.run(documented('community', 'pinswarm service init'))
-    await daemon.run(documented('community', 'rewards init'))
+    await daemon.run(documented('docs/community.md', 'pinswarm service init'))
+    await daemon.run(documented('docs/community.md', 'rewards init'))
     const terms = { ...JSON.parse(await daemon.file('rewards.json')) as Terms, ...shortTerms, start: Date.now() }
     await writeFile(join(daemon.folder, 'rewards.json'), JSON.stringify(terms))
-    await daemon.launchCommand(documented('community', 'pinswarm service daemon'))
+    await daemon.launchCommand(documented('docs/community.md', 'pinswarm service daemon'))
     await daemon.ready()
     return new Community(internet, await serverOf(daemon), contents)
   }
 
   /** Starts a peer as in "Offer storage". */
   async join (host: Host): Promise<Server> {
-    const [invitation = ''] = /\beyJ[\w-]+/.exec(await this.payer.daemon.run(documented('community', 'invite'))) ?? []
+    const [invitation = ''] = /\beyJ[\w-]+/.exec(await this.payer.daemon.run(documented('docs/community.md', 'invite')))
+      ?? []
     const daemon = new Daemon(this.internet, host, settings)
     const values = { 'eyJ2Ijox…': invitation, 'iban:DE89370400440532013000': addressOf(host) }
-    await daemon.launchCommand(documented('rewards', 'pinswarm join', values))
+    await daemon.launchCommand(documented('docs/rewards.md', 'pinswarm join', values))
     await daemon.ready()
     const server = await serverOf(daemon)
     this.members.push(server)
@@ -108,10 +109,12 @@ export class Community {
   async admit (applicants: readonly Member[]): Promise<void> {
     const ids = applicants.map(({ id }) => id)
     await until(async () => {
-      const listing = await this.payer.daemon.run(documented('community', '# list the owners and applicants'))
+      const listing = await this.payer.daemon.run(documented('docs/community.md', '# list the owners and applicants'))
       for (const id of ids) expect(listing).toContain(id)
     })
-    await this.payer.daemon.run(documented('community', 'rewards admit', { 'PEER1 PEER2 PEER3': ids.join(' ') }))
+    await this.payer.daemon.run(
+      documented('docs/community.md', 'rewards admit', { 'PEER1 PEER2 PEER3': ids.join(' ') })
+    )
   }
 
   /** Adds all content through the payer, and waits for its replicas. */

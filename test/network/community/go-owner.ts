@@ -32,9 +32,12 @@ export async function startGoOwner (internet: Internet, host: Host, secret: stri
     ['Datastore.StorageMax', '10GB']
   ])
   await start(['ipfs', 'daemon'], ['curl', '-fsSX', 'POST', 'http://127.0.0.1:5001/api/v0/id'])
-  await host.run(documented('community', '--consensus crdt', { '=SECRET': `=${secret}`, PAYER_ADDRESS: payer }), env)
+  await host.run(
+    documented('docs/community.md', '--consensus crdt', { '=SECRET': `=${secret}`, PAYER_ADDRESS: payer }),
+    env
+  )
   // Go's API crashes if it gets a request while it starts, so the probe is the proxy, which starts after it.
-  const daemon = documented('community', 'ipfs-cluster-service daemon')
+  const daemon = documented('docs/community.md', 'ipfs-cluster-service daemon')
   await start(daemon, ['curl', '-fsSX', 'POST', 'http://127.0.0.1:9095/api/v0/id'])
   const { id } = JSON.parse(await readFile(join(home, '.ipfs-cluster/identity.json'), 'utf8')) as { id: string }
   return { name: host.name, id, host, blocks: new BlockFolder(join(repository, 'blocks'), 'kubo'), log: () => log }

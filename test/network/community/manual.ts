@@ -4,18 +4,18 @@ import { join } from 'node:path'
 import type { Command } from '../daemon.ts'
 
 /**
- * Returns the first command in a shell block of `docs/PAGE.md` that contains `text`, without its comment and
+ * Returns the first command in a shell block of `page` that contains `text`, without its comment and
  * redirection. `values` replaces placeholders and sample values.
  */
 export function documented (page: string, text: string, values: Readonly<Record<string, string>> = {}): Command {
-  const markdown = readFileSync(join(import.meta.dirname, '../../../docs', `${page}.md`), 'utf8')
+  const markdown = readFileSync(join(import.meta.dirname, '../../..', page), 'utf8')
   const lines = Array.from(markdown.matchAll(/```sh\n([^`]*)```/g), ([, block = '']) => block.split('\n')).flat()
   let line = lines.find((each) => each.includes(text))?.replace(/\s[#>] .*/, '') ?? ''
   for (const [placeholder, value] of Object.entries(values)) {
-    if (!line.includes(placeholder)) throw new Error(`"${line}" in ${page}.md does not contain "${placeholder}"`)
+    if (!line.includes(placeholder)) throw new Error(`"${line}" in ${page} does not contain "${placeholder}"`)
     line = line.replace(placeholder, value)
   }
   const [program, ...args] = Array.from(line.matchAll(/"([^"]*)"|\S+/g), ([word, quoted]) => quoted ?? word)
-  if (program === undefined) throw new Error(`${page}.md has no command with "${text}"`)
+  if (program === undefined) throw new Error(`${page} has no command with "${text}"`)
   return [program, ...args]
 }

@@ -43,16 +43,16 @@ async function publicAddressOf ({ daemon }: Server): Promise<string> {
 /** Issues, prints and pays a statement as in "Pay a month", and has an owner verify it. */
 async function pay (number: number, { epoch }: EpochJson, verifier: Server): Promise<StatementJson> {
   const period = { '--month 2027-01': `--through ${epoch}` }
-  await payer.daemon.run(documented('community', '# preview it', period))
-  await payer.daemon.run(documented('community', '# issue it', period))
-  const csv = await payer.daemon.run(documented('community', 'rewards payout', { '2027-01': String(number) }))
-  await payer.daemon.run(documented('community', 'rewards paid', { '2027-01': String(number) }))
+  await payer.daemon.run(documented('docs/community.md', '# preview it', period))
+  await payer.daemon.run(documented('docs/community.md', '# issue it', period))
+  const csv = await payer.daemon.run(documented('docs/community.md', 'rewards payout', { '2027-01': String(number) }))
+  await payer.daemon.run(documented('docs/community.md', 'rewards paid', { '2027-01': String(number) }))
   const statement = await until(async () => {
     const seen = await verifier.daemon.get<StatementJson>(`/rewards/statements/${number}`)
     expect(seen).toMatchObject({ state: 'verified', payment: { reference: 'SEPA batch 4711' } })
     return seen
   })
-  await verifier.daemon.run(documented('rewards', 'rewards verify'))
+  await verifier.daemon.run(documented('docs/rewards.md', 'rewards verify'))
   for (const { operator, amountMicro } of statement.lines) expect(csv.includes(operator)).toBe(amountMicro !== '0')
   return statement
 }
@@ -101,7 +101,7 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     community.watch(() => [payer, ...owners])
     await community.earn(owners)
     await expect(steady.daemon.ctl('add', import.meta.filename)).rejects.toThrow(/follower/i)
-    await steady.daemon.run(documented('rewards', 'rewards audit'))
+    await steady.daemon.run(documented('docs/rewards.md', 'rewards audit'))
     await expectReplicas(factor)
   })
 
@@ -130,10 +130,10 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
   })
 
   it('moves the pins of a removed owner, and ends its pay', async () => {
-    await payer.daemon.run(documented('community', 'rewards remove', { PEER: removed.id }))
+    await payer.daemon.run(documented('docs/community.md', 'rewards remove', { PEER: removed.id }))
     // The owner is still paid for the epoch of its removal.
     const firstUnpaid = await community.currentEpoch() + 1
-    await payer.daemon.run(documented('community', 'peers drain', { PEER: removed.id }))
+    await payer.daemon.run(documented('docs/community.md', 'peers drain', { PEER: removed.id }))
     expect(await community.allocatedTo(removed)).toEqual([])
     await removed.daemon.stop()
     await rm(join(removed.daemon.folder, 'helia'), { recursive: true })
@@ -158,7 +158,7 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     await mkdir(daemon.folder)
     for (const [name, text] of backup) await writeFile(join(daemon.folder, name), text, { mode: 0o600 })
     const member = { '/ip4/192.0.2.7/tcp/9096/p2p/12D3KooW…': await publicAddressOf(steady) }
-    await daemon.launchCommand(documented('community', '--bootstrap', member))
+    await daemon.launchCommand(documented('docs/community.md', '--bootstrap', member))
     await until(async () => {
       const overview = await daemon.get<OverviewJson>('/rewards')
       expect(overview.problems).toEqual([])
@@ -176,7 +176,9 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     const outage = open.filter(({ state }) => state === 'unaudited')
     expect(outage).not.toEqual([])
     for (const range of outage) {
-      await payer.daemon.run(documented('community', 'rewards grant', { '12-14': `${range.first}-${range.last}` }))
+      await payer.daemon.run(
+        documented('docs/community.md', 'rewards grant', { '12-14': `${range.first}-${range.last}` })
+      )
     }
     const second = await pay(2, last, steady)
     statements.push(second)
@@ -197,7 +199,7 @@ describe.runIf(has(...prerequisites))(`a rewards community${needs(...prerequisit
     const [account] = (await steady.daemon.get<BalanceJson>(`/rewards/peers/${steady.id}/balance`)).accounts
     const transfers = sumByAddress(paid.map(({ operator, amountMicro }) => [operator, amountMicro]))
     expect(account?.paidMicro).toBe(String(transfers[addressOf(steady)]))
-    expect(await steady.daemon.run(documented('rewards', 'rewards balance'))).toContain('SEPA batch 4711')
+    expect(await steady.daemon.run(documented('docs/rewards.md', 'rewards balance'))).toContain('SEPA batch 4711')
     await expectReplicas(factor)
   })
 

@@ -31,7 +31,7 @@ const announcements = async (): Promise<SharingInfo['announce']> => (await peer.
 
 /** Returns the keys of `ipfs_connector.helia` in the JSON example of a page that contains `text`. */
 function documentedKeys (page: string, text: string): Record<string, unknown> {
-  const markdown = readFileSync(join(import.meta.dirname, '../../../docs', `${page}.md`), 'utf8')
+  const markdown = readFileSync(join(import.meta.dirname, '../../..', page), 'utf8')
   const json = Array.from(markdown.matchAll(/```json\n([^`]*)```/g), ([, block = '']) => block)
     .find((block) => block.includes(text))
   return (JSON.parse(json ?? '') as { ipfs_connector: { helia: Record<string, unknown> } }).ipfs_connector.helia
@@ -82,8 +82,8 @@ describe.runIf(has('network', 'kubo', 'caddy'))(`moving in from kubo${needs('net
       ipfs files stat --hash /
       ipfs refs local | sort | sha256sum`
     const before = await old.shell(state)
-    await peer.run(documented('from-kubo', 'storage-limit'))
-    const [program, ...args] = documented('from-kubo', 'import-kubo')
+    await peer.run(documented('docs/from-kubo.md', 'storage-limit'))
+    const [program, ...args] = documented('docs/from-kubo.md', 'import-kubo')
     const start = performance.now()
     const command = old.host.spawn([process.execPath, programPath(program), '-c', peer.folder, ...args])
     await vi.waitFor(async () => {
@@ -96,21 +96,23 @@ describe.runIf(has('network', 'kubo', 'caddy'))(`moving in from kubo${needs('net
     report(`the import, with its restart, took ${((performance.now() - start) / 1000).toFixed(0)} s`)
     // The listing also has the album, the MFS, and the empty folder that a new kubo pins.
     expect((await peer.ctl('status', '--filter', 'pinned')).match(/PINNED/g)).toHaveLength(pinCount + largeCount + 3)
-    expect(await peer.run(documented('from-kubo', 'pinswarm ls'))).toMatch(/album[^]*kubo-mfs-|kubo-mfs-[^]*album/)
+    expect(await peer.run(documented('docs/from-kubo.md', 'pinswarm ls'))).toMatch(
+      /album[^]*kubo-mfs-|kubo-mfs-[^]*album/
+    )
     await peer.ctl('ipfs', 'verify', '--full')
     expect(await old.shell(state)).toBe(before)
   }, 1_200_000)
 
   it('lets a fresh kubo fetch a file inside a folder by its own CID, over libp2p', async () => {
     await peer.stop()
-    await editConfig(peer, 'ipfs_connector.helia', documentedKeys('from-kubo', 'announce_entries'))
+    await editConfig(peer, 'ipfs_connector.helia', documentedKeys('docs/from-kubo.md', 'announce_entries'))
     await peer.start()
-    await peer.run(documented('from-kubo', 'import-kubo --share'))
+    await peer.run(documented('docs/from-kubo.md', 'import-kubo --share'))
     const roots = pinCount + largeCount + 3
     await vi.waitFor(async () => {
       expect(await announcements()).toMatchObject({ roots, announced: roots, entries: { total: 6, announced: 6 } })
     }, patiently)
-    report(await peer.run(documented('from-kubo', 'share --status')))
+    report(await peer.run(documented('docs/from-kubo.md', 'share --status')))
     const chunk = await old.shell(`ipfs refs ${inner[0]?.cid} | tail -1`)
     await old.shell('ipfs shutdown')
     const visitor = await Kubo.start(internet, 'visitor', 'dhtclient', servers)
@@ -120,7 +122,7 @@ describe.runIf(has('network', 'kubo', 'caddy'))(`moving in from kubo${needs('net
 
   it('lets a fresh kubo fetch another one over HTTPS, while the libp2p port is blocked', async () => {
     await peer.stop()
-    await editConfig(peer, 'ipfs_connector.helia', documentedKeys('sharing', 'announce_gateway'))
+    await editConfig(peer, 'ipfs_connector.helia', documentedKeys('docs/sharing.md', 'announce_gateway'))
     const home = join(internet.folder, 'caddy')
     await mkdir(home)
     await writeFile(

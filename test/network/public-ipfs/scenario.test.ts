@@ -56,8 +56,9 @@ async function serveDns (host: Host, zone: object): Promise<void> {
 }
 
 const share = async (daemon: Daemon, cid: string): Promise<string> =>
-  await daemon.run(documented('sharing', 'pinswarm share bafy…', { 'bafy…': cid }))
-const status = async (daemon: Daemon): Promise<string> => await daemon.run(documented('sharing', 'share --status'))
+  await daemon.run(documented('docs/sharing.md', 'pinswarm share bafy…', { 'bafy…': cid }))
+const status = async (daemon: Daemon): Promise<string> =>
+  await daemon.run(documented('docs/sharing.md', 'share --status'))
 
 async function announced (daemon: Daemon, expected: Partial<SharingInfo['announce']>): Promise<void> {
   await eventually(async () =>
@@ -111,7 +112,7 @@ describe.runIf(has('network', 'kubo'))(`the public IPFS network${needs('network'
     const start = performance.now()
     expect(await download(visitor, cid)).toBe(digest)
     report(`after a pause, it got the next file in ${secondsSince(start)} s`)
-    await peer.run(documented('sharing', 'pinswarm unshare', { 'bafy…': cid }))
+    await peer.run(documented('docs/sharing.md', 'pinswarm unshare', { 'bafy…': cid }))
     await announced(peer, { roots: 1, announced: 1 })
   })
 
@@ -178,9 +179,11 @@ describe.runIf(has('network', 'kubo'))(`the public IPFS network${needs('network'
     await serveDns(peer.host, zone)
 
     // The path comes first, so that the peer must fetch the directory to resolve it.
-    expect(await peer.run([...documented('sharing', '/ipns/docs.example.org'), ...wait]))
+    expect(await peer.run([...documented('docs/sharing.md', '/ipns/docs.example.org'), ...wait]))
       .toContain(await publisher.shell('echo hello | ipfs add -Qn'))
-    expect(await peer.run([...documented('sharing', '/ipns/k51…', { 'k51…': name }), ...wait])).toContain(folder)
+    expect(await peer.run([...documented('docs/sharing.md', '/ipns/k51…', { 'k51…': name }), ...wait])).toContain(
+      folder
+    )
     await expect(peer.ctl('pin', 'add', '/ipns/other.example.org')).rejects.toThrow(/404[^]*no DNSLink record/)
   })
 
