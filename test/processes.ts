@@ -9,6 +9,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ensureBuilt, programFolder } from './built.ts'
+import { outputOf } from './in-process.ts'
 import { freePort } from './ports.ts'
 
 ensureBuilt()
@@ -103,8 +104,7 @@ export interface PeerProcess {
   /** Multiaddr of the REST API, for `ctl --host`. */
   readonly host: string
   readonly pid: () => number
-  /** Returns the daemon's startup time in ms: from spawning it until `/id` reported a working IPFS node. */
-  readonly readyAfter: () => number
+  /** Resolves when `/id` reports a working IPFS node. */
   readonly start: (args?: readonly string[]) => Promise<void>
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>
   /** Returns the daemon's stdout and stderr since its first start. */
@@ -112,6 +112,8 @@ export interface PeerProcess {
   /** Returns the daemon's exit code, or null while it is running. */
   readonly exitCode: () => number | null
   readonly ctl: (...args: string[]) => Promise<Output>
+  /** Runs `ipfs-cluster-ctl` in this process, to prepare or poll the peer. Returns stdout, or rejects if it fails. */
+  readonly ctlInProcess: (...args: string[]) => Promise<string>
   readonly remove: () => Promise<void>
 }
 
@@ -157,7 +159,7 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
     ...settings.ipfs === 'helia' ? {} : { CLUSTER_IPFSHTTP_NODEMULTIADDRESS: `/ip4/127.0.0.1/tcp/${settings.ipfs}` },
     ...settings.env
   }
-  const init = await run('ipfs-cluster-service', [
+  await outputOf('ipfs-cluster-service', [
     'init',
     '--consensus',
     settings.consensus ?? 'crdt',
@@ -165,12 +167,10 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
   ], {
     env
   })
-  if (init.code !== 0) throw new Error(`init exited with ${init.code}: ${init.stderr}`)
   const base = `http://127.0.0.1:${rest}`
   const host = `/ip4/127.0.0.1/tcp/${rest}`
   let daemon: ChildProcess | undefined
   let log = ''
-  let readyAfter = Number.NaN
   return {
     folder,
     env,
@@ -178,10 +178,8 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
     host,
     pid: () => daemon?.pid ?? 0,
     exitCode: () => daemon?.exitCode ?? null,
-    readyAfter: () => readyAfter,
     log: () => log,
     start: async (args = []) => {
-      const begin = performance.now()
       const credentials = env['CLUSTER_RESTAPI_BASICAUTHCREDENTIALS']
       const headers: Record<string, string> = credentials === undefined
         ? {}
@@ -211,7 +209,6 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
         if (identity?.ipfs?.error === '') break
         await new Promise((resolve) => setTimeout(resolve, 20))
       }
-      readyAfter = performance.now() - begin
     },
     stop: async (signal) => {
       if (daemon !== undefined) await end(daemon, signal)
@@ -221,6 +218,7 @@ export async function createPeerProcess (settings: PeerSettings): Promise<PeerPr
       if (accused !== undefined) throw new Error(`an honest peer was reported as misbehaving: ${accused}`)
     },
     ctl: async (...args) => await run('ipfs-cluster-ctl', ['--host', host, ...args]),
+    ctlInProcess: async (...args) => await outputOf('ipfs-cluster-ctl', ['--host', host, ...args]),
     remove: async () => {
       await rm(folder, { recursive: true, force: true })
     }

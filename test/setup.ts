@@ -1,8 +1,9 @@
 /**
- * Raises the default timeout of `vi.waitFor` from one second, which a busy machine can exceed for any step. vitest has
- * no setting for it.
+ * Raises the default timeout of `vi.waitFor` from one second, which a busy machine can exceed for any step, and lets it
+ * rest after a failed check. vitest has no settings for these.
  */
 import { inject, vi } from 'vitest'
+import { withRests } from './polling.ts'
 
 declare module 'vitest' {
   interface ProvidedContext {
@@ -15,5 +16,8 @@ if (vi.waitFor.name === 'waitFor') {
   const { waitFor } = vi
   const timeout = inject('waitTimeout')
   vi.waitFor = async (check, options) =>
-    await waitFor(check, typeof options === 'number' ? options : { timeout, ...options })
+    await waitFor(
+      vi.isFakeTimers() ? check : withRests(check),
+      typeof options === 'number' ? options : { timeout, ...options }
+    )
 }

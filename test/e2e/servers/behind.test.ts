@@ -65,7 +65,7 @@ it('a reconciler whose pinset is on a full disk does not speak for the cluster',
   await rm(ballast)
   await replicated([full, other], contents, 2)
   for (const server of [full, other]) {
-    await eventually(async () => expect((await server.ctl('health', 'replication')).code).toBe(0))
+    await eventually(async () => await server.ctlInProcess('health', 'replication'))
     await eventually(async () => expect(await problems(server)).not.toContain('behind'))
   }
 })

@@ -52,19 +52,19 @@ describe('unavailable content', () => {
     const file = await fileOf('later', randomBytes(700_000))
     const cid = (await text(peer, 'add', '-Q', '--no-pin', file)).trim()
     await text(peer, 'ipfs', 'gc')
-    await text(peer, 'pin', 'add', '--no-status', cid)
+    await peer.ctlInProcess('pin', 'add', '--no-status', cid)
     await vi.waitFor(async () => {
-      expect(await text(peer, 'status', cid)).toContain('PIN_ERROR: context canceled: pinning')
+      expect(await peer.ctlInProcess('status', cid)).toContain('PIN_ERROR: context canceled: pinning')
     }, wait)
     const other = (await text(peer, 'add', '-Q', await fileOf('other', randomBytes(10)))).trim()
     await vi.waitFor(async () => {
-      expect(await text(peer, 'status', other)).toContain(': PINNED')
+      expect(await peer.ctlInProcess('status', other)).toContain(': PINNED')
     }, wait)
-    expect(await text(peer, 'status', '--filter', 'error')).not.toContain(other)
+    expect(await peer.ctlInProcess('status', '--filter', 'error')).not.toContain(other)
     await text(peer, 'add', '-Q', '--no-pin', file)
     await text(peer, 'recover', cid)
     await vi.waitFor(async () => {
-      expect(await text(peer, 'status', cid)).toContain(': PINNED')
+      expect(await peer.ctlInProcess('status', cid)).toContain(': PINNED')
     }, wait)
   })
 })
@@ -84,9 +84,9 @@ test('a peer that lost CRDT blocks and state restores them from another peer', a
       ) ?? ''
     await other.start(['--bootstrap', address])
     const cids = Array.from({ length: 5 }, (_, number) => testCid(number).toString())
-    for (const cid of cids) await text(one, 'pin', 'add', '--no-status', cid)
+    for (const cid of cids) await one.ctlInProcess('pin', 'add', '--no-status', cid)
     const expectAllPins = async (): Promise<void> => {
-      const listed = await text(other, 'pin', 'ls')
+      const listed = await other.ctlInProcess('pin', 'ls')
       for (const cid of cids) expect(listed).toContain(cid)
     }
     await vi.waitFor(expectAllPins, wait)
@@ -125,13 +125,13 @@ describe('a full disk', () => {
       expect(refused.code).toBe(2)
       expect(refused.stdout.toString()).toMatch(/ENOSPC|no space left/)
       expect((await peer.ctl('cat', kept)).stdout.equals(small)).toBe(true)
-      expect(await text(peer, 'pin', 'ls')).toContain(kept)
+      expect(await peer.ctlInProcess('pin', 'ls')).toContain(kept)
       await text(peer, 'ipfs', 'gc')
       const later = (await text(peer, 'add', '-Q', await fileOf('later small', randomBytes(100_000)))).trim()
       await peer.stop('SIGKILL')
       await peer.start()
       await vi.waitFor(async () => {
-        for (const cid of [kept, later]) expect(await text(peer as PeerProcess, 'status', cid)).toContain(': PINNED')
+        for (const cid of [kept, later]) expect(await peer?.ctlInProcess('status', cid)).toContain(': PINNED')
       }, wait)
     } finally {
       await peer?.stop()
@@ -174,7 +174,7 @@ describe('a full disk', () => {
       for (let tries = 0; errorOutput === '' && tries < 20; tries++) errorOutput = await pin()
       expect(errorOutput).toContain('no space left on the disk')
       expect(await pin()).toContain('no space left on the disk')
-      const listed = await text(peer, 'pin', 'ls')
+      const listed = await peer.ctlInProcess('pin', 'ls')
       for (const cid of acknowledged) expect(listed).toContain(cid)
       await rm(ballast)
       await vi.waitFor(async () => {
@@ -182,7 +182,7 @@ describe('a full disk', () => {
       }, wait)
       await peer.stop('SIGKILL')
       await peer.start()
-      const after = await text(peer, 'pin', 'ls')
+      const after = await peer.ctlInProcess('pin', 'ls')
       for (const cid of acknowledged) expect(after).toContain(cid)
     } finally {
       await peer?.stop()

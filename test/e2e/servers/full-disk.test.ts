@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import type { PeerProcess } from '../../processes.ts'
-import { createPeerProcess } from '../../processes.ts'
+import { createPeerProcess, idOf } from '../../processes.ts'
 import { mountSmall } from '../../small-file-system.ts'
 
 const wait = { timeout: 60_000, interval: 250 }
@@ -29,13 +29,9 @@ test('allocates new pins to the peers with free space, and fails an add that nee
     const [alpha, beta, full] = peers
     if (alpha === undefined || beta === undefined || full === undefined) throw new Error('expected three peers')
     await alpha.start()
-    const { id, addresses } = JSON.parse((await alpha.ctl('--enc', 'json', 'id')).stdout.toString()) as {
-      readonly id: string,
-      readonly addresses: readonly string[]
-    }
-    expect(id).not.toBe('')
+    const { addresses } = await idOf(alpha)
     for (const peer of [beta, full]) await peer.start(['--bootstrap', addresses[0] ?? ''])
-    const freeSpace = async (): Promise<string> => (await alpha.ctl('health', 'metrics', 'freespace')).stdout.toString()
+    const freeSpace = async (): Promise<string> => await alpha.ctlInProcess('health', 'metrics', 'freespace')
     await vi.waitFor(async () => {
       expect((await freeSpace()).trim().split('\n')).toHaveLength(3)
     }, wait)
@@ -44,12 +40,12 @@ test('allocates new pins to the peers with free space, and fails an add that nee
     await vi.waitFor(async () => {
       expect((await freeSpace()).trim().split('\n')).toHaveLength(2)
     }, wait)
-    const fullId = (JSON.parse((await full.ctl('--enc', 'json', 'id')).stdout.toString()) as { readonly id: string }).id
+    const { id: fullId } = await idOf(full)
     for (let number = 0; number < 4; number++) {
       await writeFile(join(alpha.folder, 'new'), randomBytes(1000))
       const added = await alpha.ctl('add', '-Q', join(alpha.folder, 'new'))
       expect(added.code, added.stderr).toBe(0)
-      expect((await alpha.ctl('--enc', 'json', 'pin', 'ls', added.stdout.toString().trim())).stdout.toString()).not
+      expect(await alpha.ctlInProcess('--enc', 'json', 'pin', 'ls', added.stdout.toString().trim())).not
         .toContain(fullId)
     }
 

@@ -46,7 +46,7 @@ it('drains a peer only after the other one has its blocks again', { timeout }, a
 
   await a.ctl('peers', 'drain', '--cancel', b.id)
   await run('ipfs-cluster-service', ['store', 'accept'], { env: a.env })
-  await eventually(async () => expect((await a.ctl('health', 'replication')).code).toBe(0))
+  await eventually(async () => await a.ctlInProcess('health', 'replication'))
   await eventually(async () => expect(await hasAll(a)).toBe(true))
   // After this restart, only hashing shows that the blocks have rotted.
   await a.stop()

@@ -21,7 +21,7 @@ async function ctl (server: Server, ...args: string[]): Promise<Buffer> {
 async function add (server: Server, size: number, ...flags: string[]): Promise<{ cid: string, bytes: Buffer }> {
   const [path, bytes] = [join(server.folder, 'upload'), randomBytes(size)]
   await writeFile(path, bytes)
-  return { cid: String(await ctl(server, 'add', '-Q', ...flags, path)).trim(), bytes }
+  return { cid: (await server.ctlInProcess('add', '-Q', ...flags, path)).trim(), bytes }
 }
 
 async function statusOn (server: Server, cid: string): Promise<unknown> {

@@ -65,7 +65,7 @@ it('creates nothing while its disk is not mounted, and uses the disk once it is'
   await rename(disk, mount)
   await add(a, 20_000, factor(1))
   expect((await a.ctl('cat', cid)).stdout).toEqual(bytes)
-  await eventually(async () => expect((await a.ctl('status', cid)).stdout.toString()).toContain('PINNED'))
+  await eventually(async () => expect(await a.ctlInProcess('status', cid)).toContain('PINNED'))
 })
 
 it('keeps block files that were added after a killed fetch through a power loss', { timeout }, async (test) => {

@@ -30,21 +30,14 @@ export interface Tabs {
   readonly another: (page: Page) => Promise<Page>
 }
 
-/** Runs ipfs-cluster-ctl and returns its stdout. Fails the test if the command fails. */
-export async function ctl (peer: PeerProcess, ...args: string[]): Promise<string> {
-  const output = await peer.ctl(...args)
-  expect(output.code, `${args.join(' ')}: ${output.stdout.toString()}${output.stderr}`).toBe(0)
-  return output.stdout.toString()
-}
+/** Runs ipfs-cluster-ctl in this process, and returns its stdout. Fails the test if the command fails. */
+export const ctl = async (peer: PeerProcess, ...args: string[]): Promise<string> => await peer.ctlInProcess(...args)
 
 interface Status {
   readonly peer_map: Record<string, { readonly peername: string, readonly status: string, readonly error: string }>
 }
 
-/**
- * Returns the status of a CID by peer ID. Uses the REST API because spawning the CLI for each poll would saturate a CPU
- * core.
- */
+/** Returns the status of a CID by peer ID. */
 export const statusesOf = async (peer: PeerProcess, cid: string): Promise<Record<string, string>> => {
   const response = await fetch(`${peer.base}/pins/${cid}`)
   expect(response.status).toBe(200)

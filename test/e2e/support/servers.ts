@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, type TestContext, vi } from 'vitest'
+import { outputOf } from '../../in-process.ts'
 import { createPeerProcess, type PeerProcess } from '../../processes.ts'
 import { type Content, copiesOf } from './stored-bytes.ts'
 
@@ -131,4 +132,4 @@ export async function measured<T> ({ annotate }: TestContext, what: string, step
 
 /** Returns the active alerts as JSON text. */
 export const problems = async (server: Server): Promise<string> =>
-  (await server.ctl('--enc', 'json', 'health', 'problems')).stdout.toString()
+  await outputOf('ipfs-cluster-ctl', ['--host', server.host, '--enc', 'json', 'health', 'problems'], { codes: [0, 4] })

@@ -9,7 +9,7 @@ export interface RunResult {
 }
 
 interface RunOptions {
-  readonly env?: Readonly<Record<string, string>>
+  readonly env?: NodeJS.ProcessEnv
   readonly stdin?: string | undefined
   /** The width of the terminal. @default the output is a pipe */
   readonly columns?: number

@@ -99,24 +99,28 @@ async function flipBit (server: Server, bytes: Buffer, distance: number): Promis
 /** A length of 2 bytes, a CID of 34 and a UnixFS header of 8 precede a small file. */
 const distances = { length: -43, CID: -20, content: 500 }
 
-it.for(Object.entries(distances))(
-  'loses one block to a flipped bit in its %s, even without the index, and fetches it again',
+it(
+  'loses one block to a flipped bit in its record, even without the index, and fetches it again',
   { timeout },
-  async ([, distance], test) => {
+  async (test) => {
     const { a, b } = await createServers(test, { ...smallPacks, CLUSTER_PINRECOVERINTERVAL: '5s' }, { a: {}, b: {} })
+    const files: StoredFile[] = []
     await a.start()
     await startServers(a, [b])
-    const bytes = randomBytes(1000)
-    const [before, victim, after] = [await addFiles(a, 3, 1000), await addFile(a, bytes), await addFiles(a, 12, 1000)]
-    await b.stop()
-    await whileStopped(a, async () => await Promise.all([flipBit(a, bytes, distance), deleteIndex(a)]))
-    expect(await lostFiles(a, [...before, victim, ...after])).toEqual([victim])
+    for (const [place, distance] of Object.entries(distances)) {
+      const bytes = randomBytes(1000)
+      const [before, victim, after] = [await addFiles(a, 3, 1000), await addFile(a, bytes), await addFiles(a, 12, 1000)]
+      files.push(...before, victim, ...after)
+      await b.stop()
+      await whileStopped(a, async () => await Promise.all([flipBit(a, bytes, distance), deleteIndex(a)]))
+      expect(await lostFiles(a, files), `a bit in its ${place}`).toEqual([victim])
 
-    await startServers(a, [b])
-    await eventually(async () => expect(await filesWith(a, bytes)).not.toEqual([]))
-    await eventually(async () => await ctl(a, 'ipfs', 'verify', '--full'))
+      await startServers(a, [b])
+      await eventually(async () => expect(await filesWith(a, bytes)).not.toEqual([]))
+      await eventually(async () => await ctl(a, 'ipfs', 'verify', '--full'))
+    }
     await b.stop()
-    expect(await lostFiles(a, [...before, victim, ...after])).toEqual([])
+    expect(await lostFiles(a, files)).toEqual([])
   }
 )
 

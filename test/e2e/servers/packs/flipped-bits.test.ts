@@ -46,7 +46,8 @@ async function flipBit ({ folder }: Server, bytes: Uint8Array): Promise<() => Pr
   throw new Error('no file has these bytes')
 }
 
-const statusOf = async (server: Server, cid: string): Promise<string> => await ctl(server, 'status', '--local', cid)
+const statusOf = async (server: Server, cid: string): Promise<string> =>
+  await server.ctlInProcess('status', '--local', cid)
 
 /** Adds and removes more than the store can hold, and then erases a secret. */
 async function expectCollections (server: Server): Promise<void> {
