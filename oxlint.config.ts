@@ -125,10 +125,13 @@ export default {
       }
     },
     {
-      files: ['*.config.ts', 'test/e2e/support/build-pages.ts', 'test/runner/escaped-errors.ts'],
+      files: ['*.config.ts', 'test/e2e/support/build-pages.ts', 'test/runner/vitest-reporter.ts'],
       rules: { 'import/no-default-export': 'off' }
     },
-    { files: ['test/e2e/support/fixtures.ts'], rules: { 'eslint/no-empty-pattern': 'off' } },
+    {
+      files: ['test/e2e/support/fixtures.ts', 'test/runner/measure-file.ts'],
+      rules: { 'eslint/no-empty-pattern': 'off' }
+    },
     { files: ['test/**'], rules: { 'import/no-cycle': 'error' } },
     {
       files: ['test/bench/**', 'test/chaos/run.ts', 'test/runs/rewards/run.ts', 'node/bin/**'],

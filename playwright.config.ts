@@ -16,11 +16,13 @@ export default defineConfig({
   projects: suitesOf('playwright').map((suite) => ({
     name: suite.name,
     testMatch: [...filesOf(suite)],
-    ...suite.runsAlone === true && { workers: 1 },
+    ...suite.workers !== undefined && { workers: suite.workers },
     ...suite.browser === 'firefox' && inFirefox
   })),
   timeout: 120_000,
   expect: { timeout: 30_000 },
+  // Playwright would otherwise compile the bundles that run commands in the test's process.
+  build: { external: ['**/dist/chunks/*'] },
   reporter: 'list',
   outputDir: 'test-results/playwright',
   globalSetup: './test/e2e/support/build-pages.ts',

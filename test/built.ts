@@ -9,13 +9,10 @@ const checked = 'PINSWARM_TEST_BUILT'
 
 export const programFolder = join(root, 'dist/bin')
 
-/** Builds the package unless it is up to date. The test runners call this first, so that their workers never build. */
+/** Builds the package unless it is up to date. `npm test` calls this first, so that its workers never build. */
 export function ensureBuilt (): void {
   if (process.env[checked] === undefined && !isCurrent(wholePackage)) {
     execFileSync(process.execPath, [join(root, 'node/build/build.ts')], { stdio: ['ignore', 2, 2] })
   }
   process.env[checked] = '1'
 }
-
-/** The global setup of vitest. */
-export { ensureBuilt as setup }

@@ -1,19 +1,26 @@
 /** The command line of `npm test`. See docs/contributors/development.md. */
+import { forEachConcurrently } from '../src/base/async/concurrently.ts'
 import { needBrowser } from './browser.ts'
 import { ensureBuilt } from './built.ts'
 import { oldestNode } from './oldest-node.ts'
 import { has, needs, required } from './prerequisites.ts'
 import { runCommand, withReportFolder } from './runner/command.ts'
+import { usesBuild } from './runner/inputs.ts'
 import { empty, type Outcome, summarize } from './runner/outcome.ts'
-import { forgetSuite, PassedSuites } from './runner/passed-suites.ts'
+import { PassedSuites } from './runner/passed-suites.ts'
 import { runPlaywright } from './runner/playwright.ts'
 import { select, type Selected, usage } from './runner/selection.ts'
-import { root } from './runner/suites.ts'
+import { Sources } from './runner/sources.ts'
+import { filesOf, root, stages } from './runner/suites.ts'
+import { reportTimes } from './runner/times.ts'
 import { runVitest } from './runner/vitest.ts'
 
-async function runTests ({ suite, args }: Selected, buffered: boolean): Promise<Outcome> {
+const passed = new PassedSuites(root)
+const print = (line: string): void => void process.stdout.write(`${line}\n`)
+
+async function runTests ({ suite, files = [], flags }: Selected, prefix: string | undefined): Promise<Outcome> {
   if (suite.runner === 'npm') {
-    const success = await runCommand(['npm', 'run', ...suite.script], { buffered, lowPriority: true })
+    const success = await runCommand(['npm', 'run', '--silent', ...suite.script], { prefix, lowPriority: true })
     return success
       ? { ...empty, passed: 1 }
       : { ...empty, failed: 1, failedNames: [`npm run ${suite.script.join(' ')}`], success }
@@ -23,62 +30,49 @@ async function runTests ({ suite, args }: Selected, buffered: boolean): Promise<
   }
   const env = suite.browser === 'chromium' ? { CHROMIUM_PATH: needBrowser({ prefersShell: true }) } : {}
   const run = suite.runner === 'vitest' ? runVitest : runPlaywright
-  const options = { env, buffered, node: suite.usesOldestNode === true ? oldestNode() : undefined }
-  return await withReportFolder(async (folder) => await run(folder, [`--project=${suite.name}`, ...args], options))
+  const options = { env, prefix, node: suite.usesOldestNode === true ? oldestNode() : undefined }
+  return await withReportFolder(async (folder) =>
+    await run(folder, [`--project=${suite.name}`, ...files, ...flags], options)
+  )
 }
 
-/** Runs a suite, and prints how long it took. */
-async function runSuite (selected: Selected, passed: PassedSuites | undefined, buffered = false): Promise<Outcome> {
+/** Runs a suite, and prints how long it took. Unless it is the only one, its name precedes each line of its output. */
+async function runSuite (selected: Selected, isOnly: boolean): Promise<Outcome> {
   const { name } = selected.suite
   const start = performance.now()
-  process.stdout.write(`== ${name}: started${buffered ? ' in the background' : ''}\n`)
-  const outcome = await runTests(selected, buffered)
+  print(`== ${name}: started`)
+  const outcome = await runTests(selected, isOnly ? undefined : `${name} | `)
     .catch((error: unknown) => ({ ...empty, escaped: [`${name}: ${String(error)}`], success: false }))
-  const seconds = ((performance.now() - start) / 1000).toFixed(0)
-  process.stdout.write(`== ${name}: ${outcome.success ? 'passed' : 'FAILED'} in ${seconds} s\n`)
-  if (outcome.success) passed?.record(name, outcome)
-  else forgetSuite(root, name)
+  print(`== ${name}: ${outcome.success ? 'passed' : 'FAILED'} in ${((performance.now() - start) / 1000).toFixed(0)} s`)
+  if (!outcome.success) passed.forget(selected.suite)
   return outcome
 }
 
-/**
- * Runs the test suites in turn, so that each has all cores. Those that mostly wait start first, in the background. The
- * checks use the CPU time that these leave.
- */
-async function runSuites (all: readonly Selected[], passed?: PassedSuites): Promise<readonly Outcome[]> {
-  const together = async (list: readonly Selected[]): Promise<Outcome[]> =>
-    await Promise.all(list.map(async (selected) => await runSuite(selected, passed, all.length > 1)))
-  const waiting = all.filter(({ suite }) => suite.mostlyWaits === true)
-  const checks = all.filter(({ suite }) => suite.runner === 'npm')
-  const background = together(waiting)
-  const outcomes = await together(checks)
-  for (const selected of all.filter((each) => !waiting.includes(each) && !checks.includes(each))) {
-    if (selected.suite.runsAlone === true) await background
-    outcomes.push(await runSuite(selected, passed))
+/** Runs a suite, unless it has passed on the same inputs. Returns the earlier outcome then. */
+async function resumeSuite (selected: Selected, isOnly: boolean): Promise<Outcome> {
+  const { suite } = selected
+  const [earlier, fingerprint] = [passed.get(suite), passed.fingerprintOf(suite)]
+  if (earlier?.fingerprint === fingerprint) {
+    print(`== ${suite.name}: not run, because it passed on the same inputs at ${earlier.endedAt}`)
+    return earlier.outcome
   }
-  return [...outcomes, ...await background]
+  if (earlier !== undefined) print(`== ${suite.name}: its inputs or settings have changed since it passed`)
+  const outcome = await runSuite(selected, isOnly)
+  passed.record(suite, fingerprint, outcome)
+  return outcome
 }
 
-/** Runs only the suites that have not yet passed on these sources. The result includes the earlier outcomes. */
-async function resumeSuites (all: readonly Selected[]): Promise<readonly Outcome[]> {
-  const passed = new PassedSuites(root)
-  if (passed.isOutdated) process.stdout.write('The sources or settings have changed, so every suite runs again.\n')
-  process.stdout.write('If this run is interrupted, the same command continues it.\n')
-  const earlier = all.flatMap(({ suite: { name } }) => {
-    const result = passed.get(name)
-    if (result !== undefined) {
-      process.stdout.write(`== ${name}: skipped, because it passed on the same sources at ${result.endedAt}\n`)
-    }
-    return result?.outcome ?? []
-  })
-  const outcomes = await runSuites(all.filter(({ suite }) => passed.get(suite.name) === undefined), passed)
-  if (earlier.length > 0) {
-    process.stdout.write(
-      `The totals include the earlier results of ${earlier.length} of ${all.length} suites. `
-        + 'To run all of them again, delete test-results/passed-suites.json.\n'
-    )
+async function runStages (all: readonly Selected[], run: typeof runSuite): Promise<readonly Outcome[]> {
+  const outcomes: Outcome[] = []
+  const runOne = async (each: Selected): Promise<void> => void outcomes.push(await run(each, all.length === 1))
+  for (const { suites, atOnce } of stages) {
+    const own = all.filter(({ suite }) => suites.includes(suite))
+    await Promise.all([
+      ...own.filter(({ suite }) => suite.inBackground === true).map(runOne),
+      forEachConcurrently(own.filter(({ suite }) => suite.inBackground !== true), atOnce, runOne)
+    ])
   }
-  return [...earlier, ...outcomes]
+  return outcomes
 }
 
 async function main (args: readonly string[]): Promise<boolean> {
@@ -88,15 +82,19 @@ async function main (args: readonly string[]): Promise<boolean> {
   }
   // Throws before the first test if a required prerequisite is missing.
   has(...required())
-  const { selected, isFiltered, isResumed } = select(args)
-  ensureBuilt()
-  return summarize(await (isResumed ? resumeSuites(selected) : runSuites(selected)), isFiltered)
+  const { selected, explanation, isFiltered, isResumed } = select(args)
+  for (const line of explanation) print(line)
+  const sources = new Sources(root)
+  if (selected.some(({ suite, files = filesOf(suite) }) => usesBuild(sources, suite, files))) ensureBuilt()
+  const outcomes = await runStages(selected, isResumed ? resumeSuite : runSuite)
+  reportTimes(root, outcomes.flatMap(({ times }) => times))
+  return summarize(outcomes, isFiltered)
 }
 
 try {
   process.exitCode = await main(process.argv.slice(2)) ? 0 : 1
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`)
-  process.stdout.write('0 passed, 0 failed, 0 skipped\n')
+  print('0 passed, 0 failed, 0 skipped')
   process.exitCode = 1
 }

@@ -1,13 +1,15 @@
 /** Commands with which the tests in a browser start and stop a server. They run in the process of vitest. */
 import { randomBytes } from 'node:crypto'
-import { joinLinkOf } from './join-link.ts'
-import { createPeerProcess, type PeerProcess } from './processes.ts'
+import type { PeerProcess } from './processes.ts'
 
 const servers = new Map<string, PeerProcess>()
 
 export const serverCommands = {
   /** Starts the only server of a new cluster, and returns a join link for it. */
   startServer: async (): Promise<string> => {
+    // Loading these modules builds the package, which most runs of vitest do not need.
+    const { createPeerProcess } = await import('./processes.ts')
+    const { joinLinkOf } = await import('./join-link.ts')
     const secret = randomBytes(32).toString('hex')
     const server = await createPeerProcess({ name: 'server', secret, ipfs: 'helia' })
     await server.start()

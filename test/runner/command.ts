@@ -5,31 +5,32 @@ import { existsSync } from 'node:fs'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { constants, setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { root } from './suites.ts'
 
 export interface CommandOptions {
   readonly env?: NodeJS.ProcessEnv
-  /** Prints the output at the end, so that it is not mixed with that of another suite. */
-  readonly buffered?: boolean | undefined
-  /** Runs at the lowest priority, so that the daemons of a background suite never wait for it. */
+  /** Precedes each line of the output, to tell it from that of another suite. */
+  readonly prefix?: string | undefined
+  /** Runs at the lowest priority, so that the daemons of another suite never wait for it. */
   readonly lowPriority?: boolean
 }
 
 /** Returns true if the command exits with 0. */
 export async function runCommand (
   [program = '', ...args]: readonly string[],
-  { env, buffered, lowPriority }: CommandOptions = {}
+  { env, prefix, lowPriority }: CommandOptions = {}
 ): Promise<boolean> {
   const child = spawn(program, args, {
     cwd: root,
     env: { ...process.env, ...env },
-    stdio: buffered === true ? 'pipe' : 'inherit'
+    stdio: prefix === undefined ? 'inherit' : ['ignore', 'pipe', 'pipe']
   })
   if (lowPriority === true && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
-  const output: Buffer[] = []
-  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (data: Buffer) => output.push(data))
+  for (const input of [child.stdout, child.stderr]) {
+    if (input !== null) createInterface({ input }).on('line', (line) => process.stdout.write(`${prefix}${line}\n`))
+  }
   const [code] = await once(child, 'close') as [number | null]
-  process.stdout.write(Buffer.concat(output))
   return code === 0
 }
 

@@ -1,5 +1,6 @@
 /** The result of a suite, and the summary of a run. */
 import { missingIn, remedy, required } from '../prerequisites.ts'
+import type { FileTime } from './times.ts'
 
 export interface Outcome {
   readonly passed: number
@@ -13,6 +14,7 @@ export interface Outcome {
   readonly failedNames: readonly string[]
   /** Errors outside of any test, such as a file that failed to load or an unhandled rejection. */
   readonly escaped: readonly string[]
+  readonly times: readonly FileTime[]
   /** Whether the runner itself reported success. */
   readonly success: boolean
 }
@@ -24,6 +26,7 @@ export const empty: Outcome = {
   skippedNames: [],
   failedNames: [],
   escaped: [],
+  times: [],
   success: true
 }
 

@@ -3,11 +3,19 @@ import { join } from 'node:path'
 import { type CommandOptions, readReport, runCommand } from './command.ts'
 import type { Outcome } from './outcome.ts'
 import { root } from './suites.ts'
+import type { FileTime } from './times.ts'
+
+interface PlaywrightTest {
+  readonly status: Status
+  /** The fixtures of `test/e2e/support` add the seconds of CPU time, with the type `cpu`. */
+  readonly annotations: ReadonlyArray<{ readonly type: string, readonly description?: string }>
+  readonly results: ReadonlyArray<{ readonly duration: number }>
+}
 
 interface PlaywrightSuite {
   readonly title: string
   readonly suites?: readonly PlaywrightSuite[]
-  readonly specs: ReadonlyArray<{ readonly title: string, readonly tests: ReadonlyArray<{ readonly status: Status }> }>
+  readonly specs: ReadonlyArray<{ readonly title: string, readonly tests: readonly PlaywrightTest[] }>
 }
 
 interface PlaywrightReport {
@@ -31,6 +39,23 @@ const namesBelow = (suite: PlaywrightSuite, ends: readonly Status[]): readonly s
   ...(suite.suites ?? []).flatMap((below) => namesBelow(below, ends))
 ]
 
+const testsBelow = ({ specs, suites = [] }: PlaywrightSuite): readonly PlaywrightTest[] => [
+  ...specs.flatMap(({ tests }) => tests),
+  ...suites.flatMap(testsBelow)
+]
+
+/** Returns the time of a top-level suite, whose title is the path of its file. */
+function timeOf (suite: PlaywrightSuite): FileTime {
+  const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0)
+  const tests = testsBelow(suite)
+  const cpuTimes = tests.flatMap(({ annotations }) => annotations.filter(({ type }) => type === 'cpu'))
+  return {
+    file: `test/e2e/${suite.title}`,
+    wall: sum(tests.flatMap(({ results }) => results.map(({ duration }) => duration / 1000))),
+    cpu: cpuTimes.length === 0 ? undefined : sum(cpuTimes.map(({ description }) => Number(description)))
+  }
+}
+
 export async function runPlaywright (
   folder: string,
   args: readonly string[],
@@ -49,6 +74,7 @@ export async function runPlaywright (
     skippedNames: suites.flatMap((suite) => namesBelow(suite, ['skipped'])),
     failedNames: suites.flatMap((suite) => namesBelow(suite, ['unexpected', 'flaky'])),
     escaped: errors.map(({ message }) => message ?? 'an error without a message'),
+    times: suites.map(timeOf),
     success: exitedWell && errors.length === 0
   }
 }

@@ -1,12 +1,21 @@
 /** Selects suites and test files by the arguments of `npm test`. */
 import { relative, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { plural } from '../../src/base/encoding/counts.ts'
+import { ChangeScope, changeSince } from './changed.ts'
+import { withoutSuffix } from './promises.ts'
+import { Sources } from './sources.ts'
 import { filesOf, root, type Suite, suites, tiers } from './suites.ts'
 
-export interface Selected {
+interface Chosen {
   readonly suite: Suite
-  /** The arguments for vitest or Playwright. */
-  readonly args: readonly string[]
+  /** The test files to run. @default all files of the suite */
+  readonly files?: readonly string[]
+}
+
+export interface Selected extends Chosen {
+  /** The other arguments for vitest or Playwright. */
+  readonly flags: readonly string[]
 }
 
 const namesIn = (tier: string): string =>
@@ -14,10 +23,12 @@ const namesIn = (tier: string): string =>
 
 export const usage = `Usage: npm test -- [OPTION…] [PATH…] [-- ARGUMENT…]
 
+  --changed [BASE]     check types and lint, and run the tests for the changes since the commit BASE
+                       (default: the uncommitted changes, or else the last commit)
   PATH                 run the test files whose path contains this, each in the first suite that has it
-  --tier TIER          run this tier and those before it (default: quick; with a PATH, all)
+  --tier TIER          run this tier and those before it (default: quick; with --changed, ci; with a PATH, all)
   --suite NAME,…       run these suites
-  --resume             skip the suites that have passed in an earlier run with --resume on the same sources
+  --resume             skip the suites that have passed in an earlier run with --resume on the same inputs
   -t, --title PATTERN  run the tests whose title matches
   -u, --update         rewrite snapshots and generated files
   ARGUMENT             pass this to vitest or Playwright
@@ -26,13 +37,23 @@ The tiers and their suites:
 ${tiers.map((tier) => `  ${tier.padEnd(7)}${namesIn(tier)}`).join('\n')}
 `
 
+const resumeNotice =
+  `If this run is interrupted, the same command continues it. The totals include the suites that passed
+earlier. To run all suites again, delete test-results/passed-suites.json.`
+
 const options = {
+  changed: { type: 'boolean' },
   tier: { type: 'string' },
   suite: { type: 'string', multiple: true },
   resume: { type: 'boolean' },
   title: { type: 'string', short: 't' },
   update: { type: 'boolean', short: 'u' }
 } as const
+type Values = ReturnType<typeof parseArgs<{ options: typeof options }>>['values']
+
+const shortName = (testFile: string): string => withoutSuffix(testFile).replace(/^test\//, '')
+const listed = (names: readonly string[], shown = 12): string =>
+  names.slice(0, shown).join(', ') + (names.length > shown ? `, and ${names.length - shown} more` : '')
 
 function suitesOfTier (tier: string): readonly Suite[] {
   const included = tiers.slice(0, tiers.findIndex((name) => name === tier) + 1)
@@ -46,35 +67,88 @@ function suitesNamed (names: readonly string[]): readonly Suite[] {
   return suites.filter(({ name }) => names.includes(name))
 }
 
-/** Returns the suites that have files with these paths. Each suite gets its files as arguments. */
-function withFiles (candidates: readonly Suite[], paths: readonly string[]): readonly Selected[] {
+/** Returns the suites that have files with these paths. */
+function withFiles (candidates: readonly Suite[], paths: readonly string[]): readonly Chosen[] {
   const taken = new Set<string>()
   const selected = candidates.flatMap((suite) => {
     const files = filesOf(suite).filter((file) => !taken.has(file) && paths.some((path) => file.includes(path)))
     for (const file of files) taken.add(file)
-    return files.length === 0 ? [] : [{ suite, args: files }]
+    return files.length === 0 ? [] : [{ suite, files }]
   })
   const unmatched = paths.find((path) => ![...taken].some((file) => file.includes(path)))
   if (unmatched === undefined) return selected
   throw new Error(`The selected suites have no file that matches "${unmatched}". See test/runner/suites.ts.`)
 }
 
+/** Returns the suites and files that these changed files need, and the lines that explain the choice. */
+export function withChange (
+  candidates: readonly Suite[],
+  changed: readonly string[],
+  sources = new Sources(root)
+): { readonly chosen: readonly Chosen[], readonly explanation: readonly string[] } {
+  const scope = new ChangeScope(sources, changed)
+  const chosen: Chosen[] = []
+  const [selectedLines, leftOut, otherSuites] = [[], [], []] as [string[], string[], string[]]
+  const taken = new Set<string>()
+  for (const suite of suites) {
+    const all = filesOf(suite)
+    const reasonForAll = scope.reasonForSuite(suite)
+    const byReason = Map.groupBy(all.filter((file) => !taken.has(file)), (file) => scope.reasonForFile(suite, file))
+    byReason.delete(undefined)
+    const files = [...byReason.values()].flat()
+    if (!candidates.includes(suite)) {
+      if (reasonForAll !== undefined || files.length > 0) otherSuites.push(suite.name)
+      continue
+    }
+    if (reasonForAll !== undefined) {
+      chosen.push({ suite })
+      selectedLines.push(`  ${suite.name}, because ${reasonForAll}`)
+    } else if (files.length === 0) leftOut.push(suite.name)
+    else {
+      chosen.push({ suite, files })
+      selectedLines.push(`  ${suite.name}, ${files.length} of ${plural(all.length, 'file')}`)
+      for (const [reason, group] of byReason) selectedLines.push(`    ${reason}: ${listed(group.map(shortName))}`)
+    }
+    for (const file of files) taken.add(file)
+  }
+  const explanation = ['Selected:', ...selectedLines]
+  if (leftOut.length > 0) explanation.push(`Left out: the other files of these suites, and ${leftOut.join(', ')}`)
+  if (otherSuites.length > 0) {
+    explanation.push(`The change also affects other suites. To run their tests, use --suite=${otherSuites.join()}`)
+  }
+  return { chosen, explanation }
+}
+
 export interface Selection {
   readonly selected: readonly Selected[]
+  /** The lines to print before the first test. */
+  readonly explanation: readonly string[]
   /** True if only some tests of each file run. */
   readonly isFiltered: boolean
   readonly isResumed: boolean
 }
 
+function choose (values: Values, positionals: readonly string[]): ReturnType<typeof withChange> {
+  if (values.tier !== undefined && values.suite !== undefined) throw new Error('Use either --tier or --suite.')
+  const candidates = (defaultTier: string): readonly Suite[] =>
+    values.suite === undefined
+      ? suitesOfTier(values.tier ?? defaultTier)
+      : suitesNamed(values.suite.flatMap((names) => names.split(',')))
+  if (values.changed === true) {
+    if (positionals.length > 1) throw new Error('--changed takes one commit, and no path.')
+    const { base, files } = changeSince(root, positionals[0])
+    if (files.length === 0) throw new Error(`No file differs from ${base}. Give an earlier commit.`)
+    const { chosen, explanation } = withChange(candidates('ci'), files)
+    return { chosen, explanation: [`Changed since ${base}: ${listed(files)}`, ...explanation] }
+  }
+  if (positionals.length === 0) return { chosen: candidates('quick').map((suite) => ({ suite })), explanation: [] }
+  const paths = positionals.map((path) => relative(root, resolve(root, path)))
+  return { chosen: withFiles(candidates('all'), paths), explanation: [] }
+}
+
 export function select (args: readonly string[]): Selection {
   const end = args.includes('--') ? args.indexOf('--') : args.length
   const { values, positionals } = parseArgs({ args: args.slice(0, end), options, allowPositionals: true })
-  if (values.tier !== undefined && values.suite !== undefined) throw new Error('Use either --tier or --suite.')
-  const paths = positionals.map((path) => relative(root, resolve(root, path)))
-  const candidates = values.suite === undefined
-    ? suitesOfTier(values.tier ?? (paths.length > 0 ? 'all' : 'quick'))
-    : suitesNamed(values.suite.flatMap((names) => names.split(',')))
-  const chosen = paths.length > 0 ? withFiles(candidates, paths) : candidates.map((suite) => ({ suite, args: [] }))
   const flagsFor = ({ runner }: Suite): readonly string[] => {
     const [title, update] = runner === 'playwright'
       ? ['--grep', '--update-snapshots']
@@ -85,10 +159,16 @@ export function select (args: readonly string[]): Selection {
       ...args.slice(end + 1)
     ]
   }
-  const selected = chosen.map(({ suite, args: files }) => ({ suite, args: [...files, ...flagsFor(suite)] }))
+  const { chosen, explanation } = choose(values, positionals)
+  const selected = chosen.map((each) => ({ ...each, flags: flagsFor(each.suite) }))
   const isResumed = values.resume === true
-  if (isResumed && selected.some((each) => each.args.length > 0)) {
+  if (isResumed && (values.changed === true || selected.some(({ files, flags }) => files ?? flags[0]))) {
     throw new Error('--resume runs whole suites. Combine it only with --tier or --suite.')
   }
-  return { selected, isFiltered: values.title !== undefined, isResumed }
+  return {
+    selected,
+    explanation: isResumed ? [resumeNotice] : explanation,
+    isFiltered: values.title !== undefined,
+    isResumed
+  }
 }

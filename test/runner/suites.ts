@@ -5,34 +5,47 @@ import { join, sep } from 'node:path'
 /** `quick` is `npm test`, `ci` is `.ci/run`, and `all` is `npm run test:all`. Each includes the tiers before it. */
 export const tiers = ['quick', 'ci', 'all'] as const
 
-interface Scheduling {
+interface Common {
   readonly name: string
   readonly tier: typeof tiers[number]
-  /** Starts first, and runs in the background. */
-  readonly mostlyWaits?: boolean
-  /** Runs one file at a time, and nothing in the background. */
-  readonly runsAlone?: boolean
+  /** Starts with its stage, and runs beside the suites that take turns there. */
+  readonly inBackground?: boolean
+  /** Glob patterns for the files that it reads although its test files do not name them. */
+  readonly alsoReads?: readonly string[]
+  /** Glob patterns for the files and folders after a change to which `--changed` runs the whole suite. */
+  readonly runsAfterChangeTo?: readonly string[]
 }
 
-export interface TestSuite extends Scheduling {
+export interface TestSuite extends Common {
   readonly runner: 'vitest' | 'playwright'
   /** Glob patterns below `test`, without the suffix `.test.ts` or `.spec.ts`. */
   readonly include: readonly string[]
   readonly exclude?: readonly string[]
   readonly browser?: 'chromium' | 'firefox'
+  /** How many files run at once. @default one per core */
+  readonly workers?: number
   /** Loads each module once per worker, which saves half a second per file. `vi.mock` does not work then. */
   readonly sharesModules?: boolean
   /** Runs the tests, and the programs that they start, on the oldest supported Node.js. */
   readonly usesOldestNode?: boolean
 }
 
-/** An npm script that counts as one test. */
-interface Check extends Scheduling {
+/** An npm script that counts as one test. It runs at the lowest priority. */
+interface Check extends Common {
   readonly runner: 'npm'
   readonly script: readonly string[]
+  /** The file in `test` that the script runs, if it is one that tests the built package. */
+  readonly program?: string
 }
 
 export type Suite = TestSuite | Check
+
+export interface Stage {
+  /** How many suites run at once, not counting those in the background. */
+  readonly atOnce: number
+  /** In the order in which they start. */
+  readonly suites: readonly Suite[]
+}
 
 /** The tests of `src`, which run in Node.js and in browsers. */
 const core = ['src/**/*', 'runs/*/*', 'public-api/*', 'chaos/*']
@@ -51,6 +64,9 @@ const portable = [
   'src/network/{exchange,monitor,rpc}/*',
   'src/network/transport/{memory,stream-scheduler,libp2p/stream,libp2p/patches/yamux-window}'
 ]
+
+/** The tests that search all files of the repository. */
+const ofWholeProject = ['node/project/{changed,config-used,error-text,import-cycles,recipes,references,tiers}']
 
 /** The tests of `node` that start daemons or other programs, or that need root or kubo. */
 const withProcesses = [
@@ -77,7 +93,7 @@ const withModuleMocks = ['node/commands/ctl/get', 'node/ipfs/file-sync', 'node/s
 
 /** The longer tests of data safety and access control, most of them with clusters of real daemons. */
 const withServers = [
-  'e2e/servers/!(two-peers|btrfs)',
+  'e2e/servers/{!(two-peers|btrfs),packs/*}',
   'chaos/processes/*',
   'network/privacy',
   'interop/{kubo/import,kubo/ipfs-proxy,kubo/keeps-pins,kubo/removals,website}',
@@ -114,32 +130,61 @@ const mainFlows = [
   'e2e/dashboard/{access,remote,tab}',
   'e2e/tabs/{old-browsers,tab-and-node,tab-and-tab,web-app}',
   'e2e/tabs/{frozen-tab,full-tab,membership,tab-life}',
-  'e2e/origins/*'
+  'e2e/{origins/*,examples/library}'
 ]
 /** Playwright tests that keep all cores busy. */
 const crowds = ['e2e/tabs/{many-tabs,tab-and-go}']
 
+/** The longest files of their suites. They start first, in this order, so that no suite ends with a long file. */
+export const longest = [
+  'e2e/servers/{packs/power-loss,safety,space}',
+  'e2e/servers/packs/*',
+  'e2e/servers/{behind,disks,heartbeat,repair,store-disk,three-peers}',
+  'node/{raft,scans/scans,ipfs/packs/faults,commands/follow,transport/hostile-member}',
+  'chaos/content/{behind,packs,simulation,store-faults}',
+  '{interop/kubo/removals,web/peer-api}',
+  'e2e/servers/{access,links,member-list,revocation,sandbox}'
+]
+
+const check = { runner: 'npm', inBackground: true } as const
 const vitest = { runner: 'vitest' } as const
 const inChromium = { ...vitest, browser: 'chromium', sharesModules: true } as const
 const playwright = { runner: 'playwright', browser: 'chromium' } as const
+const code = ['**/*.{ts,tsx,mjs}']
+const publicApi = ['{src,node,web}/{index,public-types}.ts', 'src/api/{client.ts,definitions}', 'test/public-api']
+const sharedWithGo = ['src/{api/json,base/encoding/{go,msgpack},model/pin,network/{monitor,rpc,transport},pinset}']
+const documents = ['docs/**', '*.md']
+const ofPackage = { ...check, program: 'test/package.ts', alsoReads: documents }
 
-/** In the order in which they run. */
-export const suites: readonly Suite[] = [
-  { ...vitest, name: 'timers', tier: 'ci', include: ['network/timers'], mostlyWaits: true },
-  { ...vitest, name: 'topologies', tier: 'ci', include: ['network/topologies'], mostlyWaits: true },
-  { ...vitest, name: 'hosts', tier: 'all', include: ['network/{hosts,relay-limits}'], mostlyWaits: true },
-  { ...vitest, name: 'rolling', tier: 'all', include: ['e2e/servers/rolling/*'], mostlyWaits: true },
-  { runner: 'npm', name: 'types', tier: 'ci', script: ['types'] },
-  { runner: 'npm', name: 'lint', tier: 'ci', script: ['lint'] },
-  { runner: 'npm', name: 'api', tier: 'ci', script: ['api'] },
-  { runner: 'npm', name: 'package', tier: 'ci', script: ['check:package'] },
-  { runner: 'npm', name: 'from-git', tier: 'all', script: ['check:package', '--', '--from-git'] },
+/** Suites whose servers have timers of a few seconds. The checks use the CPU time that they leave. */
+const withShortTimers: readonly Suite[] = [
+  { ...check, name: 'types', tier: 'ci', script: ['types'], alsoReads: code, runsAfterChangeTo: code },
+  { ...check, name: 'lint', tier: 'ci', script: ['lint'], alsoReads: code, runsAfterChangeTo: code },
+  {
+    ...check,
+    name: 'api',
+    tier: 'ci',
+    script: ['api'],
+    alsoReads: ['test/public-api/*'],
+    runsAfterChangeTo: publicApi
+  },
+  { ...ofPackage, name: 'package', tier: 'ci', script: ['check:package'] },
+  { ...vitest, name: 'one-year', tier: 'ci', include: ['aging/one-year'] },
+  { ...vitest, name: 'damage', tier: 'ci', include: damageInCi }
+]
+
+/** The other suites of CI. `servers` often waits for its daemons, so the busy suites take turns beside it. */
+const overlapping: readonly Suite[] = [
+  { ...vitest, name: 'timers', tier: 'ci', include: ['network/timers'], inBackground: true },
+  { ...vitest, name: 'servers', tier: 'ci', include: withServers },
+  { ...vitest, name: 'topologies', tier: 'ci', include: ['network/topologies'] },
   {
     ...vitest,
     name: 'unit',
     tier: 'quick',
     include: [...core, 'node/**/*', 'interop/soak/*', 'e2e/servers/two-peers'],
     exclude: [
+      ...ofWholeProject,
       ...withProcesses,
       ...withLongWaits,
       ...withModuleMocks,
@@ -150,15 +195,6 @@ export const suites: readonly Suite[] = [
     ],
     sharesModules: true
   },
-  // This simulation replaces the global timers, so it cannot share a process with other tests.
-  {
-    ...vitest,
-    name: 'content',
-    tier: 'quick',
-    include: ['chaos/content/*'],
-    exclude: [...simulations, ...slow]
-  },
-  { ...vitest, name: 'simulations', tier: 'ci', include: simulations },
   {
     ...vitest,
     name: 'processes',
@@ -167,8 +203,8 @@ export const suites: readonly Suite[] = [
     exclude: withServers,
     sharesModules: true
   },
-  { ...vitest, name: 'oldest-node', tier: 'ci', include: ['e2e/servers/two-peers'], usesOldestNode: true },
-  { ...vitest, name: 'mocks', tier: 'ci', include: withModuleMocks },
+  { ...playwright, name: 'pages', tier: 'ci', include: mainFlows },
+  { ...vitest, name: 'simulations', tier: 'ci', include: simulations },
   {
     ...inChromium,
     name: 'chromium',
@@ -176,31 +212,67 @@ export const suites: readonly Suite[] = [
     include: ['web/**/*', ...core],
     exclude: process.env['ALL_IN_CHROMIUM'] === '1' ? [] : portable
   },
-  { ...playwright, name: 'pages', tier: 'ci', include: mainFlows },
-  { ...vitest, name: 'servers', tier: 'ci', include: withServers },
-  { ...vitest, name: 'packs', tier: 'ci', include: ['e2e/servers/packs/*'] },
-  { ...vitest, name: 'damage', tier: 'ci', include: damageInCi },
-  { ...vitest, name: 'one-year', tier: 'ci', include: ['aging/one-year'], runsAlone: true },
-  { ...vitest, name: 'more-damage', tier: 'all', include: damage, exclude: damageInCi },
+  // This simulation replaces the global timers, so it cannot share a process with other tests.
+  { ...vitest, name: 'content', tier: 'quick', include: ['chaos/content/*'], exclude: [...simulations, ...slow] },
+  {
+    ...vitest,
+    name: 'project',
+    tier: 'quick',
+    include: ofWholeProject,
+    alsoReads: ['**'],
+    runsAfterChangeTo: ['**'],
+    sharesModules: true
+  },
+  { ...vitest, name: 'oldest-node', tier: 'ci', include: ['e2e/servers/two-peers'], usesOldestNode: true },
+  { ...vitest, name: 'mocks', tier: 'ci', include: withModuleMocks }
+]
+
+/** The suites beyond CI that leave some CPU time to others. */
+const beyondCi: readonly Suite[] = [
+  { ...vitest, name: 'hosts', tier: 'all', include: ['network/{hosts,relay-limits}'], inBackground: true },
+  { ...vitest, name: 'rolling', tier: 'all', include: ['e2e/servers/rolling/*'], inBackground: true },
+  { ...ofPackage, name: 'from-git', tier: 'all', script: ['check:package', '--', '--from-git'] },
   { ...vitest, name: 'slow', tier: 'all', include: slow },
-  { ...vitest, name: 'image', tier: 'all', include: ['network/image'] },
-  { ...vitest, name: 'go', tier: 'all', include: ['interop/{go-programs,mixed}/*'], sharesModules: true },
+  { ...vitest, name: 'image', tier: 'all', include: ['network/image'], alsoReads: documents },
   { ...playwright, name: 'more-pages', tier: 'all', include: ['e2e/**/*'], exclude: [...mainFlows, ...crowds] },
-  { ...playwright, name: 'crowds', tier: 'all', include: crowds, runsAlone: true },
   {
     ...inChromium,
     name: 'firefox',
     tier: 'all',
     browser: 'firefox',
     include: [process.env['ALL_IN_FIREFOX'] === '1' ? 'web/**/*' : 'web/{helia,idb-*,peer-api,webrtc-direct}']
-  },
-  { ...playwright, name: 'firefox-pages', tier: 'all', browser: 'firefox', include: ['e2e/**/*'], runsAlone: true },
-  { ...vitest, name: 'network', tier: 'all', include: ['network/{load,phone}'], runsAlone: true },
-  { ...vitest, name: 'public-ipfs', tier: 'all', include: ['network/public-ipfs/*'], runsAlone: true },
-  { ...vitest, name: 'community', tier: 'all', include: ['network/community/*'], runsAlone: true },
-  { ...vitest, name: 'aging-mistakes', tier: 'all', include: ['aging/planted'], runsAlone: true },
-  { ...vitest, name: 'ten-years', tier: 'all', include: ['aging/ten-years'], runsAlone: true }
+  }
 ]
+
+/** The suites beyond CI that need the whole machine. */
+const alone: readonly Suite[] = [
+  { ...vitest, name: 'more-damage', tier: 'all', include: damage, exclude: damageInCi },
+  {
+    ...vitest,
+    name: 'go',
+    tier: 'all',
+    include: ['interop/{go-programs,mixed}/*'],
+    sharesModules: true,
+    runsAfterChangeTo: sharedWithGo
+  },
+  { ...playwright, name: 'crowds', tier: 'all', include: crowds, workers: 1 },
+  { ...playwright, name: 'firefox-pages', tier: 'all', browser: 'firefox', include: ['e2e/**/*'], workers: 1 },
+  { ...vitest, name: 'network', tier: 'all', include: ['network/{load,phone}'], workers: 1 },
+  { ...vitest, name: 'public-ipfs', tier: 'all', include: ['network/public-ipfs/*'], workers: 1 },
+  { ...vitest, name: 'community', tier: 'all', include: ['network/community/*'], workers: 1 },
+  { ...vitest, name: 'aging-mistakes', tier: 'all', include: ['aging/planted'] },
+  { ...vitest, name: 'ten-years', tier: 'all', include: ['aging/ten-years'] }
+]
+
+/** A stage begins when the one before it has ended. */
+export const stages: readonly Stage[] = [
+  { atOnce: 1, suites: withShortTimers },
+  { atOnce: 2, suites: overlapping },
+  { atOnce: 1, suites: beyondCi },
+  { atOnce: 1, suites: alone }
+]
+
+export const suites = stages.flatMap((stage) => stage.suites)
 
 export const root = join(import.meta.dirname, '../..')
 
@@ -208,14 +280,14 @@ export const suitesOf = (runner: TestSuite['runner']): readonly TestSuite[] =>
   suites.filter((suite): suite is TestSuite => suite.runner === runner)
 
 /** Returns the files that match these patterns, relative to the repository. */
-export function findFiles (runner: TestSuite['runner'], patterns: readonly string[]): readonly string[] {
+export function findFiles (runner: TestSuite['runner'], patterns: readonly string[], cwd = root): readonly string[] {
   const suffix = runner === 'vitest' ? '.test.{ts,tsx}' : '.spec.ts'
-  return globSync(patterns.map((pattern) => `test/${pattern}${suffix}`), { cwd: root })
+  return globSync(patterns.map((pattern) => `test/${pattern}${suffix}`), { cwd })
     .map((file) => file.replaceAll(sep, '/')).toSorted()
 }
 
-export function filesOf (suite: Suite): readonly string[] {
+export function filesOf (suite: Suite, cwd = root): readonly string[] {
   if (suite.runner === 'npm') return []
-  const excluded = new Set(findFiles(suite.runner, suite.exclude ?? []))
-  return findFiles(suite.runner, suite.include).filter((file) => !excluded.has(file))
+  const excluded = new Set(findFiles(suite.runner, suite.exclude ?? [], cwd))
+  return findFiles(suite.runner, suite.include, cwd).filter((file) => !excluded.has(file))
 }

@@ -9,6 +9,7 @@ import type { WebPeerOptions } from '../../../web/web-peer.ts'
 import { joinLinkOf } from '../../join-link.ts'
 import type { PeerProcess, PeerSettings } from '../../processes.ts'
 import { createPeerProcess } from '../../processes.ts'
+import { startCpuTimer } from '../../runner/times.ts'
 import { pagesVariable } from './build-pages.ts'
 import { Machines } from './machines.ts'
 import type { StaticSite } from './static-site.ts'
@@ -72,7 +73,21 @@ async function printTabLog (page: Page, index: number): Promise<void> {
   process.stderr.write(`--- tab ${index + 1}\n${log}\n`)
 }
 
-export const test = base.extend<{ cluster: Cluster, machines: Machines, tabs: Tabs }, { site: StaticSite }>({
+interface Fixtures {
+  readonly cluster: Cluster
+  readonly machines: Machines
+  readonly tabs: Tabs
+  /** Records the CPU time of each test for `test/runner/playwright.ts`. */
+  readonly cpuTime: undefined
+}
+
+export const test = base.extend<Fixtures, { site: StaticSite }>({
+  cpuTime: [async ({}, use, info) => {
+    const elapsed = startCpuTimer()
+    await use(undefined)
+    const seconds = elapsed()
+    if (seconds !== undefined) info.annotations.push({ type: 'cpu', description: String(seconds) })
+  }, { auto: true }],
   site: [async ({}, use) => {
     const site = await serveFolder(process.env[pagesVariable] ?? '')
     await use(site)

@@ -1,77 +1,109 @@
 /** Tests which results `npm test -- --resume` reuses. */
-import { execFileSync } from 'node:child_process'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { appendFile, mkdir, rm, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { empty, type Outcome } from '../../runner/outcome.ts'
-import { forgetSuite, PassedSuites } from '../../runner/passed-suites.ts'
+import { PassedSuites } from '../../runner/passed-suites.ts'
+import type { Suite } from '../../runner/suites.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 const passed: Outcome = { ...empty, passed: 3 }
+const suiteOf = (name: string): Suite => ({ name, tier: 'all', runner: 'vitest', include: [`${name}/*`] })
+const [first, second] = [suiteOf('first'), suiteOf('second')]
+const lint: Suite = { name: 'lint', tier: 'all', runner: 'npm', script: ['lint'], alsoReads: ['**/*.ts'] }
 
-async function createRepository (): Promise<string> {
-  const root = await temporaryFolder()
-  await mkdir(join(root, 'test'))
-  await writeFile(join(root, '.gitignore'), 'test-results/\n*.log\n')
-  await writeFile(join(root, 'test/seeds.ts'), `export const seeds = ${'process.env'}['SEEDS']`)
-  await writeFile(join(root, 'README.md'), 'first')
-  execFileSync('git', ['init', '--quiet'], { cwd: root })
-  execFileSync('git', ['add', '.'], { cwd: root })
-  vi.stubEnv('TEST_REQUIRES', '')
-  onTestFinished(() => void vi.unstubAllEnvs())
-  return root
+const files = {
+  '.gitignore': 'test-results/\n*.log\n',
+  'docs/first.md': '',
+  'docs/guides/second.md': '',
+  'docs/unread.md': '',
+  'src/peer.ts': '',
+  'test/first/one.test.ts': "import './helper.ts'",
+  'test/first/helper.ts': `readFile(join(root, 'docs/first.md'), ${'process.env'}['SEEDS'])`,
+  'test/runner/suites.ts': '',
+  'test/second/two.test.ts': "readdir(join(import.meta.dirname, '../../docs/guides')); fork('child.ts')",
+  'test/second/child.ts': '',
+  'test/setup.ts': '',
+  'vitest.config.ts': "import './test/runner/suites.ts'; const setup = 'test/setup.ts'"
 }
 
-test('a later run has the results of the earlier runs, even if ignored files have changed', async () => {
-  const root = await createRepository()
-  new PassedSuites(root).record('unit', passed)
-  await writeFile(join(root, 'all.log'), 'output')
-  new PassedSuites(root).record('pages', empty)
-  const later = new PassedSuites(root)
-  expect(['unit', 'pages', 'go'].map((name) => later.get(name)?.outcome)).toEqual([passed, empty, undefined])
-  expect(later.isOutdated).toBe(false)
+async function createRepository () {
+  const root = await temporaryFolder()
+  for (const [name, text] of Object.entries(files)) {
+    await mkdir(dirname(join(root, name)), { recursive: true })
+    await writeFile(join(root, name), text)
+  }
+  vi.stubEnv('TEST_REQUIRES', '')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const record = new PassedSuites(root)
+  return {
+    root,
+    record,
+    run: (suite: Suite, outcome = passed) => record.record(suite, record.fingerprintOf(suite), outcome),
+    /** Returns the names of the suites that a later run would skip. */
+    skipped: (): string => {
+      const later = new PassedSuites(root)
+      return [first, second, lint].filter((suite) => later.get(suite)?.fingerprint === later.fingerprintOf(suite))
+        .map(({ name }) => name).join()
+    }
+  }
+}
+
+test.for(
+  [
+    ['all.log', 'first,second,lint'],
+    ['docs/unread.md', 'first,second,lint'],
+    ['docs/first.md', 'second,lint'],
+    ['docs/guides/new.md', 'first,lint'],
+    ['test/first/helper.ts', 'second'],
+    ['test/first/new.test.ts', 'second'],
+    ['test/second/child.ts', 'first'],
+    ['test/runner/suites.ts', 'first,second'],
+    ['test/setup.ts', ''],
+    ['test/first/data.bin', ''],
+    ['src/peer.ts', ''],
+    ['package-lock.json', '']
+  ] as const
+)('after a write to %s, these results are kept: %s', async ([name, kept]) => {
+  const { root, run, skipped } = await createRepository()
+  for (const suite of [first, second, lint]) run(suite)
+  await appendFile(join(root, name), '\n')
+  expect(skipped()).toBe(kept)
 })
 
-test.for<readonly [string, (root: string) => unknown]>([
-  ['a file is edited', (root) => writeFile(join(root, 'README.md'), 'other')],
-  ['a file is added', (root) => writeFile(join(root, 'new.ts'), '')],
-  ['a file is deleted', (root) => rm(join(root, 'README.md'))],
-  ['an environment variable of the tests changes', () => vi.stubEnv('SEEDS', '1-5000')]
-])('results are discarded if %s', async ([, change]) => {
-  const root = await createRepository()
-  new PassedSuites(root).record('unit', passed)
-  await change(root)
-  const later = new PassedSuites(root)
-  expect([later.get('unit'), later.isOutdated]).toEqual([undefined, true])
+test('a result is discarded if a file, an option or an environment variable of its suite changes', async () => {
+  const { root, record, run, skipped } = await createRepository()
+  for (const suite of [first, second]) run(suite)
+  expect(record.get(first)?.outcome).toEqual(passed)
+  expect(record.fingerprintOf({ ...first, inBackground: true })).not.toBe(record.get(first)?.fingerprint)
+  vi.stubEnv('SEEDS', '1-5000')
+  expect(skipped()).toBe('second')
+  await rm(join(root, 'docs/guides/second.md'))
+  expect(skipped()).toBe('')
 })
 
-test('a suite is not recorded if it fails, has a forbidden skip, or a source changes while it runs', async () => {
-  const root = await createRepository()
+test('a suite is not recorded if it fails, has a forbidden skip, or an input changes while it runs', async () => {
+  const { root, record, run } = await createRepository()
   vi.stubEnv('TEST_REQUIRES', 'kubo')
-  const run = new PassedSuites(root)
-  run.record('failed', { ...passed, failed: 1 })
-  run.record('crashed', { ...passed, success: false })
-  run.record('skipped', { ...passed, skipped: 1, skippedNames: ['on a small disk'] })
-  await writeFile(join(root, 'README.md'), 'other')
-  run.record('edited', passed)
-  await writeFile(join(root, 'README.md'), 'first')
-  run.record('passed', passed)
-  const later = new PassedSuites(root)
-  expect(['failed', 'crashed', 'skipped', 'edited', 'passed'].filter((name) => later.get(name))).toEqual(['passed'])
+  run(first, { ...passed, failed: 1 })
+  run(first, { ...passed, success: false })
+  run(first, { ...passed, skipped: 1, skippedNames: ['on a small disk'] })
+  const atStart = record.fingerprintOf(first)
+  await writeFile(join(root, 'src/peer.ts'), 'other')
+  record.record(first, atStart, passed)
+  expect(record.get(first)).toBeUndefined()
 })
 
 test('a later failure cancels the pass of that suite only', async () => {
-  const root = await createRepository()
-  const run = new PassedSuites(root)
-  for (const name of ['unit', 'pages']) run.record(name, passed)
-  forgetSuite(root, 'unit')
-  const later = new PassedSuites(root)
-  expect(['unit', 'pages'].filter((name) => later.get(name))).toEqual(['pages'])
+  const { record, run, skipped } = await createRepository()
+  for (const suite of [first, second]) run(suite)
+  record.forget(first)
+  expect(skipped()).toBe('second')
 })
 
 test('a truncated record counts as none', async () => {
-  const root = await createRepository()
-  new PassedSuites(root).record('unit', passed)
-  await writeFile(join(root, 'test-results/passed-suites.json'), '{"finger')
-  expect(new PassedSuites(root).get('unit')).toBeUndefined()
+  const { root, run, skipped } = await createRepository()
+  run(first)
+  await writeFile(join(root, 'test-results/passed-suites.json'), '{"first')
+  expect(skipped()).toBe('')
 })

@@ -2,11 +2,12 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { readPromises, withoutSuffix } from '../../runner/promises.ts'
 import { select } from '../../runner/selection.ts'
-import { filesOf, findFiles, root, suites, suitesOf } from '../../runner/suites.ts'
+import { filesOf, findFiles, longest, root, suites, suitesOf } from '../../runner/suites.ts'
 
 test('every test file belongs to a tier', () => {
-  const assigned = new Set(suites.flatMap(filesOf))
+  const assigned = new Set(suites.flatMap((suite) => filesOf(suite)))
   const files = globSync('{src,node,web,test}/**/*.{test,spec}.*', { cwd: root })
   expect(files.length).toBeGreaterThan(400)
   expect(files.filter((file) => !assigned.has(file)), 'add these files to test/runner/suites.ts').toEqual([])
@@ -16,7 +17,7 @@ test('every pattern of a suite matches a file', () => {
   const stale = [...suitesOf('vitest'), ...suitesOf('playwright')].flatMap(({ runner, include, exclude = [] }) =>
     [...include, ...exclude].filter((pattern) => findFiles(runner, [pattern]).length === 0)
   )
-  expect(stale).toEqual([])
+  expect([...stale, ...longest.filter((pattern) => findFiles('vitest', [pattern]).length === 0)]).toEqual([])
 })
 
 test('`npm test` needs no root, browser or kubo, and starts daemons in only one test', () => {
@@ -28,23 +29,19 @@ test('`npm test` needs no root, browser or kubo, and starts daemons in only one 
 })
 
 test('every promise in the manual has tests, and CI runs them', () => {
-  const page = readFileSync(join(root, 'docs/contributors/development.md'), 'utf8')
-  const [, table = ''] = /^\| Promise \| Tests \|\n.*\n((?:\|.*\n)+)/m.exec(page) ?? []
-  const inCi = select(['--tier=ci']).selected.flatMap(({ suite }) => filesOf(suite))
-    .map((file) => file.replace(/^test\/(.*)\.(?:test|spec)\.ts$/, '$1'))
-  const rows = table.trim().split('\n')
-  expect(rows.length).toBeGreaterThan(20)
-  for (const row of rows) {
-    const [, promise, tests = ''] = row.split('|')
-    expect(tests.split(',').map((name) => name.replaceAll(/[ `]/g, '')).filter((name) => !inCi.includes(name)), promise)
-      .toEqual([])
+  const inCi = select(['--tier=ci']).selected.flatMap(({ suite }) => filesOf(suite)).map(withoutSuffix)
+  const promises = readPromises()
+  expect(promises.length).toBeGreaterThan(20)
+  for (const { promise, tests } of promises) {
+    expect(tests, promise).not.toEqual([])
+    expect(tests.filter((name) => !inCi.includes(name)), promise).toEqual([])
   }
 })
 
 const namesFor = (...args: string[]): string[] => select(args).selected.map(({ suite }) => suite.name)
 
 test('each tier includes the tiers before it', () => {
-  expect(namesFor()).toEqual(['unit', 'content'])
+  expect(namesFor()).toEqual(['unit', 'content', 'project'])
   expect(namesFor('--tier=ci')).toEqual(expect.arrayContaining(['unit', 'timers', 'lint']))
   expect(namesFor('--tier=ci')).not.toContain('firefox')
   expect(namesFor('--tier', 'all')).toHaveLength(suites.length)
@@ -53,20 +50,20 @@ test('each tier includes the tiers before it', () => {
 test('a path selects files of any tier, each in one suite, and the options go to its runner', () => {
   expect(
     select(['./test/src/network/join/join', '-t', 'title', 'tab-and-tab']).selected.map((
-      { suite, args }
-    ) => [suite.name, args])
+      { suite, files = [], flags }
+    ) => [suite.name, [...files, ...flags]])
   )
     .toEqual([
       ['unit', ['test/src/network/join/join-link.test.ts', '--testNamePattern=title']],
       ['pages', ['test/e2e/tabs/tab-and-tab.spec.ts', '--grep=title']]
     ])
   expect(namesFor('--suite=chromium', 'test/src/network/join')).toEqual(['chromium'])
-  expect(namesFor('--suite=unit,content', '--suite=packs')).toEqual(['unit', 'content', 'packs'])
+  expect(namesFor('--suite=unit,content', '--suite=mocks')).toEqual(['unit', 'content', 'mocks'])
 })
 
 test('--resume takes only whole suites', () => {
   expect(select(['--resume', '--suite=unit']).isResumed).toBe(true)
-  for (const args of [['test/src/network/join'], ['-t', 'title'], ['--', '--bail=1']]) {
+  for (const args of [['test/src/network/join'], ['-t', 'title'], ['--', '--bail=1'], ['--changed']]) {
     expect(() => select(['--resume', ...args])).toThrow('runs whole suites')
   }
 })
