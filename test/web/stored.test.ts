@@ -13,18 +13,20 @@ import first from './stored/0.1.0.json' with { type: 'json' }
 import second from './stored/0.2.0.json' with { type: 'json' }
 import third from './stored/0.3.0.json' with { type: 'json' }
 import fourth from './stored/0.4.0.json' with { type: 'json' }
+import fifth from './stored/0.5.0.json' with { type: 'json' }
 import type { Interruption } from './stored/cut-off.ts'
 import type { StoredDatabase } from './stored/databases.ts'
 import { load, valueOf } from './stored/databases.ts'
 import { stored } from './stored/make.ts'
 import { formatKey, nextVersion, prefixByte } from './stored/next.ts'
 
-const latest = fourth as unknown as readonly StoredDatabase[]
+const latest = fifth as unknown as readonly StoredDatabase[]
 const released: ReadonlyArray<[version: string, databases: readonly StoredDatabase[]]> = [
   ['0.1.0', first as unknown as readonly StoredDatabase[]],
   ['0.2.0', second as unknown as readonly StoredDatabase[]],
   ['0.3.0', third as unknown as readonly StoredDatabase[]],
-  ['0.4.0', latest]
+  ['0.4.0', fourth as unknown as readonly StoredDatabase[]],
+  ['0.5.0', latest]
 ]
 const stateOf = (databases: readonly StoredDatabase[]): StoredDatabase => {
   const found = databases.find(({ name }) => name.endsWith('-state'))

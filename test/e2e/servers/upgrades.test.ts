@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { formatOf } from '../../../node/ipfs/store/layout.ts'
 import { unpack } from '../../node/stored/archives.ts'
 import { editions, linkedPath, type Manifest } from '../../node/stored/cluster/manifest.ts'
+import { versions } from '../../node/stored/cluster/open.ts'
 import { largeText, smallFiles } from '../../node/stored/content.ts'
 import { temporaryFolder } from '../../node/temporary-folder.ts'
 import type { Machine } from '../support/machines.ts'
@@ -18,7 +19,7 @@ async function expectContent ({ pinswarm }: Machine): Promise<void> {
   expect(await pinswarm(`cat ${paths.join(' ')} large`) === expected).toBe(true)
 }
 
-test.for([['0.1.0', 'packs'], ['0.2.0', 'packs'], ['0.3.0', 'packs'], ['0.4.0', 'files']] as const)(
+test.for([['0.1.0', 'packs'], ['0.2.0', 'packs'], ['0.3.0', 'packs'], ['0.4.0', 'files'], ['0.5.0', 'files']] as const)(
   'keeps the identity and the files of version %s through gc, kill -9 and a conversion to %s',
   async ([version, format]) => {
     const server = await machines.create(version)
@@ -37,8 +38,8 @@ test.for([['0.1.0', 'packs'], ['0.2.0', 'packs'], ['0.3.0', 'packs'], ['0.4.0', 
 )
 
 // The daemon has the real clock, so this test uses only links and tokens that never expire.
-test('keeps the versions, links, tokens and revocations of a manager of version 0.4.0', async () => {
-  const archive = await unpack('cluster-0.4.0', await temporaryFolder())
+test.for(versions)('keeps the versions, links, tokens and revocations of a manager of version %s', async (version) => {
+  const archive = await unpack(`cluster-${version}`, await temporaryFolder())
   const { handbook, links, tokens } = JSON.parse(await readFile(join(archive, 'manifest.json'), 'utf8')) as Manifest
   const server = await createWithGateway(machines, 'manager')
   await cp(join(archive, 'manager'), server.folder, { recursive: true })

@@ -22,7 +22,7 @@ async function expectComplete (peer: NodePeer): Promise<void> {
   expect(await collect(peer.cluster.recovery?.unclaimed({}) ?? expect.unreachable())).toEqual([])
 }
 
-it.for(['0.1.0', '0.2.0', '0.3.0', '0.4.0'])(
+it.for(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0'])(
   'keeps the pins and content of version %s through gc, a restart and both conversions',
   async (version) => {
     const folder = await unpack(version, await temporaryFolder())
@@ -63,7 +63,7 @@ it.for(['0.1.0', '0.2.0', '0.3.0', '0.4.0'])(
   }
 )
 
-it.for([['0.3.0', 'packs'], ['0.4.0', 'files']] as const)(
+it.for([['0.3.0', 'packs'], ['0.4.0', 'files'], ['0.5.0', 'files']] as const)(
   'makes no garbage of version %s unclaimed if the first command converts it to %s',
   async ([version, format]) => {
     const folder = await unpack(version, await temporaryFolder())

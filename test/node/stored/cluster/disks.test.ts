@@ -1,13 +1,14 @@
 /** Opens a pack store with two disks and a bin that a released version has written. */
+import { ClassicLevel } from 'classic-level'
 import { CID } from 'multiformats/cid'
 import { readFile, writeFile } from 'node:fs/promises'
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { NodePeer } from '../../../../node/node-peer.ts'
 import { collect } from '../../../contract/values.ts'
 import { metadata, unpinnedText } from '../content.ts'
 import { expectContent, pinNames } from '../peers.ts'
 import { day } from './manifest.ts'
-import { type Archive, openArchive, pinswarm, startServer, versions } from './open.ts'
+import { type Archive, openArchive, pinswarm, startServer, versions, versionsSince050 } from './open.ts'
 
 /** Replaces the paths in the list of disks, as if the release had written the store where it was extracted. */
 async function keepInPlace ({ at, root }: Archive): Promise<void> {
@@ -58,4 +59,18 @@ describe.for(versions)('the pack store of version %s', (version) => {
     expect(await pinswarm(folder, 'cat', 'unpinned')).toBe(unpinnedText)
     await expectContent(peer)
   })
+})
+
+it.for(versionsSince050)('reports a disk as in use while a server of version %s holds its lock', async (version) => {
+  const archive = await openArchive(version)
+  const folder = archive.at('two-disks')
+  await keepInPlace(archive)
+  // A running server of that release keeps this database open.
+  const lock = new ClassicLevel(archive.at('second-disk/.lock'), { createIfMissing: false })
+  onTestFinished(() => lock.close())
+  await lock.open()
+  expect(JSON.parse(await pinswarm(folder, 'service', 'store', 'disk', 'ls', '--json'))).toMatchObject([
+    { state: 'active' },
+    { state: 'missing', error: expect.stringContaining('another process uses') as string }
+  ])
 })

@@ -6,14 +6,9 @@
 import { CID } from 'multiformats/cid'
 import { code as raw } from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { execFile } from 'node:child_process'
-import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { promisify } from 'node:util'
+import { rename, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { NodePeer } from '../../../../node/node-peer.ts'
-import type { createNodePeer } from '../../../../node/peer.ts'
 import type { ClusterClient } from '../../../../src/api/client.ts'
 import { collect } from '../../../contract/values.ts'
 import { freePort } from '../../../ports.ts'
@@ -21,6 +16,7 @@ import { eventually } from '../../../runs/raft/processes.ts'
 import { add, directoryEntries, file } from '../add.ts'
 import { pack } from '../archives.ts'
 import { anyPort, apiPorts, isPinned, largeText, restUrl, unpinnedText } from '../content.ts'
+import { loadRelease } from '../release.ts'
 import {
   day,
   editions,
@@ -34,17 +30,8 @@ import {
   uploadText
 } from './manifest.ts'
 
-const [version, dist] = process.argv.slice(2)
-if (version === undefined || dist === undefined) throw new Error('expected a version and its dist folder')
-const load = async (name: string): Promise<unknown> => await import(pathToFileURL(resolve(dist, name)).href)
-const server = await load('node.js') as { readonly createNodePeer: typeof createNodePeer }
-const client = await load('client.js') as { readonly ClusterClient: typeof ClusterClient }
-const program = resolve(dist, 'bin/pinswarm.js')
-
-const root = await mkdtemp(join(tmpdir(), 'pinswarm-stored-'))
 const expires = `${lifetime / day}d`
 const swarmPort = await freePort()
-const peers: NodePeer[] = []
 
 const environmentOf = (name: string): Record<string, string> => ({
   ...apiPorts,
@@ -58,22 +45,11 @@ const environmentOf = (name: string): Record<string, string> => ({
   }
 })
 
-async function start (name: string): Promise<NodePeer> {
-  const peer = await server.createNodePeer({ folder: join(root, name), environment: environmentOf(name) })
-  peers.push(peer)
-  await peer.start()
-  await peer.ready()
-  return peer
-}
-
-/** Runs `pinswarm` for the peer with this name, and returns its output. */
-async function pinswarm (name: string, ...args: string[]): Promise<string> {
-  const env = { ...process.env, ...environmentOf(name), IPFS_CLUSTER_PATH: join(root, name) }
-  return (await promisify(execFile)(process.execPath, [program, ...args], { env })).stdout.trim()
-}
+const release = await loadRelease(environmentOf)
+const { version, root, start, pinswarm } = release
 
 const clientOf = (peer: NodePeer, token?: string): ClusterClient =>
-  new client.ClusterClient({ url: restUrl(peer), credentials: token === undefined ? login : { token } })
+  new release.ClusterClient({ url: restUrl(peer), credentials: token === undefined ? login : { token } })
 
 async function writeDisks (): Promise<Pick<Manifest, 'garbage'>> {
   const onFirst = await start('two-disks')
@@ -182,6 +158,5 @@ try {
   await writeFile(join(root, 'manifest.json'), JSON.stringify(manifest, undefined, 2))
   await pack(`cluster-${version}`, root)
 } finally {
-  for (const peer of peers) await peer.stop()
-  await rm(root, { recursive: true })
+  await release.remove()
 }
