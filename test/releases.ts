@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 
-export const lastRelease = { version: '0.4.0', commit: '161608701dc21a8c80f77219c55be9570cc35d76' } as const
+export const lastRelease = { version: '0.5.0', commit: '8cb7f28a1eaf5156a9f35320094e73ea5f29a6b3' } as const
 
 const root = join(import.meta.dirname, '..')
 const cache = join(root, 'node_modules/.cache/releases')

@@ -81,7 +81,6 @@ async function upgradeCluster (consensus: Consensus, context: TestContext): Prom
   const servers = await startCluster(machines, consensus)
   context.onTestFinished(async () => await clients.detach(...servers))
   const [first, second, third] = servers as [Server, Server, Server]
-  const outdated = new Set(servers)
   const timing = timingFor((await first.client.replication()).gracePeriod)
 
   const connected = async (): Promise<void> =>
@@ -106,17 +105,15 @@ async function upgradeCluster (consensus: Consensus, context: TestContext): Prom
   const upgrade = async (server: Server, reconciler: Server): Promise<void> => {
     expect(await versionOf(server)).toContain(`pinswarm.${lastRelease.version}`)
     await clients.detach(server)
-    // An upload may be on its way to the server. 0.4.0 also keeps choosing a stopped server until its metrics expire.
+    // An upload may be on its way to the server.
     clients.excused = servers
     await server.stop()
-    outdated.delete(server)
-    clients.excused = [...outdated]
+    clients.excused = []
     await Promise.all([scanned(reconciler, [server]), served()])
     server.install(programFolder)
     await server.start()
     expect(await versionOf(server)).toContain(`pinswarm.${ownVersion}`)
     await connected()
-    clients.excused = []
     clients.attach(server)
     await Promise.all([scanned(first), served()])
     for (const each of servers) await expectOriginalAllocations(each, [...clients.files])
