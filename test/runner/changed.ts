@@ -46,7 +46,8 @@ export class ChangeScope {
   /** The changed files whose effect is unknown. If there is one, everything is selected. */
   readonly unplaced: readonly string[]
   readonly #sources: Sources
-  readonly #changed: readonly string[]
+  /** The files that count as changed, each with the changed file that is the reason: itself, or data beside it. */
+  readonly #changed: ReadonlyMap<string, string>
   /** The changed product files, by the tests that cover their folders. */
   readonly #covered = new Map<string, string>()
 
@@ -56,8 +57,8 @@ export class ChangeScope {
     const testFiles = suites.flatMap((suite) => filesOf(suite))
     // Tests often compute the names of their data files, so such a file counts as a change to the code beside it.
     const readers = changed.filter((file) => isWithin(file, 'test') && !isCode(file))
-      .flatMap((file) => filesNearest(posix.dirname(file), testCode))
-    this.#changed = [...changed, ...readers]
+      .flatMap((file) => filesNearest(posix.dirname(file), testCode).map((reader) => [reader, file] as const))
+    this.#changed = new Map([...readers, ...changed.map((file) => [file, file] as const)])
 
     const promises = readPromises()
     const promisesOf = (file: string): typeof promises => promises.filter(({ code }) => matches(file, code))
@@ -81,13 +82,13 @@ export class ChangeScope {
     if (unplaced !== undefined) return `the effect of ${unplaced} is unknown`
     const setup = this.#changedAmong(setupOf(this.#sources, suite).filter((file) => !isDocument(file)))
     if (setup !== undefined) return `it uses ${setup}`
-    const file = this.#changed.find((each) => matches(each, suite.runsAfterChangeTo ?? []))
+    const file = [...this.#changed.values()].find((each) => matches(each, suite.runsAfterChangeTo ?? []))
     return file === undefined ? undefined : `it checks ${file}`
   }
 
   /** Returns the reason to run a test file of a suite, or undefined if there is none. */
   reasonForFile ({ tier }: Suite, test: string): string | undefined {
-    if (this.#changed.includes(test)) return 'changed'
+    if (this.#changed.get(test) === test) return 'changed'
     const reached = this.#sources.reachedFrom([test])
     const isProcessTest = tier !== 'quick' && (reached.has(peerAssembly) || reached.has('test/built.ts'))
     // Of the product, a process test counts as using only the files that it imports itself.
@@ -102,6 +103,6 @@ export class ChangeScope {
   }
 
   #changedAmong (files: Iterable<string>): string | undefined {
-    return [...files].find((file) => this.#changed.includes(file))
+    return [...files].map((file) => this.#changed.get(file)).find((file) => file !== undefined)
   }
 }
