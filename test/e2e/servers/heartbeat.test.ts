@@ -33,7 +33,7 @@ test('a server sends its heartbeat only while the files are safe, and says why n
   const b = await machines.create('b', { ...timers, CLUSTER_HEARTBEATURL: `${origin}/variable` })
   const c = await machines.create('c', timers)
   await a.start()
-  for (const other of [b, c]) await other.start('join', await a.pinswarm('invite --uses 1'))
+  for (const other of [b, c]) await other.start('join', await a.invite())
   await eventually(async () => expect(await a.servers()).toBe(3))
   await a.add('file', '--copies 3')
   await shows(a, 'status', /This machine sends its alerts to nobody.*pinswarm settings set webhook=URL/)

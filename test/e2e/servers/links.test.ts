@@ -13,7 +13,7 @@ beforeAll(async () => {
   first = await createWithGateway(machines, 'first')
   second = await createWithGateway(machines, 'second')
   await first.start()
-  await second.start('join', await first.pinswarm('invite --uses 1'))
+  await second.start('join', await first.invite())
   await vi.waitFor(async () => expect(await first.servers()).toBe(2))
 })
 

@@ -2,6 +2,7 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { outputOf } from '../../in-process.ts'
 import type { Machine } from '../support/machines.ts'
 import { sharedMachines } from './support.ts'
 
@@ -122,7 +123,9 @@ test("a server that joins again does not bring in a revoked machine's removal", 
   await attic.pinswarm(`peers set ${await unaware.id()} --role member --force`)
   await unaware.stop()
   await unaware.start('--bootstrap', await attic.address())
-  await expect.poll(async () => await attic.pinswarm('peers mode')).toContain('Without this member list: unaware')
+  await expect.poll(async () => await outputOf('pinswarm', ['peers', 'mode'], { env: attic.env })).toContain(
+    'Without this member list: unaware'
+  )
   await expect(attic.pinswarm(`peers rm --revoke ${await thief.id()}`)).rejects.toThrow('through unaware')
   await unaware.stop()
   await expect.poll(async () => await attic.pinswarm(`peers rm --revoke ${await thief.id()}`)).toContain('unaware')

@@ -15,7 +15,7 @@ beforeAll(async () => {
   first = await machines.create('first', quickRetention)
   second = await machines.create('second', quickRetention)
   await first.start()
-  await second.start('join', await first.pinswarm('invite --uses 1'))
+  await second.start('join', await first.invite())
   await vi.waitFor(async () => expect(await first.servers()).toBe(2))
 })
 

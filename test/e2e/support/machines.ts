@@ -7,6 +7,7 @@ import { ClusterClient } from '../../../src/api/client.ts'
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { memberListApi } from '../../../src/api/definitions/member-list.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
+import { outputOf } from '../../in-process.ts'
 import { freePort } from '../../ports.ts'
 import { end, programPath, run, runOnTerminal } from '../../processes.ts'
 
@@ -70,6 +71,11 @@ async function createMachine (name: string, variables: NodeJS.ProcessEnv) {
         child.on('close', (code) => reject(new Error(`${name} exited with ${code}: ${log}`)))
       })
     },
+    /** Creates a single-use invitation. Only the current build can do that in this process. */
+    invite: async (): Promise<string> =>
+      programs === undefined
+        ? await outputOf('ipfs-cluster-service', ['invite', '--uses', '1'], { env })
+        : await pinswarm('invite --uses 1'),
     /** Runs a command on a terminal, and returns what it shows. */
     onTerminal: async (line: string, typed = '', prompt?: RegExp): Promise<string> =>
       (await runOnTerminal(programPath('pinswarm', programs), line, { env, typed, prompt })).shown,
@@ -109,7 +115,7 @@ export class Machines {
 
   /** Starts a new machine with a single-use invitation. */
   async join (name: string, inviter: Machine): Promise<Machine> {
-    return await this.start(name, 'join', await inviter.pinswarm('invite --uses 1'))
+    return await this.start(name, 'join', await inviter.invite())
   }
 
   printLogs (): void {

@@ -21,8 +21,15 @@ export interface StoredFile {
 export const contentOf = (name: string, outputLength = fileSize): Buffer<ArrayBuffer> =>
   Buffer.from(createHash('shake256', { outputLength }).update(name).digest())
 
-export const leavesOf = (name: string): readonly Buffer[] =>
-  [0, 1, 2].map((index) => contentOf(name).subarray(index * leafSize, (index + 1) * leafSize))
+/** The leaves by file name. Polls search for them many times. */
+const knownLeaves = new Map<string, readonly Buffer[]>()
+
+export function leavesOf (name: string): readonly Buffer[] {
+  const leaves = knownLeaves.get(name)
+    ?? [0, 1, 2].map((index) => contentOf(name).subarray(index * leafSize, (index + 1) * leafSize))
+  knownLeaves.set(name, leaves)
+  return leaves
+}
 
 export const optionsOf = (server: Server, name: string, isOnlyCopy: boolean) => ({
   name,
