@@ -12,7 +12,14 @@ import type { ContentNetwork, MemberBlocks } from '../../../../../src/model/bloc
 import type { Block } from '../../../../../src/model/blocks/connector.ts'
 import { BlockNotFoundError, StorageFullError } from '../../../../../src/model/blocks/errors.ts'
 import { pinWith } from '../../../../../src/model/pin/pin.ts'
-import { ipfsConnectorContract, nodeBlock, putAll, rawBlock, sampleDag } from '../../../../contract/ipfs-connector.ts'
+import {
+  each,
+  ipfsConnectorContract,
+  nodeBlock,
+  putAll,
+  rawBlock,
+  sampleDag
+} from '../../../../contract/ipfs-connector.ts'
 import { measuredConnectorContract } from '../../../../contract/measured-connector.ts'
 import { collect, ManualClock, settle } from '../../../../contract/values.ts'
 import { sleep, untilAborted } from '../../../../contract/waiting.ts'
@@ -283,6 +290,16 @@ it('does not garbage collect the blocks of an upload in progress', async () => {
   upload.end()
   expect((await putting.next()).done).toBe(true)
   await ipfs.pin(pinWith(root.cid))
+})
+
+it('keeps an upload that awaits its pin if the same content is also uploaded without a pin', async () => {
+  const { root, blocks } = await sampleDag('uploaded twice')
+  const ipfs = helia()
+  for (let upload = 0; upload < 2; upload++) await collect(ipfs.blockPutStream(each(blocks), { caller: id }))
+  ipfs.expectNoPin(root.cid)
+  expect(await collect(ipfs.repoGc())).toEqual([])
+  ipfs.expectNoPin(root.cid)
+  expect(await collect(ipfs.repoGc())).toHaveLength(8)
 })
 
 it('evicts unpinned blocks when the store is full', async () => {

@@ -200,6 +200,18 @@ it('keeps a pin without a record through ipfs gc, before the tracker has queued 
   expect(await store.has(a, b)).toEqual([true, false])
 })
 
+it('keeps stored content that is pinned after a collection has marked the needed blocks', async () => {
+  const store = await TestStore.open(10 * size)
+  for (const block of [...a.blocks, ...b.blocks]) await store.storage.put(block)
+  const all = store.storage.all.bind(store.storage)
+  vi.spyOn(store.storage, 'all').mockImplementationOnce(async function* () {
+    await store.ipfs.pin(a.pin)
+    yield* all()
+  })
+  await store.run(collect(store.ipfs.repoGc()))
+  expect(await store.has(a, b)).toEqual([true, false])
+})
+
 it('cancels and suspends the background passes during ipfs gc', async () => {
   const store = await TestStore.open(10 * size)
   for (const block of b.blocks) await store.storage.put(block)

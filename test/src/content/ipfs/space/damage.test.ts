@@ -1,6 +1,7 @@
 /** How damaged blocks affect collections and erasures. */
 import type { CID } from 'multiformats/cid'
 import { describe, expect, it } from 'vitest'
+import { pinKey } from '../../../../../src/content/ipfs/embedded/pins/pin-value.ts'
 import { day } from '../../../../../src/content/ipfs/space/bin.ts'
 import { blockKey } from '../../../../../src/model/blocks/block.ts'
 import { collect } from '../../../../contract/values.ts'
@@ -71,6 +72,16 @@ describe.for(['damaged', 'missing'] as const)('a %s block', (fault) => {
     await withLoss(fault, store, fileNode(a))
     await expect(gc(store)).rejects.toThrow('accept-loss')
   })
+})
+
+it('keeps the content of a pin whose record is damaged', async () => {
+  const store = await TestStore.open(10 * size)
+  await store.add(a, b)
+  await store.remove(b)
+  await store.records.batch([{ type: 'put', key: pinKey(a.pin.cid), value: Uint8Array.of(255, 0) }])
+  await store.restart()
+  await gc(store)
+  expect(await store.has(a, b)).toEqual([true, false])
 })
 
 it('deletes nothing of a listed pin without a record while one of its reads fails', async () => {
