@@ -261,6 +261,30 @@ describe('adding content to a cluster', () => {
     expect([one.pinCount(), other.pinCount()]).toEqual([pinned, pinned])
   })
 
+  it('keeps the shards that a running add has pinned again when their earlier root is unpinned', async () => {
+    const cluster = await runningCluster(1)
+    const { peer } = cluster.at(0)
+    const options: AddOptions = { shard: true, pin: { ...defaultPinOptions, shardSize: 600_000 } }
+    const cids = async (): Promise<readonly string[]> => (await collect(peer.pins())).map(({ cid }) => String(cid))
+    await collect(peer.add(files('a', 'b'), options))
+    const root = (await collect(peer.pins())).find(({ type }) => type === 'meta-pin') ?? expect.unreachable()
+    const before = await cids()
+    await cluster.clock.advance(5_000)
+
+    const unpinned = Promise.withResolvers<void>()
+    const entries = async function* (): AsyncGenerator<AddEntry> {
+      yield* files('a', 'b')
+      await unpinned.promise
+    }
+    const adding = collect(peer.add(entries(), options))
+    await cluster.until(async () => {
+      expect((await collect(peer.pins())).some(({ timestamp = 0 }) => timestamp > (root.timestamp ?? 0))).toBe(true)
+    })
+    await peer.unpin(root.cid).finally(unpinned.resolve)
+    await adding
+    expect(await cids()).toEqual(before)
+  })
+
   it('succeeds if enough peers store the content, and names the failed peers if too few do', async () => {
     const add = async (
       cluster: TestCluster,

@@ -98,6 +98,24 @@ describe('a follower whose pin was re-allocated to other peers', () => {
   })
 })
 
+it('the only copy of a direct pin is retained until its new holder has pinned it', async () => {
+  const cluster = await runningCluster(2)
+  const [former, next] = [cluster.at(0), cluster.at(1)]
+  const pin = await former.peer.pin(cid, {
+    mode: 'direct',
+    replicationFactorMin: 1,
+    replicationFactorMax: 1,
+    userAllocations: [former.id]
+  })
+  await cluster.until(async () => expect(await holds(former)).toBe(true))
+  next.connector.fail('pin', new Error('no peer has the content'))
+  await former.peer.consensus.log.put({ ...pin, allocations: [next.id] })
+  await cluster.clock.advance(10_000)
+  expect([await holds(former), [...former.peer.retained?.() ?? []].length]).toEqual([true, 1])
+  await repair(next)
+  await cluster.until(async () => expect(await holds(former)).toBe(false))
+})
+
 it('a retained copy is checked again after a restart', async () => {
   const [clock, store, pinset, connector] = [
     new ManualClock(),

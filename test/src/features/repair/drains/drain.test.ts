@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest'
 import { RpcError } from '../../../../../src/base/errors.ts'
 import { MemoryStore } from '../../../../../src/base/store/memory.ts'
 import type { ClusterPeer } from '../../../../../src/cluster/peer.ts'
+import type { Replication } from '../../../../../src/features/repair/replication.ts'
 import { testCid, testPeer } from '../../../../contract/values.ts'
 import { type Member, runningCluster, type TestCluster } from '../../../cluster/test-cluster.ts'
 import { drainingAt, drainsOf, heldBy, holdersAt, repairing } from './drain-helpers.ts'
@@ -69,6 +70,29 @@ describe('a drain', () => {
     expect(await drainsOf(a).status(c.id)).toMatchObject({ complete: false, allocated: 0, unconfirmed: 1 })
     await drainsOf(a).cancel(b.id)
     expect(await drainsOf(a).status(c.id)).toMatchObject({ complete: true, unconfirmed: 0 })
+  })
+
+  it('no longer relies on a hashed copy after its holder has restarted', async () => {
+    const cluster = await runningCluster(2, repairing)
+    const [a, b] = [cluster.at(0), cluster.at(1)]
+    await a.peer.pin(cid)
+    for (const member of [a, b]) await untilPinned(cluster, member)
+    await drainsOf(a).drain(a.id)
+    await cluster.until(async () => expect(await drainsOf(a).status(a.id)).toMatchObject({ complete: true }))
+
+    // From now on, the holder still reports the status `pinned`, but a new check of its blocks fails.
+    const { rpc, monitor } = (a.peer as ClusterPeer).context
+    const [call, latestPing] = [rpc.call.bind(rpc), monitor.latestPing.bind(monitor)]
+    vi.spyOn(rpc, 'call').mockImplementation(async (peer, method, ...rest) => {
+      const reply = await call(peer, method, ...rest)
+      return method === 'PinTracker.Check' ? { state: 'missing', bytes: 0 } : reply
+    })
+    expect(await drainsOf(a).status(a.id)).toMatchObject({ complete: true })
+    vi.spyOn(monitor, 'latestPing').mockImplementation((peer) => {
+      const ping = latestPing(peer)
+      return ping && peer.equals(b.id) ? { ...ping, instance: 'restarted' } : ping
+    })
+    expect(await drainsOf(a).status(a.id)).toMatchObject({ complete: false, unconfirmed: 1 })
   })
 
   it('can use a server whose storage works again before its next regular ping', async () => {
@@ -234,6 +258,19 @@ describe('peers rm with CRDT', () => {
     await expect(a.peer.peerRemove(c.id)).rejects.toThrow(refusal)
     // No content is lost with a peer that never got it.
     await a.peer.peerRemove(b.id)
+  })
+
+  it('refuses to leave, or to remove a peer at the request of a Go peer, while changes are missing', async () => {
+    const { cluster, a, b, c } = await three()
+    vi.spyOn(a.store, 'batch').mockRejectedValue(new Error('the disk is full'))
+    await b.peer.pin(cid, heldBy(c.id))
+    await cluster.until(() => expect((a.peer as ClusterPeer<Replication>).replication?.lagWatch.lag).toBeDefined())
+    const remove = vi.fn(async () => {})
+    const removals = Promise.allSettled([drainsOf(a).leave(remove), drainsOf(a).removeForGo(c.id, remove)])
+    await cluster.clock.advance(20_000)
+    expect(remove).not.toHaveBeenCalled()
+    const refusal = { reason: { message: expect.stringContaining('this machine does not know yet') as string } }
+    expect(await removals).toMatchObject([refusal, refusal])
   })
 
   it('refuses a peer that retains the last copy of a moved pin', async () => {
