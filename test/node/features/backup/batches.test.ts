@@ -105,6 +105,20 @@ it('reports each file that fails, and changes no pin that exists', async () => {
   expect([(await collect(target.peer.pins())).length, (await target.peer.pinGet(mine)).name]).toEqual([19, 'mine'])
 })
 
+it('stores no damaged block of a batch, so that the next backup copies the repaired block', async () => {
+  const [source, target] = [await start(), await start()]
+  // A raw block has no links, so the backup does not read it again after storing it.
+  const [cid = expect.unreachable()] = await source.add(3, 10, { rawLeaves: true })
+  const { connector } = source.cluster.at(0)
+  const bytes = await connector.blockGet(cid)
+  connector.addBlock({ cid, bytes: new TextEncoder().encode('damaged') })
+  expect(await source.ctl('backup', source.folder))
+    .toMatchObject({ code: 1, error: expect.stringContaining(`block ${cid} is damaged`) as string })
+  connector.addBlock({ cid, bytes })
+  expect((await source.ctl('backup', source.folder)).code).toBe(0)
+  expect((await target.ctl('restore', source.folder)).out).toBe('Restored 3 files from snapshot 1.\n')
+})
+
 it('restores the files one by one after their batch has failed', async () => {
   const [source, target] = [await start(), await start()]
   await source.add(5, 10)

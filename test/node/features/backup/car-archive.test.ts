@@ -1,6 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { withArchive } from '../../../../node/features/backup/backup-folder.ts'
@@ -79,6 +79,14 @@ it('rebuilds a damaged index, and does not trust the index of a missing file', a
   expect(await fill(folder)).toBe(0)
   await rm(fileOf(folder, 'car'))
   expect(await fill(folder)).toBe(total)
+})
+
+it('copies a block again if its end was cut off a finished file', async () => {
+  const folder = await temporaryFolder()
+  await fill(folder)
+  await truncate(fileOf(folder, 'car'), (await stat(fileOf(folder, 'car'))).size - 1)
+  expect(await fill(folder)).toBe(blocks.at(-1)?.bytes.length)
+  expect(await readAll(folder)).toEqual(blocks.map(({ bytes }) => bytes))
 })
 
 it('refuses a second writer, a foreign folder, a missing parent and a newer format', async () => {

@@ -94,6 +94,16 @@ it('names a file that the cluster cannot supply, and never restores its pin', as
   expect((await ctl('restore', '--list', folder)).out.match(/\w+(?=@.*incomplete)/g)).toEqual(['lost'])
 })
 
+it('lists a sharded file as incomplete if the backup could not find all of its shards', async () => {
+  const { cluster, peer, ctl, folder } = await start()
+  await cluster.add('large', { name: 'large', shardSize: 2500 })
+  const shard = (await collect(peer.pins())).find(({ type }) => type === 'shard-pin') ?? expect.unreachable()
+  await peer.consensus.log.delete(shard.cid)
+  expect((await ctl('backup', folder)).code).toBe(1)
+  expect((await ctl('backup', '--verify', folder)).error).toMatch(/^large@.*never copied completely/)
+  expect((await ctl('restore', '--list', folder)).out).toMatch(/large@.*incomplete/)
+})
+
 it('does not pin a file with a damaged block, until --verify and a backup have replaced it', async () => {
   const [{ ctl, folder }, target] = [await backedUp(), await start()]
   await replaceIn(join(folder, 'blocks/000001.car'), 'a 4   ', 'a 5   ')
