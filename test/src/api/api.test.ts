@@ -240,6 +240,18 @@ test('adds custom headers to all responses except redirects and 405 responses', 
   expect((await call('PUT', '/id')).header('x-extra')).toBeNull()
 })
 
+test('allows neither wildcards nor the origin null while only exact origins are allowed', async () => {
+  const origins = ['https://app.example.com', 'https://a.example.org', 'null']
+  const allowedWith = async (isExactOnly: boolean) => {
+    const allowedOrigins = ['https://app.example.com', 'https://*.example.org', 'null']
+    const { call } = setup({ cors: { allowedOrigins, exactOriginsOnly: () => isExactOnly } })
+    const responses = await Promise.all(origins.map(async (origin) => await call('GET', '/id', { origin })))
+    return responses.flatMap(({ header }) => header('access-control-allow-origin') ?? [])
+  }
+  expect(await allowedWith(false)).toEqual(origins)
+  expect(await allowedWith(true)).toEqual(['https://app.example.com'])
+})
+
 test('applies the CORS rules for origins, methods and headers', async () => {
   const { call } = setup({
     cors: {

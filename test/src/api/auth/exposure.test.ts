@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { createApi } from '../../../../src/api/api.ts'
 import { loginWith } from '../../../../src/api/auth/auth.ts'
+import { scopedCluster } from '../../../../src/api/auth/scoped-cluster.ts'
 import { tokenGate } from '../../../../src/api/auth/token-gate.ts'
 import { type Grant, newToken, type TokenRecord } from '../../../../src/api/auth/tokens.ts'
 import { createPinsvcApi } from '../../../../src/api/pinsvc/pinsvc.ts'
@@ -88,4 +89,29 @@ test.for(['revoked', 'expired'])('an event stream ends when its token is %s', as
   else await clock.advance(5000)
   await peer.pin(other, { name: 'after' })
   expect(await reader.read()).toMatchObject({ done: true })
+})
+
+test('setting the expiry of an existing file needs the scope unpin, because the expiry removes it', async () => {
+  const { peer, clock } = await setUp({ scopes: [] })
+  await peer.pin(stored)
+  // An expiry is stored in whole seconds.
+  const expireAt = Math.floor(clock.now() / 1000) * 1000 + 60_000
+  const setExpiry = async (...scopes: Grant['scopes']): Promise<unknown> =>
+    await collect(scopedCluster(peer, { owner: 'ci', scopes }).pinSet?.([stored], { expireAt }) ?? expect.unreachable())
+  await expect(setExpiry('pin')).rejects.toThrow('needs the scope unpin')
+  expect((await peer.pinGet(stored)).expireAt).toBeUndefined()
+  await setExpiry('pin', 'unpin')
+  expect((await peer.pinGet(stored)).expireAt).toBe(expireAt)
+})
+
+test.for(
+  [
+    [undefined, 403],
+    ['site:', 403],
+    ['site:example.co', 403],
+    ['site:example.com', 200]
+  ] as const
+)('publishing the site example.com with the name prefix %s returns %i', async ([namePrefix, status]) => {
+  const { send } = await setUp({ scopes: ['pin'], namePrefix })
+  expect((await send('POST', '/names/site%3Aexample.com?upload=file', upload())).status).toBe(status)
 })

@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { scopedCluster } from '../../../../src/api/auth/scoped-cluster.ts'
 import type { Cluster } from '../../../../src/cluster/cluster.ts'
-import type { AddOptions } from '../../../../src/content/adder/adder.ts'
+import type { AddEntry, AddOptions } from '../../../../src/content/adder/adder.ts'
 import { defaultPinOptions } from '../../../../src/model/pin/pin.ts'
 import { each } from '../../../contract/ipfs-connector.ts'
 import { collect, settle, testCid } from '../../../contract/values.ts'
@@ -76,6 +76,25 @@ it('counts uploads against the quota while their pins are still queued', async (
   await cluster.until(() => {
     expect(peer.pinCount()).toBe(2)
   })
+})
+
+it('counts running uploads against the quota before their CIDs are known', async () => {
+  const cluster = new TestCluster()
+  const { peer } = cluster.create()
+  await cluster.start()
+  const ana = scopedCluster(peer, { owner: 'ana', scopes: ['pin'], maxPins: 2 })
+  await ana.pin(testCid(1))
+  const [started, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  async function* entries (): AsyncGenerator<AddEntry> {
+    started.resolve()
+    await resumed.promise
+    yield file('slow', 'this is slow')
+  }
+  const slow = collect(ana.add(entries(), { pin: defaultPinOptions }))
+  await started.promise
+  await expect(ana.pin(testCid(2)).finally(resumed.resolve)).rejects.toThrow(quotaError)
+  await slow
+  expect(peer.pinCount()).toBe(2)
 })
 
 it("updating from another owner's pin creates a pin that the caller owns and that counts against their quota", async () => {

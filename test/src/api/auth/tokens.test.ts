@@ -212,6 +212,14 @@ test("sets the token's owner on every pin and enforces its name prefix", async (
   expect((await send(rest, 'DELETE', `/pins/${cids[0]}`, token)).status).toBe(200)
 })
 
+test('refuses a name that contains the name prefix, but does not begin with it', async () => {
+  const { rest, cluster, token } = await setup({ scopes: ['pin', 'unpin'], namePrefix: 'ana/' })
+  await cluster.pin(CID.parse(cids[1]), { ...defaultPinOptions, name: 'diana/1' })
+  expect((await send(rest, 'POST', `/pins/${cids[0]}?name=diana/2`, token)).status).toBe(403)
+  expect((await send(rest, 'DELETE', `/pins/${cids[1]}`, token)).status).toBe(403)
+  expect([...cluster.pinset.keys()]).toEqual([cids[1]])
+})
+
 test("counts the owner's existing and in-progress pins against the quota", async () => {
   const { rest, pinsvc, cluster, token } = await setup({ scopes: ['pin', 'unpin'], maxPins: 2 })
   await cluster.pin(CID.parse(cids[2]), { ...defaultPinOptions, metadata: { owner: 'ana' } })

@@ -2,8 +2,9 @@
 import { expect, test, vi } from 'vitest'
 import { createApi } from '../../../../src/api/api.ts'
 import { loginWith } from '../../../../src/api/auth/auth.ts'
+import { type Scope, scopes } from '../../../../src/api/auth/scopes.ts'
 import { tokenGate } from '../../../../src/api/auth/token-gate.ts'
-import { type Grant, newToken, type TokenRecord } from '../../../../src/api/auth/tokens.ts'
+import { type Grant, grantProblem, newToken, type TokenRecord } from '../../../../src/api/auth/tokens.ts'
 import { ClusterClient, localTransport, type UploadEntry } from '../../../../src/api/client.ts'
 import { nameRoutes } from '../../../../src/api/routes/names.ts'
 import { silentLogger } from '../../../../src/base/component.ts'
@@ -77,6 +78,12 @@ test("other users' names look the same whether or not they exist", async () => {
 
   await ana.remove('users/ana/own')
   expect(await (await other.read(version)).text()).toBe('equal')
+})
+
+test('an upload token can have no other scope than share', () => {
+  const problemWith = (scope: Scope) => grantProblem({ owner: 'ana', scopes: ['publish', scope], maxBytes: 1_000_000 })
+  expect(scopes.filter((scope) => problemWith(scope) === undefined).toSorted()).toEqual(['publish', 'share'])
+  expect(problemWith('read')).toContain('can be combined only with share')
 })
 
 test('reads its own files, folders and earlier versions', async () => {

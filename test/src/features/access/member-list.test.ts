@@ -104,6 +104,15 @@ it('merges nothing from a message with an altered record, and sends nothing to a
   expect(list.peers()).toEqual([])
 })
 
+it('refuses to load a stored list in which a record was altered', async () => {
+  const storage = memoryStorage()
+  const record = await signRecord(key, { id: ben, name: '', number: 1, value: 'revoked' })
+  await storage.write(publicKeyOf(key), JSON.stringify([record]))
+  expect((await open(storage)).list.roleOf(ben)).toBe('revoked')
+  await storage.write(publicKeyOf(key), JSON.stringify([{ ...record, value: 'member' }]))
+  await expect(open(storage)).rejects.toMatchObject({ name: 'DecodeError' })
+})
+
 it('applies a record that cannot be stored, but confirms it only once it is', async () => {
   const storage = memoryStorage()
   const [manager, { list }] = [await open(), await open(storage)]

@@ -1,6 +1,6 @@
 import { fromHex, toHex } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Channel } from '../../../../src/base/async/bounded-queue.ts'
 import { silentLogger } from '../../../../src/base/component.ts'
 import type { PinInfo } from '../../../../src/model/pin/pin-info.ts'
@@ -190,6 +190,18 @@ describe('access control', () => {
       )
     ).toEqual([])
     expect(reached).toContain('Cluster.IDStream')
+  })
+
+  it('refuses a stream call whose caller loses its trust while the call waits for the member list', async () => {
+    const { callee, client } = await openPair()
+    const collectGarbage = vi.fn(async function* () {})
+    let isTrusted = true
+    const trust = { isTrusted: () => isTrusted, policy: { released: async () => void (isTrusted = false) } }
+    const handlers = { 'Cluster.RepoGCLocal': collectGarbage }
+    onTestFinished(await serveRpc({ transport: callee, handlers, trust, logger: silentLogger }))
+    await expect(collect(client.stream(callee.peerId, 'Cluster.RepoGCLocal', [{}]))).rejects
+      .toMatchObject({ kind: 'authorization' })
+    expect(collectGarbage).not.toHaveBeenCalled()
   })
 
   it('refuses additional methods listed in the `closed` option', async () => {
