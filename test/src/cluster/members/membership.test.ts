@@ -95,10 +95,14 @@ describe('cluster peers', () => {
 
   it('keep unresponsive peers in the connectivity graph', async () => {
     const cluster = await runningCluster(3)
-    await cluster.at(2).peer.stop()
-    const { clusterLinks } = await cluster.at(0).peer.graph()
-    expect(clusterLinks.get(cluster.at(2).id.toString())).toEqual([])
-    for (const seen of clusterLinks.values()) for (const id of seen) expect(clusterLinks.has(id.toString())).toBe(true)
+    const [one, other, stopped] = [cluster.at(0), cluster.at(1), cluster.at(2)]
+    await stopped.peer.stop()
+    const { clusterLinks } = await one.peer.graph()
+    expect(Object.fromEntries(Array.from(clusterLinks, ([id, seen]) => [id, texts(seen)]))).toEqual({
+      [one.id.toString()]: [other.id.toString()],
+      [other.id.toString()]: [one.id.toString()],
+      [stopped.id.toString()]: []
+    })
   })
 
   it('build the connectivity graph even if one peer hangs', async () => {

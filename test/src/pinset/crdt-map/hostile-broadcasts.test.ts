@@ -3,7 +3,9 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { stopAll } from '../../../../src/base/component.ts'
 import { frame } from '../../../../src/base/encoding/frames.ts'
 import { syncProtocol } from '../../../../src/pinset/crdt-map/bulk/frames.ts'
+import { encodeBroadcast } from '../../../../src/pinset/crdt/broadcast.ts'
 import { linesOf, testPin } from '../../../contract/consensus.ts'
+import { testPeer } from '../../../contract/values.ts'
 import type { CrdtMember } from '../consensus/crdt-peers.ts'
 import { openCrdtCluster } from '../consensus/crdt-peers.ts'
 
@@ -25,10 +27,22 @@ async function open () {
 it('does not forward malformed broadcasts, and disconnects their author', async () => {
   const { one, evil, network, isConnected, expectPinSyncs } = await open()
   await expectPinSyncs(1)
-  for (let number = 0; number < 30; number++) {
-    await evil.transport.pubsub.publish(one.consensus.topic, Uint8Array.of(number, 1, 2))
-  }
+  // This peer validates nothing, and can receive the author's messages only through `one`.
+  const observer = network.join(testPeer(4))
+  await observer.start()
+  onTestFinished(async () => await observer.stop())
+  await observer.connect(one.peerId)
+  const { topic } = one.consensus
+  const forwarded: Uint8Array[] = []
+  observer.pubsub.subscribe(topic, ({ data }) => void forwarded.push(data))
+
+  const valid = encodeBroadcast([])
+  // Each of these announces a field of 100 bytes, and ends after the first.
+  const malformed = Array.from({ length: 30 }, (_, number) => Uint8Array.of(0x0a, 100, number))
+  for (const data of [valid, ...malformed]) await evil.transport.pubsub.publish(topic, data)
   await network.settled()
+  expect(forwarded).toContainEqual(valid)
+  for (const data of malformed) expect(forwarded).not.toContainEqual(data)
   expect(isConnected()).toBe(false)
   await expectPinSyncs(2)
 })
