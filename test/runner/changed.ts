@@ -16,10 +16,7 @@ export interface Change {
 /** Compares the working tree with `base`. By default, returns the uncommitted changes, or else the last commit. */
 export function changeSince (root: string, base?: string): Change {
   const git = (command: string, ...args: readonly string[]): readonly string[] =>
-    execFileSync('git', [command, '-z', ...args], { cwd: root, encoding: 'utf8', stdio: 'pipe' }).split('\0').slice(
-      0,
-      -1
-    )
+    execFileSync('git', [command, '-z', ...args], { cwd: root, encoding: 'utf8', stdio: 'pipe' }).match(/[^\0]+/g) ?? []
   const since = (commit: string): Change => {
     try {
       const differing = git('diff', '--name-only', '--no-renames', '--end-of-options', commit, '--')
@@ -92,10 +89,9 @@ export class ChangeScope {
     const reached = this.#sources.reachedFrom([test])
     const isProcessTest = tier !== 'quick' && (reached.has(peerAssembly) || reached.has('test/built.ts'))
     // Of the product, a process test counts as using only the files that it imports itself.
+    const own = this.#sources.referencesOf(test)
     const used = this.#changedAmong(
-      isProcessTest
-        ? [...[...reached].filter((file) => !isProduct(file)), ...this.#sources.referencesOf(test)]
-        : reached
+      [...reached].filter((file) => !isProcessTest || !isProduct(file) || own.includes(file))
     )
     if (used !== undefined) return `uses ${used}`
     const covered = this.#covered.get(withoutSuffix(test))

@@ -84,11 +84,13 @@ function withFiles (candidates: readonly Suite[], paths: readonly string[]): rea
 export function withChange (
   candidates: readonly Suite[],
   changed: readonly string[],
-  sources = new Sources(root)
+  sources = new Sources(root, changed)
 ): { readonly chosen: readonly Chosen[], readonly explanation: readonly string[] } {
   const scope = new ChangeScope(sources, changed)
   const chosen: Chosen[] = []
-  const [selectedLines, leftOut, otherSuites] = [[], [], []] as [string[], string[], string[]]
+  const explanation = ['Selected:']
+  const leftOut: string[] = []
+  const otherSuites: string[] = []
   const taken = new Set<string>()
   for (const suite of suites) {
     const all = filesOf(suite)
@@ -102,19 +104,18 @@ export function withChange (
     }
     if (reasonForAll !== undefined) {
       chosen.push({ suite })
-      selectedLines.push(`  ${suite.name}, because ${reasonForAll}`)
+      explanation.push(`  ${suite.name}, because ${reasonForAll}`)
     } else if (files.length === 0) leftOut.push(suite.name)
     else {
       chosen.push({ suite, files })
-      selectedLines.push(`  ${suite.name}, ${files.length} of ${plural(all.length, 'file')}`)
-      for (const [reason, group] of byReason) selectedLines.push(`    ${reason}: ${listed(group.map(shortName))}`)
+      explanation.push(`  ${suite.name}, ${files.length} of ${plural(all.length, 'file')}`)
+      for (const [reason, group] of byReason) explanation.push(`    ${reason}: ${listed(group.map(shortName))}`)
     }
     for (const file of files) taken.add(file)
   }
-  const explanation = ['Selected:', ...selectedLines]
   if (leftOut.length > 0) explanation.push(`Left out: the other files of these suites, and ${leftOut.join(', ')}`)
   if (otherSuites.length > 0) {
-    explanation.push(`The change also affects other suites. To run their tests, use --suite=${otherSuites.join()}`)
+    explanation.push(`The change also affects other suites. To run their tests, add --suite=${otherSuites.join()}`)
   }
   return { chosen, explanation }
 }
@@ -162,7 +163,10 @@ export function select (args: readonly string[]): Selection {
   const { chosen, explanation } = choose(values, positionals)
   const selected = chosen.map((each) => ({ ...each, flags: flagsFor(each.suite) }))
   const isResumed = values.resume === true
-  if (isResumed && (values.changed === true || selected.some(({ files, flags }) => files ?? flags[0]))) {
+  if (
+    isResumed
+    && (values.changed === true || selected.some(({ files, flags }) => files !== undefined || flags.length > 0))
+  ) {
     throw new Error('--resume runs whole suites. Combine it only with --tier or --suite.')
   }
   return {

@@ -36,11 +36,15 @@ export class Sources {
   /** The files that git does not ignore, relative to the repository. */
   readonly files: ReadonlySet<string>
   readonly #root: string
+  /** The paths that a reference can have. */
+  readonly #targets: ReadonlySet<string>
   readonly #references = new Map<string, readonly string[]>()
 
-  constructor (root: string) {
+  /** `formerFiles` lists deleted files, so that the remaining references to them are found. */
+  constructor (root: string, formerFiles: readonly string[] = []) {
     this.#root = root
     this.files = new Set(listFiles(root))
+    this.#targets = new Set([...this.files, ...formerFiles])
   }
 
   read (file: string): Buffer {
@@ -51,7 +55,8 @@ export class Sources {
   reachedFrom (entries: Iterable<string>, isLeaf: (file: string) => boolean = () => false): ReadonlySet<string> {
     const reached = new Set(entries)
     for (const file of reached) {
-      if (isCode(file) && !isLeaf(file)) { for (const other of this.referencesOf(file)) reached.add(other) }
+      if (!isCode(file) || !this.files.has(file) || isLeaf(file)) continue
+      for (const other of this.referencesOf(file)) reached.add(other)
     }
     return reached
   }
@@ -70,10 +75,10 @@ export class Sources {
       for (const [, base, path = ''] of text.matchAll(joinedPath)) {
         const joined = posix.join(base === 'root' ? '.' : folder, path)
         // A folder above the module only serves to locate other paths.
-        if (!isWithin(file, joined)) named.push(...[...this.files].filter((other) => isWithin(other, joined)))
+        if (!isWithin(file, joined)) named.push(...[...this.#targets].filter((other) => isWithin(other, joined)))
       }
     }
-    const references = named.filter((path) => this.files.has(path))
+    const references = named.filter((path) => this.#targets.has(path))
     this.#references.set(file, references)
     return references
   }

@@ -63,6 +63,11 @@ test.for(
   expect(chosen.flatMap(({ suite, files = filesOf(suite) }) => files)).toContain(user)
 })
 
+test('a deleted document selects the test of the links', () => {
+  const { chosen } = withChange(inCi, ['docs/deleted.md'])
+  expect(chosen.flatMap(({ files = [] }) => files)).toContain('test/node/project/readme.test.ts')
+})
+
 test.for(['package-lock.json', 'src/new-folder/file.ts', 'node/build/build.ts', 'tools/new.sh'])(
   '%s cannot be placed, and selects everything',
   (file) => {
