@@ -27,7 +27,8 @@ import { corrupt } from '../support/stored-bytes.ts'
 const timeout = 300_000
 const quick = { ...fastFailureDetection, CLUSTER_DISK_METRICTTL: '6s', CLUSTER_REPLICATION_GRACEPERIOD: '24s' }
 
-it('drains a peer only after the other one has its blocks again', { timeout }, async (test) => {
+// The first three tests wait for a minute each, so they run at once.
+it.concurrent('drains a peer only after the other one has its blocks again', { timeout }, async (test) => {
   const { a, b } = await createServers(test, quick, { a: {}, b: {} })
   await a.start()
   await startServers(a, [b])
@@ -57,63 +58,34 @@ it('drains a peer only after the other one has its blocks again', { timeout }, a
   expect(await hasAll(a)).toBe(true)
 })
 
-it('keeps an add through garbage collection while its pin waits in a batch', { timeout }, async (test) => {
-  const batching = { CLUSTER_CRDT_BATCHING_MAXBATCHSIZE: '100', CLUSTER_CRDT_BATCHING_MAXBATCHAGE: '10s' }
-  const { a, b, c } = await createServers(test, batching, { a: {}, b: {}, c: {} })
-  await a.start()
-  await startServers(a, [b, c])
-  const content = await add(a, 20_000, factor(3))
-  await request(a, '/ipfs/gc', { method: 'POST' })
-  expect((await allocations(b)).size).toBe(0)
-  expect(await Promise.all([a, b, c].map(async (server) => await stores(server, content)))).toEqual([true, true, true])
-  await replicated([a, b, c], [content], 3)
-})
-
-it('expires nothing on a peer that boots alone with its clock two years ahead', { timeout }, async (test) => {
-  const preload = pathToFileURL(join(import.meta.dirname, '../support/clock-ahead.ts')).href
-  const shared = { ...quick, CLUSTER_STATESYNCINTERVAL: '1s' }
-  const { a, b } = await createServers(test, shared, { a: {}, b: { NODE_OPTIONS: `--import ${preload}` } })
-  const marker = b.env['CLOCK_AHEAD_FILE'] = join(b.folder, 'clock-ahead')
-  await a.start()
-  await startServers(a, [b])
-  const content = await add(a, 20_000, `${factor(2)}&expire-in=8760h`)
-  await replicated([b, a], [content], 2)
-  await Promise.all([a.stop(), b.stop()])
-  await writeFile(marker, '')
-  await b.start()
-  // A peer waits a minute for the clocks of the others.
-  await new Promise((resolve) => setTimeout(resolve, 70_000))
-  const [ping] = await request<{ expire: number }>(b, '/monitor/metrics/ping')
-  expect((ping?.expire ?? 0) / 1e6 - Date.now()).toBeGreaterThan(700 * 86_400_000)
-  expect((await allocations(b)).size).toBe(1)
-  await b.stop()
-  await rm(marker)
-  await Promise.all([a.start(), b.start()])
-  await replicated([a, b], [content], 2)
-})
-
-it('keeps the shards that another upload shares with an expired one', { timeout }, async (test) => {
-  const { a } = await createServers(test, { CLUSTER_STATESYNCINTERVAL: '1s' }, { a: {} })
-  await a.start()
-  const common = randomBytes(1_000_000)
-  const upload = async (query: string): Promise<{ readonly cid: string, readonly bytes: Buffer }> => {
-    const bytes = Buffer.concat([common, randomBytes(300_000)])
-    const body = new FormData()
-    body.append('file', new Blob([bytes]), 'file')
-    const path = `/add?shard=true&shard-size=600000&name=upload&${query}`
-    const added = await eventually(async () =>
-      await request<{ name: string, cid: string }>(a, path, { method: 'POST', body })
-    )
-    return { cid: added.find(({ name }) => name === 'file')?.cid ?? '', bytes }
+it.concurrent(
+  'expires nothing on a peer that boots alone with its clock two years ahead',
+  { timeout },
+  async (test) => {
+    const preload = pathToFileURL(join(import.meta.dirname, '../support/clock-ahead.ts')).href
+    const shared = { ...quick, CLUSTER_STATESYNCINTERVAL: '1s' }
+    const { a, b } = await createServers(test, shared, { a: {}, b: { NODE_OPTIONS: `--import ${preload}` } })
+    const marker = b.env['CLOCK_AHEAD_FILE'] = join(b.folder, 'clock-ahead')
+    await a.start()
+    await startServers(a, [b])
+    const content = await add(a, 20_000, `${factor(2)}&expire-in=8760h`)
+    await replicated([b, a], [content], 2)
+    await Promise.all([a.stop(), b.stop()])
+    await writeFile(marker, '')
+    await b.start()
+    // A peer waits a minute for the clocks of the others.
+    await new Promise((resolve) => setTimeout(resolve, 70_000))
+    const [ping] = await request<{ expire: number }>(b, '/monitor/metrics/ping')
+    expect((ping?.expire ?? 0) / 1e6 - Date.now()).toBeGreaterThan(700 * 86_400_000)
+    expect((await allocations(b)).size).toBe(1)
+    await b.stop()
+    await rm(marker)
+    await Promise.all([a.start(), b.start()])
+    await replicated([a, b], [content], 2)
   }
-  const [kept, expiring] = [await upload(''), await upload('expire-in=5s')]
-  await eventually(async () => expect((await allocations(a)).has(expiring.cid)).toBe(false))
-  expect((await a.ctl('ipfs', 'gc')).code).toBe(0)
-  expect((await a.ctl('cat', kept.cid)).stdout.equals(kept.bytes)).toBe(true)
-  expect((await a.ctl('health', 'replication')).code).toBe(0)
-})
+)
 
-it('repairs although the last changes of a dead server are missing', { timeout }, async (test) => {
+it.concurrent('repairs although the last changes of a dead server are missing', { timeout }, async (test) => {
   const { a, b, c } = await createServers(test, quick, { a: {}, b: {}, c: {} })
   await a.start()
   await startServers(a, [b, c])
@@ -148,6 +120,39 @@ it('repairs although the last changes of a dead server are missing', { timeout }
   expect((await a.ctl('health', 'sync', '--give-up')).code).toBe(0)
   await replicated([a, b], [content], 2)
   await eventually(async () => expect(await problems(b)).not.toContain('history_gap'))
+})
+
+it('keeps an add through garbage collection while its pin waits in a batch', { timeout }, async (test) => {
+  const batching = { CLUSTER_CRDT_BATCHING_MAXBATCHSIZE: '100', CLUSTER_CRDT_BATCHING_MAXBATCHAGE: '10s' }
+  const { a, b, c } = await createServers(test, batching, { a: {}, b: {}, c: {} })
+  await a.start()
+  await startServers(a, [b, c])
+  const content = await add(a, 20_000, factor(3))
+  await request(a, '/ipfs/gc', { method: 'POST' })
+  expect((await allocations(b)).size).toBe(0)
+  expect(await Promise.all([a, b, c].map(async (server) => await stores(server, content)))).toEqual([true, true, true])
+  await replicated([a, b, c], [content], 3)
+})
+
+it('keeps the shards that another upload shares with an expired one', { timeout }, async (test) => {
+  const { a } = await createServers(test, { CLUSTER_STATESYNCINTERVAL: '1s' }, { a: {} })
+  await a.start()
+  const common = randomBytes(1_000_000)
+  const upload = async (query: string): Promise<{ readonly cid: string, readonly bytes: Buffer }> => {
+    const bytes = Buffer.concat([common, randomBytes(300_000)])
+    const body = new FormData()
+    body.append('file', new Blob([bytes]), 'file')
+    const path = `/add?shard=true&shard-size=600000&name=upload&${query}`
+    const added = await eventually(async () =>
+      await request<{ name: string, cid: string }>(a, path, { method: 'POST', body })
+    )
+    return { cid: added.find(({ name }) => name === 'file')?.cid ?? '', bytes }
+  }
+  const [kept, expiring] = [await upload(''), await upload('expire-in=5s')]
+  await eventually(async () => expect((await allocations(a)).has(expiring.cid)).toBe(false))
+  expect((await a.ctl('ipfs', 'gc')).code).toBe(0)
+  expect((await a.ctl('cat', kept.cid)).stdout.equals(kept.bytes)).toBe(true)
+  expect((await a.ctl('health', 'replication')).code).toBe(0)
 })
 
 it('never places both copies of a pin on the two peers that share a machine', { timeout }, async (test) => {
