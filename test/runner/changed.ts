@@ -32,7 +32,7 @@ export function changeSince (root: string, base?: string): Change {
 /** The module that builds a peer. A test that reaches it imports most of the product. */
 const peerAssembly = 'src/cluster/assembly/assembly.ts'
 
-/** Returns the files in the folder closest to `folder`, going upward, that contains one of them. */
+/** Returns those of `files` that are in `folder`, or else in its nearest ancestor that has any. */
 function filesNearest (folder: string, files: readonly string[]): readonly string[] {
   const found = files.filter((file) => posix.dirname(file) === folder)
   return found.length > 0 || folder === '.' ? found : filesNearest(posix.dirname(folder), files)
@@ -43,9 +43,9 @@ export class ChangeScope {
   /** The changed files whose effect is unknown. If there is one, everything is selected. */
   readonly unplaced: readonly string[]
   readonly #sources: Sources
-  /** The files that count as changed, each with the changed file that is the reason: itself, or data beside it. */
+  /** Maps each file that counts as changed to the cause: the file itself, or a changed data file in its folder. */
   readonly #changed: ReadonlyMap<string, string>
-  /** The changed product files, by the tests that cover their folders. */
+  /** Maps a test to a changed product file whose folder it covers. */
   readonly #covered = new Map<string, string>()
 
   constructor (sources: Sources, changed: readonly string[]) {
@@ -75,8 +75,6 @@ export class ChangeScope {
 
   /** Returns the reason to run a whole suite, or undefined if there is none. */
   reasonForSuite (suite: Suite): string | undefined {
-    const [unplaced] = this.unplaced
-    if (unplaced !== undefined) return `the effect of ${unplaced} is unknown`
     const setup = this.#changedAmong(setupOf(this.#sources, suite).filter((file) => !isDocument(file)))
     if (setup !== undefined) return `it uses ${setup}`
     const file = [...this.#changed.values()].find((each) => matches(each, suite.runsAfterChangeTo ?? []))
@@ -88,14 +86,14 @@ export class ChangeScope {
     if (this.#changed.get(test) === test) return 'changed'
     const reached = this.#sources.reachedFrom([test])
     const isProcessTest = tier !== 'quick' && (reached.has(peerAssembly) || reached.has('test/built.ts'))
-    // Of the product, a process test counts as using only the files that it imports itself.
+    // For a process test, only direct imports of product files count.
     const own = this.#sources.referencesOf(test)
     const used = this.#changedAmong(
       [...reached].filter((file) => !isProcessTest || !isProduct(file) || own.includes(file))
     )
-    if (used !== undefined) return `uses ${used}`
+    if (used !== undefined) return `depending on ${used}`
     const covered = this.#covered.get(withoutSuffix(test))
-    return covered === undefined ? undefined : `covers ${covered}`
+    return covered === undefined ? undefined : `covering the folder of ${covered}`
   }
 
   #changedAmong (files: Iterable<string>): string | undefined {

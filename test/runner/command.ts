@@ -10,7 +10,7 @@ import { root } from './suites.ts'
 
 export interface CommandOptions {
   readonly env?: NodeJS.ProcessEnv
-  /** Precedes each line of the output, to tell it from that of another suite. */
+  /** Precedes each line of the output, to identify the suite. */
   readonly prefix?: string | undefined
   /** Runs at the lowest priority, so that the daemons of another suite never wait for it. */
   readonly lowPriority?: boolean

@@ -44,7 +44,7 @@ export class PassedSuites {
     }
     variables.delete('PATH')
     const settings = [...variables].map((name) => [name, process.env[name]])
-    // The patterns also change when another suite gets a file.
+    // Hash the list of files instead of the patterns, which also change when a file is added to another suite.
     const options = { ...suite, include: testFiles, exclude: [] }
     return hash.update(JSON.stringify([options, process.version, metPrerequisites(), settings])).digest('hex')
   }
@@ -61,7 +61,7 @@ export class PassedSuites {
     this.#write(suite, { fingerprint, outcome, endedAt: new Date().toISOString() })
   }
 
-  /** Deletes the record of a suite that has failed since, so that an earlier pass cannot hide a flaky test. */
+  /** Deletes the record of a suite that has failed, so that an earlier pass cannot hide a flaky test. */
   forget (suite: Suite): void {
     if (this.get(suite) !== undefined) this.#write(suite, undefined)
   }

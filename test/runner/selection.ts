@@ -3,7 +3,6 @@ import { relative, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { plural } from '../../src/base/encoding/counts.ts'
 import { ChangeScope, changeSince } from './changed.ts'
-import { withoutSuffix } from './promises.ts'
 import { Sources } from './sources.ts'
 import { filesOf, root, type Suite, suites, tiers } from './suites.ts'
 
@@ -51,7 +50,6 @@ const options = {
 } as const
 type Values = ReturnType<typeof parseArgs<{ options: typeof options }>>['values']
 
-const shortName = (testFile: string): string => withoutSuffix(testFile).replace(/^test\//, '')
 const listed = (names: readonly string[], shown = 12): string =>
   names.slice(0, shown).join(', ') + (names.length > shown ? `, and ${names.length - shown} more` : '')
 
@@ -87,6 +85,13 @@ export function withChange (
   sources = new Sources(root, changed)
 ): { readonly chosen: readonly Chosen[], readonly explanation: readonly string[] } {
   const scope = new ChangeScope(sources, changed)
+  if (scope.unplaced.length > 0) {
+    const explanation = [
+      `All suites run, because the effect of these files is unknown: ${listed(scope.unplaced)}`,
+      'If one of them is not part of the change, remove it or add it to .gitignore.'
+    ]
+    return { chosen: candidates.map((suite) => ({ suite })), explanation }
+  }
   const chosen: Chosen[] = []
   const explanation = ['Selected:']
   const leftOut: string[] = []
@@ -95,7 +100,9 @@ export function withChange (
   for (const suite of suites) {
     const all = filesOf(suite)
     const reasonForAll = scope.reasonForSuite(suite)
-    const byReason = Map.groupBy(all.filter((file) => !taken.has(file)), (file) => scope.reasonForFile(suite, file))
+    // A file that is in several suites runs in all of them only if it has changed itself.
+    const untaken = all.filter((file) => !taken.has(file) || changed.includes(file))
+    const byReason = Map.groupBy(untaken, (file) => scope.reasonForFile(suite, file))
     byReason.delete(undefined)
     const files = [...byReason.values()].flat()
     if (!candidates.includes(suite)) {
@@ -109,13 +116,15 @@ export function withChange (
     else {
       chosen.push({ suite, files })
       explanation.push(`  ${suite.name}, ${files.length} of ${plural(all.length, 'file')}`)
-      for (const [reason, group] of byReason) explanation.push(`    ${reason}: ${listed(group.map(shortName))}`)
+      for (const [reason, group] of byReason) explanation.push(`    ${reason}: ${group.join(', ')}`)
     }
     for (const file of files) taken.add(file)
   }
-  if (leftOut.length > 0) explanation.push(`Left out: the other files of these suites, and ${leftOut.join(', ')}`)
+  if (leftOut.length > 0) explanation.push(`Suites that are left out: ${leftOut.join(', ')}`)
   if (otherSuites.length > 0) {
-    explanation.push(`The change also affects other suites. To run their tests, add --suite=${otherSuites.join()}`)
+    explanation.push(
+      `The change also affects other suites. To test them, run this again with --suite=${otherSuites.join()}`
+    )
   }
   return { chosen, explanation }
 }
@@ -140,6 +149,7 @@ function choose (values: Values, positionals: readonly string[]): ReturnType<typ
     const { base, files } = changeSince(root, positionals[0])
     if (files.length === 0) throw new Error(`No file differs from ${base}. Give an earlier commit.`)
     const { chosen, explanation } = withChange(candidates('ci'), files)
+    if (chosen.length === 0) throw new Error('The change affects no test of the chosen suites.')
     return { chosen, explanation: [`Changed since ${base}: ${listed(files)}`, ...explanation] }
   }
   if (positionals.length === 0) return { chosen: candidates('quick').map((suite) => ({ suite })), explanation: [] }

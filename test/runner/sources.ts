@@ -27,7 +27,7 @@ function listFiles (root: string): readonly string[] {
 /** Matches the imports that leave no trace in the running code. The type check covers them. */
 const typeImport = /^(?:import|export) type [^']*? from '[^']*'/gm
 const docComment = /^ *\/\*\*.*?\*\//gms
-/** Matches a quoted word that may be a path, up to a query. */
+/** Matches a string literal that may be a path, without any `?query`. */
 const quotedPath = /['"`]([\w./-]+)['"`?]/g
 /** Matches a quoted path that is joined to the folder of the module, or to that of the repository. */
 const joinedPath = /\b(dirname|root), '([\w./-]+)'/g
@@ -36,7 +36,7 @@ export class Sources {
   /** The files that git does not ignore, relative to the repository. */
   readonly files: ReadonlySet<string>
   readonly #root: string
-  /** The paths that a reference can have. */
+  /** The files and folders to which a reference can resolve. */
   readonly #targets: ReadonlySet<string>
   readonly #references = new Map<string, readonly string[]>()
 

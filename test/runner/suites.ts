@@ -8,11 +8,11 @@ export const tiers = ['quick', 'ci', 'all'] as const
 interface Common {
   readonly name: string
   readonly tier: typeof tiers[number]
-  /** Starts with its stage, and runs beside the suites that take turns there. */
+  /** Starts when its stage starts, and does not count toward `atOnce`. */
   readonly inBackground?: boolean
   /** Glob patterns for the files that it reads although its test files do not name them. */
   readonly alsoReads?: readonly string[]
-  /** Glob patterns for the files and folders after a change to which `--changed` runs the whole suite. */
+  /** Glob patterns for files and folders. If a changed file matches, `--changed` runs the whole suite. */
   readonly runsAfterChangeTo?: readonly string[]
 }
 
@@ -105,7 +105,7 @@ const withServers = [
   'node/ipfs/store/*'
 ]
 
-/** The simulations for which `npm test` has no time, and the tests that plant bugs in the simulators. */
+/** The simulations that are too slow for `npm test`, and the tests that plant bugs in the simulators. */
 const simulations = [
   'chaos/content/{name*,links,packs,removal,revocation,store-faults}',
   'node/ipfs/packs/faults',
@@ -156,7 +156,7 @@ const sharedWithGo = ['src/{api/json,base/encoding/{go,msgpack},model/pin,networ
 const documents = ['docs/**', '*.md']
 const ofPackage = { ...check, program: 'test/package.ts', alsoReads: documents }
 
-/** Suites whose servers have timers of a few seconds. The checks use the CPU time that they leave. */
+/** The suites whose servers time out under load, and the checks, which run at the lowest priority. */
 const withShortTimers: readonly Suite[] = [
   { ...check, name: 'types', tier: 'ci', script: ['types'], alsoReads: code, runsAfterChangeTo: code },
   { ...check, name: 'lint', tier: 'ci', script: ['lint'], alsoReads: code, runsAfterChangeTo: code },

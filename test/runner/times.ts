@@ -50,7 +50,7 @@ export function startCpuTimer (): () => number | undefined {
 
 const reportFile = 'test-results/test-times.txt'
 const shownFiles = 15
-/** A file that takes fewer seconds is only recorded. */
+/** The minimum duration of a file that is printed, in seconds. */
 const shownFrom = 10
 
 /** Saves the times of all files in the repository at `root`, and prints the longest ones. */

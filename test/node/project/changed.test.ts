@@ -38,7 +38,7 @@ test('a product file selects the tests that import it, and the process tests of 
   // The second one imports the file only through other modules.
   for (const name of ['e2e/servers/scrub', 'node/stored/stored']) expect(files).toContain(`test/${name}.test.ts`)
   for (const name of ['e2e/servers/links', 'src/api/multipart']) expect(files).not.toContain(`test/${name}.test.ts`)
-  expect(printed).toMatch(/covers src\S+scrub.ts: .*e2e\/servers\/scrub.*\nLeft out: .*one-year/s)
+  expect(printed).toMatch(/folder of src\S+scrub.ts: .*e2e\/servers\/scrub.*left out: .*one-year/s)
 })
 
 test('a command selects the tests beside it, although they only run the built program', () => {
@@ -48,6 +48,11 @@ test('a command selects the tests beside it, although they only run the built pr
 test('a unit test selects itself, and needs no build', () => {
   const file = 'test/src/api/multipart.test.ts'
   expect(selectionFor(file)).toMatchObject({ wholeSuites: ['types', 'lint', 'project'], files: [file], builds: false })
+})
+
+test('a changed test runs in every suite that has it', () => {
+  const { chosen } = withChange(inCi, ['test/e2e/servers/two-peers.test.ts'], sources)
+  expect(chosen.map(({ suite }) => suite.name)).toEqual(expect.arrayContaining(['unit', 'oldest-node']))
 })
 
 test.for(
@@ -73,7 +78,7 @@ test.for(['package-lock.json', 'src/new-folder/file.ts', 'node/build/build.ts', 
   (file) => {
     const { wholeSuites, printed } = selectionFor('docs/raft.md', file)
     expect(wholeSuites).toEqual(inCi.map(({ name }) => name))
-    expect(printed).toContain(`the effect of ${file} is unknown`)
+    expect(printed).toContain(`is unknown: ${file}\n`)
   }
 )
 
