@@ -21,6 +21,7 @@ import type { AddressBook, Transport } from '../network/transport/transport.ts'
 import type { Consensus, PinsetHooks } from '../pinset/consensus/consensus.ts'
 import type { Admission } from './admission.ts'
 import type { AllocationRequest, Allocator } from './allocator/allocator.ts'
+import type { Freshness } from './freshness.ts'
 import type { InformerFactory } from './informer/index.ts'
 import type { PeerTracing } from './traced-components.ts'
 import type { LightOptions } from './tracker/light/light-keeper.ts'
@@ -95,6 +96,16 @@ export interface PinEditorComponents extends PeerContext {
   readonly isEligible: (peer: PeerId) => boolean
 }
 
+// The second declaration is left out of the published types, in which these members stay optional.
+export interface EditorGuards {}
+/** The members that the built-in editor requires, because their absence would permit a change. @internal */
+export interface EditorGuards {
+  readonly requireTrust: (options: AbortOptions) => Promise<void>
+  readonly members: () => readonly Member[]
+  readonly isClockReliable: () => boolean
+}
+export type EditorContext = PinEditorComponents & EditorGuards
+
 export interface PinEditor extends PinEditing, Startable {
   readonly names?: Names | undefined
   /** Called with each pin that leaves the pinset. */
@@ -104,7 +115,7 @@ export interface PinEditor extends PinEditing, Startable {
   /** Further RPC methods that the editor serves. @internal */
   readonly handlers?: RpcHandlers | undefined
 }
-export type PinEditorFactory = (components: PinEditorComponents) => PinEditor
+export type PinEditorFactory = (components: EditorContext) => PinEditor
 
 /** Connects to known peers at startup, and whenever there are too few connections. */
 export interface Bootstrapping extends Startable {
@@ -299,6 +310,8 @@ export interface PeerContext {
    * again yet.
    */
   readonly hasLostChanges?: (() => boolean) | undefined
+  /** @internal */
+  readonly freshness: Freshness
   readonly admission?: PeerComponents['admission']
   readonly isExternal?: PeerComponents['isExternal']
 }

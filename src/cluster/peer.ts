@@ -13,7 +13,6 @@ import { readContent } from '../content/ipfs/dag/content-reader.ts'
 import { parsePath } from '../content/ipfs/dag/resolve.ts'
 import type { ResolveOptions } from '../model/blocks/connector.ts'
 import type { RepoStat } from '../model/blocks/connector.ts'
-import { isSynchronized, progressOfPeer } from '../model/log-progress.ts'
 import type { GlobalPinInfo } from '../model/pin/pin-info.ts'
 import type { Pin, PinOptions } from '../model/pin/pin.ts'
 import type { PinSelection } from '../model/pin/selection.ts'
@@ -328,14 +327,13 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
   }
 
   lacking (): readonly Lacking[] {
-    const { consensus } = this.context
+    const { consensus, freshness } = this.context
     const { background, metrics } = this.#parts
-    const progress = progressOfPeer(this.context)
     const lacks: Readonly<Record<Lacking, boolean>> = {
       // With Raft, the consensus sets `dirty` while the cluster has no leader.
-      consensus: !background.isConsensusReady || (consensus.name === 'raft' && progress.dirty),
+      consensus: !background.isConsensusReady || (consensus.name === 'raft' && consensus.progress().dirty),
       ipfs: !metrics.isIpfsUp || (background.isConsensusReady && !background.isReady),
-      sync: !isSynchronized(progress)
+      sync: !freshness.isSynchronized
     }
     return (['consensus', 'ipfs', 'sync'] as const).filter((part) => lacks[part])
   }

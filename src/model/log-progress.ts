@@ -38,17 +38,6 @@ export interface Lag {
   readonly cause: LagCause | undefined
 }
 
-/** Returns the sync progress of a peer. `known` includes the changes that only other servers have applied so far. */
-export function progressOfPeer (
-  { consensus, lag }: {
-    readonly consensus: { readonly progress: () => LogProgress },
-    readonly lag?: (() => Lag | undefined) | undefined
-  }
-): LogProgress {
-  const progress = consensus.progress()
-  return { ...progress, known: Math.max(progress.known, progress.synced + (lag?.()?.missing ?? 0)) }
-}
-
 /** Returns true if every known block or entry has been applied. */
 export const isSynchronized = ({ dirty, synced, known }: LogProgress): boolean => !dirty && synced >= known
 

@@ -21,6 +21,7 @@ import { putAll, sampleDag } from '../contract/ipfs-connector.ts'
 import { TestPinset } from '../contract/tracker.ts'
 import { collect, testPeer } from '../contract/values.ts'
 import { silentNetwork } from '../doubles/silent-network.ts'
+import { withoutCluster } from '../doubles/without-cluster.ts'
 
 it('reports pins with evicted blocks as not pinned, and refetches them on recover', async () => {
   const [blocks, pins] = [`lost-blocks-${Date.now()}`, `lost-pins-${Date.now()}`]
@@ -58,6 +59,7 @@ it('reports pins with evicted blocks as not pinned, and refetches them on recove
   const { connector, storage, store } = await open()
   const tracker = statelessTracker(
     {
+      ...withoutCluster,
       peerId: testPeer(1),
       pinset,
       connector: peerConnector(connector),

@@ -8,7 +8,6 @@ import { InvalidConfigError } from '../../base/errors.ts'
 import type { Adder } from '../../content/adder/adder.ts'
 import type { AdderComponents } from '../../content/adder/components.ts'
 import { peerConnector } from '../../content/ipfs/peer-connector.ts'
-import type { Lag } from '../../model/log-progress.ts'
 import type { PingValue } from '../../network/monitor/metric.ts'
 import { pubsubMonitor } from '../../network/monitor/pubsub-monitor.ts'
 import { createRpcClient } from '../../network/rpc/client.ts'
@@ -26,6 +25,7 @@ import type {
 } from '../components.ts'
 import { resolveOptions } from '../components.ts'
 import { ClusterEmitter } from '../events.ts'
+import { Freshness } from '../freshness.ts'
 import { Holders } from '../holders/holders.ts'
 import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
 import { Acceptance } from '../members/acceptance.ts'
@@ -92,8 +92,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     }
   }
   const handlers: RpcHandlers = {}
-  const { context: base, metrics, holders } = createContext(components, resolveOptions(chosen), hooks, handlers)
-  const context: PeerContext = { ...base, hasLostChanges: (): boolean => replication?.pinsetLoss.isActive === true }
+  const { context, metrics, holders } = createContext(components, resolveOptions(chosen), hooks, handlers)
   const { connector, consensus, monitor, options, tracker } = context
   if (!options.followerMode) consensus.attach?.(context)
 
@@ -170,7 +169,6 @@ export function assemblePeer<Replication extends ReplicationService> (
   })
   const drains = replication?.drains
   metrics.verifies = replication !== undefined
-  metrics.lagWatch = replication?.lagWatch
   if (drains !== undefined) consensus.guardLeave?.(async (leave) => await drains.leave(leave))
   Object.assign(handlers, rpcHandlers({ context, background, drains, members, peers, status }), replication?.handlers)
 
@@ -230,9 +228,9 @@ function createContext (
   const monitor = peersetMonitor(allMetrics, consensus.peerset)
   const calls = createRpcClient({ transport, local, clock })
   const rpc = tracing?.rpc(calls) ?? calls
-  const metrics = new MetricsPublisher({ self, options, connector, consensus, monitor, clock, log })
+  const freshness = new Freshness(consensus)
+  const metrics = new MetricsPublisher({ self, options, connector, consensus, freshness, monitor, clock, log })
   const identity = (): PingValue => metrics.identity
-  const lag = (): Lag | undefined => metrics.lagWatch?.lag
   const holders = new Holders({ monitor, rpc, clock, random, log })
   const tracker = statelessTracker(
     {
@@ -246,7 +244,7 @@ function createContext (
       logger,
       onlinePeers: () => onlinePeers(monitor).filter((peer) => monitor.latestPing(peer)?.storageFailed !== true),
       reasonToRetain: async (pin, abort, isSpare) =>
-        lag() === undefined
+        freshness.lag === undefined
           ? await holders.reasonToRetain(pin, abort, isSpare)
           : 'retained: this peer lacks changes of the pinset, which may allocate the pin to it'
     },
@@ -270,7 +268,9 @@ function createContext (
       random,
       log,
       identity,
-      lag,
+      freshness,
+      lag: () => freshness.lag,
+      hasLostChanges: () => freshness.hasLostChanges,
       admission: components.admission,
       isExternal: components.isExternal
     }

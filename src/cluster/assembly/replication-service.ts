@@ -8,7 +8,6 @@ import type { Acceptance } from '../members/acceptance.ts'
 import type { Members } from '../members/members.ts'
 import type { RemovalGuard } from '../members/remove-peer.ts'
 import type { SpaceLedger } from '../pins/space-ledger.ts'
-import type { LagSource } from '../tasks/metrics-publisher.ts'
 import type { Member } from '../types.ts'
 
 /** The dependencies that the peer passes to its replication service. */
@@ -38,8 +37,7 @@ export interface ReplicationService extends Startable {
   /** Checks this peer's copies when other peers request it. This component is started before requests are served. */
   readonly copies: Startable
   /** Tracks whether the pinset has lost changes. This component is started before requests are served. */
-  readonly pinsetLoss: Startable & { readonly isActive: boolean }
-  readonly lagWatch: LagSource
+  readonly pinsetLoss: Startable
   readonly space: SpaceLedger
   readonly handlers: RpcHandlers
   /**

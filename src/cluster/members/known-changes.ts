@@ -5,6 +5,8 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
+import type { LogPosition } from '../../network/monitor/metric.ts'
+import { maxPositionHeads } from '../../network/monitor/ping-value.ts'
 import { maxHeads } from '../../network/rpc/method-schemas.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { Consensus } from '../../pinset/consensus/consensus.ts'
@@ -15,8 +17,18 @@ import { profileOf } from './peer-profile.ts'
 
 const pollInterval = 250
 const maxPolls = 12
+/** The length of a log ID. The ID is the end of the pubsub topic, and tells apart the pinsets on one network. */
+const logIdLength = 8
 
 export const isCrdt = (consensus: Consensus): consensus is CrdtConsensus => 'stats' in consensus
+
+/** Returns the changes that this peer has applied, as its ping reports them. */
+export function positionOf (consensus: Consensus): LogPosition {
+  if (!isCrdt(consensus)) return { log: consensus.name, applied: consensus.progress().synced, heads: [] }
+  const { merged, heads } = consensus.stats()
+  const highest = heads.toSorted((one, other) => other.height - one.height).slice(0, maxPositionHeads)
+  return { log: consensus.topic.slice(-logIdLength), applied: merged, heads: highest.map(({ cid }) => cid) }
+}
 
 /**
  * Returns this peer's CRDT heads for `Replication.Heads`. Waits for batched changes first, so that the heads include

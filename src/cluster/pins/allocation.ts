@@ -15,7 +15,7 @@ export interface AllocationComponents
 {
   readonly replicas: Pick<HolderService, 'mayHold'>
   /** Returns the IDs of the peers that are being drained. */
-  readonly draining?: (() => ReadonlySet<string>) | undefined
+  readonly draining: () => ReadonlySet<string>
 }
 
 export type Holders = Pick<AllocationRequest, 'current' | 'full' | 'fitOf' | 'affinity'>
@@ -64,7 +64,7 @@ export class PinAllocation {
 
   /** Returns false for a peer that is draining, or that the local settings exclude. */
   isEligible (peer: PeerId): boolean {
-    return this.#components.draining?.().has(peer.toString()) !== true
+    return !this.#components.draining().has(peer.toString())
       && exclusionOf(this.#components, peer) === undefined
   }
 
@@ -86,8 +86,8 @@ export class PinAllocation {
         `${unwanted.toString()} is a browser tab, which may go offline at any time. Set cluster.allow_light_peers to true to allocate files to it`
       )
     }
-    const draining = this.#components.draining?.()
-    const isDraining = (peer: PeerId): boolean => draining?.has(peer.toString()) === true
+    const draining = this.#components.draining()
+    const isDraining = (peer: PeerId): boolean => draining.has(peer.toString())
     const unfit = (peer: PeerId): string | undefined =>
       isDraining(peer) ? 'draining' : exclusionOf(this.#components, peer)
     const metrics = new Map(allocator.metricNames.map((name) => [name, monitor.latestValid(name)]))

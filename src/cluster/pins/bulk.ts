@@ -6,7 +6,7 @@ import { errorText } from '../../base/component.ts'
 import { FollowerModeError, PinRefusedError } from '../../base/errors.ts'
 import { catchesUp, type LogProgress } from '../../model/log-progress.ts'
 import type { Pin } from '../../model/pin/pin.ts'
-import type { PinEditorComponents } from '../components.ts'
+import type { EditorContext } from '../components.ts'
 import { hasChangesOf } from '../members/known-changes.ts'
 
 const chunkSize = 500
@@ -15,22 +15,22 @@ const concurrentChunks = 4
 
 /** Rejects if this peer cannot write. Otherwise waits until the pinset has every acknowledged change. */
 export async function catchUp (
-  { options, consensus: { log }, requireTrust }: PinEditorComponents,
+  { options, consensus: { log }, requireTrust }: EditorContext,
   abort: AbortOptions
 ): Promise<void> {
   if (options.followerMode) throw new FollowerModeError()
-  await requireTrust?.(abort)
+  await requireTrust(abort)
   await log.confirm?.(abort)
   await log.settled()
 }
 
 /** Waits briefly for the changes that this peer knows of but has not applied, and rejects if some remain. */
 export async function requireSynced (
-  { consensus, lag, clock }: PinEditorComponents,
+  { consensus, freshness, clock }: EditorContext,
   abort: AbortOptions
 ): Promise<void> {
   // A peer that lags does not know how many changes it lacks, so treat that number as infinite.
-  const read = async (): Promise<LogProgress> => ({ ...consensus.progress(), ...lag?.() && { known: Infinity } })
+  const read = async (): Promise<LogProgress> => ({ ...consensus.progress(), ...freshness.lag && { known: Infinity } })
   if (await catchesUp(read, clock, abort)) return
   throw new PinRefusedError('this machine is still receiving the pinset. Follow it with "health sync"', {
     errorCode: 'conflict'
@@ -41,7 +41,7 @@ export async function requireSynced (
  * Waits briefly until this peer has received every pinset change that an online server has acknowledged. Returns false
  * if some changes may still be missing.
  */
-export async function hasAllChanges (components: PinEditorComponents, abort: AbortOptions): Promise<boolean> {
+export async function hasAllChanges (components: EditorContext, abort: AbortOptions): Promise<boolean> {
   const { self, consensus: { log, peerset } } = components
   let hasAll = await log.confirm?.(abort) ?? true
   await log.settled()
@@ -92,7 +92,7 @@ export interface Write {
  * callers must read the pins afterwards.
  */
 export async function writeAll (
-  { consensus: { log } }: PinEditorComponents,
+  { consensus: { log } }: EditorContext,
   writes: readonly Write[],
   { signal }: AbortOptions
 ): Promise<void> {

@@ -11,8 +11,7 @@ import { closestFor } from '../pins/closest-peer.ts'
 import type { PinPipeline } from '../pins/pin-pipeline.ts'
 
 type Components =
-  & Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'clock' | 'log'>
-  & Pick<PeerContext, 'lag' | 'hasLostChanges'>
+  & Pick<PeerContext, 'self' | 'options' | 'consensus' | 'freshness' | 'monitor' | 'tracker' | 'clock' | 'log'>
   & {
     readonly pipeline: PinPipeline,
     readonly members: Pick<Members, 'isClockReliable'>,
@@ -101,7 +100,8 @@ export class Maintenance {
 
   /** Unpins the expired pins that this peer is responsible for (see `closestFor`), if its clock can be relied on. */
   async syncState (options: AbortOptions = {}): Promise<void> {
-    const { options: { followerMode }, consensus, clock, pipeline, members, acceptance, log } = this.#components
+    const { options: { followerMode }, consensus, freshness, clock, pipeline, members, acceptance, log } =
+      this.#components
     this.#clocks.report()
     // Read the time once, when the clock is checked, and use it for the whole run. If the clock jumps forward later, no
     // pin expires early.
@@ -117,7 +117,7 @@ export class Maintenance {
           // Read the pin again, because its expiry may have been extended while earlier pins were being unpinned.
           const pin = await pinset.get(cid, options)
           // Stop if this peer lacks or has lost changes, because one of them may have extended the expiry.
-          if (this.#components.lag?.() !== undefined || this.#components.hasLostChanges?.() === true) return
+          if (freshness.lag !== undefined || freshness.hasLostChanges) return
           if (pin?.expireAt === undefined || pin.expireAt > Math.min(now, clock.now())) continue
           // Shards and cluster DAGs are removed together with the last root that lists them.
           if (pin.type === 'shard-pin' || pin.type === 'clusterdag-pin') continue

@@ -3,12 +3,12 @@ import type { PeerId } from '@libp2p/interface'
 import { pauseFor, within, withTimeout } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText } from '../../base/component.ts'
-import type { Lag } from '../../model/log-progress.ts'
-import type { LogPosition, Metric, PingValue } from '../../network/monitor/metric.ts'
+import type { Metric, PingValue } from '../../network/monitor/metric.ts'
 import { encodePingValue } from '../../network/monitor/ping-value.ts'
 import { isReachable } from '../../network/transport/addresses.ts'
 import type { PeerContext } from '../components.ts'
 import type { Informer } from '../informer/informer.ts'
+import { positionOf } from '../members/known-changes.ts'
 import { isOnline } from '../members/peer-profile.ts'
 
 /**
@@ -26,15 +26,10 @@ const ipfsIdTimeout = 5_000
 /** Time in ms after which a storage that does not respond counts as failed. It is shorter than the TTL of a ping. */
 const storageTimeout = 10_000
 
-type Components =
-  & Pick<PeerContext, 'self' | 'options' | 'connector' | 'monitor' | 'clock' | 'log'>
-  & Partial<Pick<PeerContext, 'consensus'>>
-
-/** Provides the position of this peer in the shared log, and the changes that it lacks. */
-export interface LagSource {
-  readonly lag: Lag | undefined
-  readonly positions: { readonly own: () => LogPosition }
-}
+type Components = Pick<
+  PeerContext,
+  'self' | 'options' | 'connector' | 'consensus' | 'freshness' | 'monitor' | 'clock' | 'log'
+>
 
 /** Publishes metrics, and caches the last known IPFS identity. */
 export class MetricsPublisher {
@@ -47,10 +42,8 @@ export class MetricsPublisher {
   #onIpfsBack: (() => void) | undefined
   /** Whether the ping announces this peer as a reconciler candidate. */
   isReconciler = false
-  /** Whether the ping announces that this peer checks its blocks on request. */
+  /** Whether the ping announces that this peer checks its blocks on request, and has its position in the log. */
   verifies = false
-  /** Provides the log position and the lag that the ping reports. Set only on peers with a replication service. */
-  lagWatch: LagSource | undefined
 
   constructor (components: Components) {
     this.#components = components
@@ -197,18 +190,19 @@ export class MetricsPublisher {
   }
 
   async #publishPing (life: number, options: AbortOptions): Promise<void> {
+    const { consensus, freshness: { lag } } = this.#components
     const value = {
       ...this.#identity,
       life: life === this.#defaultTtl ? undefined : life,
       reconciler: this.isReconciler,
       storageFailed: !this.#isIpfsUp,
       verifies: this.verifies,
-      memberList: this.#components.consensus?.trust.policy?.version,
+      memberList: consensus.trust.policy?.version,
       host: this.#components.options.hostId || undefined,
       partial: this.#components.options.tracker?.share !== undefined,
-      position: this.lagWatch?.positions.own(),
-      lag: this.lagWatch?.lag?.state,
-      lagCause: this.lagWatch?.lag?.cause
+      position: this.verifies ? positionOf(consensus) : undefined,
+      lag: lag?.state,
+      lagCause: lag?.cause
     }
     await this.#components.monitor.publish(this.#ping(this.#components.self, encodePingValue(value), life), options)
   }

@@ -21,8 +21,7 @@ export type ReasonToRetain = (pin: Pin, options: AbortOptions, isSpare?: boolean
 
 export interface RetentionComponents {
   readonly connector: Pick<IpfsConnector, 'pinStatus'>
-  /** Decides whether a local copy must be kept for now. If omitted, no copies are retained. */
-  readonly reasonToRetain?: ReasonToRetain | undefined
+  readonly reasonToRetain: ReasonToRetain
   /** The store that saves which local copies may not be unpinned yet, so that the list survives a restart. */
   readonly store?: Store | undefined
   /** Queues another attempt to unpin a retained copy. */
@@ -82,7 +81,6 @@ export class Retention {
   /** Throws RetainedError if the local IPFS holds the pin and must keep it. */
   async check (pin: Pin, options: AbortOptions, isSpare: boolean): Promise<void> {
     const { connector, reasonToRetain } = this.#components
-    if (reasonToRetain === undefined) return
     const held = await connector.pinStatus(pin, options) !== 'unpinned'
     const reason = held ? await reasonToRetain(pin, options, isSpare) : undefined
     options.signal?.throwIfAborted()

@@ -48,11 +48,8 @@ export interface StatelessTrackerComponents {
   readonly transport?: Pick<Transport, 'connectedPeers' | 'onConnect'> | undefined
   /** Returns the peers that are online with working storage. @default none */
   readonly onlinePeers?: (() => readonly PeerId[]) | undefined
-  /**
-   * Decides whether a local copy must be kept although this peer is no longer meant to store it. If omitted, no copies
-   * are retained.
-   */
-  readonly reasonToRetain?: ReasonToRetain | undefined
+  /** Decides whether a local copy must be kept although this peer is no longer meant to store it. */
+  readonly reasonToRetain: ReasonToRetain
   /**
    * Persists the list of retained copies and the list of pins that fit in the storage budget. If omitted, both lists
    * are kept only in memory.
@@ -149,7 +146,7 @@ class StatelessTracker implements PinTracker {
     })
     components.connector.awaits(() => this.#awaited(), {
       get: async (cid, abort) => await components.pinset.get(cid, abort),
-      isElsewhere: async (pin, abort) => await components.reasonToRetain?.(pin, abort, true) === undefined,
+      isElsewhere: async (pin, abort) => await components.reasonToRetain(pin, abort, true) === undefined,
       needed: (abort) => this.#needed(abort)
     })
     components.connector.onSpace((cids) => {

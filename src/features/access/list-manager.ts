@@ -38,7 +38,7 @@ export interface ListManagerComponents {
   /** Returns the creator's peer ID for each working private link. An entry is undefined if the creator is unknown. */
   readonly linkCreators?: () => ReadonlyArray<string | undefined>
   /** Called before this peer signs a revocation. Must not reject. */
-  readonly beforeRevoking?: (peer: string) => Promise<void>
+  readonly beforeRevoking: (peer: string) => Promise<void>
   readonly rewards?: {
     readonly payer: string,
     /** Stops paying rewards to a revoked peer. Rejects with an error that lists the steps that are left to the user. */
@@ -158,7 +158,7 @@ export class ListManager implements Startable {
       const mode = this.#list.mode !== 'open' ? this.#list.mode : admitsStrangers ? 'restricted' : 'closed'
       const plan = await this.#plan(mode, decisions, [id, 'revoked'])
       if (decisions.force !== true && !this.#list.refuses(id)) await this.#requireOtherReplicas(peer, options)
-      if (decisions.dryRun !== true) await beforeRevoking?.(id)
+      if (decisions.dryRun !== true) await beforeRevoking(id)
       const before = this.#standings()
       const result = await this.#commit(plan, decisions)
       if (decisions.dryRun === true) return result
@@ -194,7 +194,7 @@ export class ListManager implements Startable {
         }
         return { id, name: forgottenName, value: 'revoked' }
       })
-      for (const { id } of changes) await this.#components.beforeRevoking?.(id)
+      for (const { id } of changes) await this.#components.beforeRevoking(id)
       const { mode } = this.#list
       const result = { mode, previousMode: mode, undecided: [], demoted: [], unconfirmed: [], warnings: [] }
       return await this.#commit({ changes, result }, {})

@@ -19,7 +19,7 @@ export function localSources (
   peer: Pick<ClusterPeer, 'context' | 'ignoredChanges'>,
   diskProblems: () => readonly string[] = () => []
 ): readonly LocalSource[] {
-  const { self, options, connector, hasLostChanges } = peer.context
+  const { self, options, connector, freshness } = peer.context
   const machine = (): string => machineName(self, options.peername)
   const disk = (): string | undefined => {
     const [first, ...others] = diskProblems()
@@ -32,7 +32,7 @@ export function localSources (
   return [
     { name: 'disk', find: disk },
     { name: 'unclaimed', find: () => unclaimedProblem(machine(), connector.unclaimedBytes()) },
-    { name: 'pinset_lost', find: () => hasLostChanges?.() === true ? pinsetLoss() : undefined },
+    { name: 'pinset_lost', find: () => freshness.hasLostChanges ? pinsetLoss() : undefined },
     { name: 'untrusted', find: () => peer.ignoredChanges }
   ]
 }

@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { forEachConcurrently } from '../../base/async/concurrently.ts'
 import type { AbortOptions } from '../../base/component.ts'
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import { hasChangesOf } from '../../cluster/members/known-changes.ts'
 import { shardsOf } from '../../cluster/pins/shards.ts'
 import type { ErasedContent } from '../../model/blocks/connector.ts'
@@ -11,7 +11,7 @@ import type { DagRoot } from '../../network/rpc/methods.ts'
 import { unpinNow } from './local-unpin.ts'
 import type { RemovalLog } from './removal-log.ts'
 
-export type EraseComponents = PinEditorComponents & { readonly removals: RemovalLog }
+export type EraseComponents = EditorContext & { readonly removals: RemovalLog }
 
 /** The root of some content, followed by its parts if it is sharded. */
 export type Target = readonly DagRoot[]

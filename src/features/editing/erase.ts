@@ -56,7 +56,7 @@ async function holdersOf (components: EraseComponents, cids: readonly CID[]): Pr
     const ping = monitor.latestPing(id)
     holders.set(id.toString(), { id, name: ping?.peerName ?? '', isTab: isTab(monitor, id) })
   }
-  for (const { id, name, kind } of members?.() ?? []) holders.set(id.toString(), { id, name, isTab: kind === 'tab' })
+  for (const { id, name, kind } of members()) holders.set(id.toString(), { id, name, isTab: kind === 'tab' })
   return [...holders.values()]
 }
 

@@ -4,7 +4,7 @@ import { shuffled } from '../../base/collections/shuffle.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
 import { candidatesIn, candidatesText, PinRefusedError } from '../../base/errors.ts'
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import { HolderQueries } from '../../cluster/holders/holder-queries.ts'
 import { awaitConfirmation, Holders } from '../../cluster/holders/holders.ts'
 import { isTab, onlinePeers } from '../../cluster/members/peer-profile.ts'
@@ -23,12 +23,12 @@ export const losesHolders = (before: Pin, after: Pin): boolean =>
 
 /** Serves one request. A peer that fails to respond is not queried again during that request. */
 export class HolderChoice {
-  readonly #components: PinEditorComponents
+  readonly #components: EditorContext
   readonly #queries: HolderQueries
   readonly #holders: Holders
   readonly #versions = new VersionHolders()
 
-  constructor (components: PinEditorComponents) {
+  constructor (components: EditorContext) {
     this.#components = components
     this.#holders = new Holders(components)
     this.#queries = new HolderQueries(components, 'pinned')

@@ -4,10 +4,10 @@
  */
 import { Wakeable } from '../../base/async/wakeable-sleep.ts'
 import { decode, encode, uint } from '../../base/encoding/msgpack/msgpack.ts'
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 
-type Components = Pick<PinEditorComponents, 'store' | 'consensus' | 'clock'>
+type Components = Pick<EditorContext, 'store' | 'consensus' | 'clock'>
 
 /** Holds the start time of the initial sync until it ends, so that a restart continues it. */
 const key = '/removed/initial-sync'

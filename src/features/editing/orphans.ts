@@ -5,30 +5,30 @@
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
 import { PinRefusedError } from '../../base/errors.ts'
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import { isOrphan } from '../../cluster/is-orphan.ts'
 import { hasAllChanges, inChunks } from '../../cluster/pins/bulk.ts'
-import { isSynchronized, progressOfPeer } from '../../model/log-progress.ts'
 import type { OrphanOptions } from '../../model/pin/editing.ts'
 import { unpinNow } from './local-unpin.ts'
 
 /** Returns the reason why the pinset may be incomplete, if there is one. */
-export async function doubtOf (components: PinEditorComponents, abort: AbortOptions): Promise<string | undefined> {
-  const { self, consensus, members } = components
+export async function doubtOf (components: EditorContext, abort: AbortOptions): Promise<string | undefined> {
+  const { self, consensus, freshness, members } = components
   const isCurrent = await hasAllChanges(components, abort)
-  const progress = progressOfPeer(components)
-  if (progress.height === 0) return 'it has no history. Connect this machine to its cluster, or run "state import"'
-  if (!isCurrent || !isSynchronized(progress)) return 'changes are missing. Follow the progress with "health sync"'
-  const hasOthers = members?.().some(({ id, kind }) =>
+  if (consensus.progress().height === 0) {
+    return 'it has no history. Connect this machine to its cluster, or run "state import"'
+  }
+  if (!isCurrent || !freshness.isSynchronized) return 'changes are missing. Follow the progress with "health sync"'
+  const hasOthers = members().some(({ id, kind }) =>
     kind === 'server' && !id.equals(self) && consensus.trust.isTrusted(id)
   )
-  return consensus.name === 'crdt' && hasOthers === true && consensus.heardAt() === -Infinity
+  return consensus.name === 'crdt' && hasOthers && consensus.heardAt() === -Infinity
     ? 'no other server has announced its state yet. Start one, and try again in a minute'
     : undefined
 }
 
 export async function* orphanedPins (
-  components: PinEditorComponents,
+  components: EditorContext,
   { drop = false, signal }: OrphanOptions = {}
 ): AsyncGenerator<CID> {
   const { connector } = components

@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { abortWith } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { FollowerModeError, InsufficientAllocationsError, PinRefusedError } from '../../base/errors.ts'
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import { requireSynced } from '../../cluster/pins/bulk.ts'
 import { preparePin } from '../../cluster/pins/pin-rules.ts'
 import { partsOf } from '../../cluster/pins/shards.ts'
@@ -18,7 +18,7 @@ import { unshared } from '../../model/pin/sharing.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import type { AllocatePin, ImportPlacement } from '../publishing/import-placement.ts'
 
-type Components = PinEditorComponents & { readonly upload: () => AdderComponents, readonly placement: ImportPlacement }
+type Components = EditorContext & { readonly upload: () => AdderComponents, readonly placement: ImportPlacement }
 
 export async function importPin (
   components: Components,
@@ -27,7 +27,7 @@ export async function importPin (
 ): Promise<ImportResult> {
   const { consensus, options, requireTrust } = components
   if (options.followerMode) throw new FollowerModeError()
-  await requireTrust?.(abort)
+  await requireTrust(abort)
   // Require a synced pinset, so that the import cannot overwrite a pin that this peer has not received yet.
   await requireSynced(components, abort)
   const pin = prepared(components, request.pin)

@@ -2,7 +2,7 @@
 import { equals } from 'multiformats/bytes'
 import type { CID } from 'multiformats/cid'
 import { PinNotFoundError, PinRefusedError } from '../../base/errors.ts'
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import { catchUp, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
 import { preparePin } from '../../cluster/pins/pin-rules.ts'
 import { rootsByPart } from '../../cluster/pins/shard-removal.ts'
@@ -30,7 +30,7 @@ interface Plan {
 }
 
 export async function* setPins (
-  components: PinEditorComponents,
+  components: EditorContext,
   pins: readonly CID[] | PinSelection,
   edit: PinEdit,
   options: EditOptions = {}
@@ -49,7 +49,7 @@ export async function* setPins (
 }
 
 class EditRequest {
-  readonly #components: PinEditorComponents
+  readonly #components: EditorContext
   readonly #edit: PinEdit
   readonly #options: EditOptions
   readonly #holders: HolderChoice
@@ -60,7 +60,7 @@ class EditRequest {
    */
   readonly #floors = new Map<string, Pin>()
 
-  constructor (components: PinEditorComponents, edit: PinEdit, options: EditOptions) {
+  constructor (components: EditorContext, edit: PinEdit, options: EditOptions) {
     this.#components = components
     this.#edit = edit
     this.#options = options

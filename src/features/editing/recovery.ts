@@ -5,7 +5,7 @@ import { within } from '../../base/async/signals.ts'
 import { type AbortOptions, errorText } from '../../base/component.ts'
 import { errorCodeOf } from '../../base/error-codes.ts'
 import { PinRefusedError } from '../../base/errors.ts'
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import type { AcceptedLoss, ForceOptions, Recovery } from '../../model/pin/editing.ts'
 import { isAllocatedTo } from '../../model/pin/pin.ts'
 import { doubtOf } from './orphans.ts'
@@ -27,7 +27,7 @@ interface Server {
 }
 
 async function acceptOn (
-  { rpc, clock }: PinEditorComponents,
+  { rpc, clock }: EditorContext,
   { id, name, isHolder }: Server,
   cid: CID,
   abort: AbortOptions
@@ -46,13 +46,13 @@ async function acceptOn (
 }
 
 async function* acceptLoss (
-  components: PinEditorComponents,
+  components: EditorContext,
   cid: CID,
   { force = false, signal }: ForceOptions
 ): AsyncGenerator<AcceptedLoss> {
   const { self, options, consensus: { log: { pinset } }, members } = components
   const pin = await pinset.get(cid, { signal })
-  const others = (members?.() ?? []).filter(({ id, kind }) => kind === 'server' && !id.equals(self))
+  const others = members().filter(({ id, kind }) => kind === 'server' && !id.equals(self))
     .map((member) => ({ ...member, isHolder: pin !== undefined && isAllocatedTo(pin, member.id) }))
   const offline = others.filter(({ isHolder, state }) => isHolder && state !== 'present')
   if (offline.length > 0 && !force) {
@@ -67,7 +67,7 @@ async function* acceptLoss (
   yield* results.filter(({ paths, error }) => paths.length > 0 || error !== undefined)
 }
 
-export const recovery = (components: PinEditorComponents): Recovery => ({
+export const recovery = (components: EditorContext): Recovery => ({
   unclaimed: (options) => components.connector.unclaimed(options),
   releaseUnclaimed: async ({ force = false, signal }) => {
     const doubt = force ? undefined : await doubtOf(components, { signal })

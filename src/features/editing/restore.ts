@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
 import { PinRefusedError } from '../../base/errors.ts'
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import { type Copy, HolderQueries } from '../../cluster/holders/holder-queries.ts'
 import { Holders } from '../../cluster/holders/holders.ts'
 import { catchUp, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
@@ -23,7 +23,7 @@ import { meets } from '../../model/pin/selection.ts'
 import { unshared } from '../../model/pin/sharing.ts'
 import type { RemovalLog } from './removal-log.ts'
 
-type Components = PinEditorComponents & { readonly removals: RemovalLog }
+type Components = EditorContext & { readonly removals: RemovalLog }
 
 /** The removed pins to add. For sharded content, `pins` includes the parts. */
 interface Plan {

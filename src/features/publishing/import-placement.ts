@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../base/component.ts'
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import { VersionHolders } from '../../content/versions/version-holders.ts'
 import { fit, type FitOf } from '../../model/pin/fit.ts'
 import { isEverywhere, type Pin } from '../../model/pin/pin.ts'
@@ -11,14 +11,14 @@ import { belongsToName } from '../../model/pin/versions.ts'
 export type AllocatePin = (pin: Pin, fitOf?: FitOf) => readonly PeerId[] | Promise<readonly PeerId[]>
 
 export class ImportPlacement {
-  readonly #components: PinEditorComponents
+  readonly #components: EditorContext
   /**
    * The peers that were last chosen for each pin name. They are remembered here, because a recently imported version
    * may not be in the pinset yet.
    */
   readonly #lastChoice = new LruMap<string, readonly PeerId[]>(1000)
 
-  constructor (components: PinEditorComponents) {
+  constructor (components: EditorContext) {
     this.#components = components
   }
 

@@ -6,7 +6,7 @@ import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { type AbortOptions, errorText, monotonicTime } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import { awaitConfirmation, Holders } from '../../cluster/holders/holders.ts'
 import { clockLead } from '../../cluster/members/clock-skew.ts'
 import { onlineServers } from '../../cluster/members/peer-profile.ts'
@@ -18,13 +18,13 @@ import { type Expendable, expendableVersions } from '../../content/versions/rete
 import { isEverywhere, type Pin } from '../../model/pin/pin.ts'
 
 export class VersionPruner {
-  readonly #components: PinEditorComponents
+  readonly #components: EditorContext
   readonly #holders: Holders
   readonly #keeps: (cid: string) => boolean
   /** The monotonic time at which this server first saw that each version was replaced, by CID. */
   readonly #replacedAt = new Map<string, number>()
 
-  constructor (components: PinEditorComponents, keeps: (cid: string) => boolean = () => false) {
+  constructor (components: EditorContext, keeps: (cid: string) => boolean = () => false) {
     this.#keeps = keeps
     this.#components = components
     this.#holders = new Holders(components)
@@ -39,8 +39,8 @@ export class VersionPruner {
   }
 
   async run (abort: AbortOptions): Promise<void> {
-    const { options, consensus, hasLostChanges, log } = this.#components
-    if (options.followerMode || consensus.trust.includesSelf?.() === false || hasLostChanges?.() === true) return
+    const { options, consensus, freshness, log } = this.#components
+    if (options.followerMode || consensus.trust.includesSelf?.() === false || freshness.hasLostChanges) return
     const due: string[] = []
     for await (const state of readNames(consensus.log.pinset, abort)) {
       if (this.#expendable(state).length > 0) due.push(state.name)
@@ -62,7 +62,7 @@ export class VersionPruner {
       else if (!this.#replacedAt.has(version.cid)) this.#replacedAt.set(version.cid, time)
     }
     return expendableVersions(state, {
-      now: isClockReliable?.() === true ? clock.now() - (clockLead(this.#components) ?? Infinity) : -Infinity,
+      now: isClockReliable() ? clock.now() - (clockLead(this.#components) ?? Infinity) : -Infinity,
       replacedFor: ({ cid }) => time - (this.#replacedAt.get(cid) ?? time),
       delay: options.replicationGracePeriod
     }).filter(({ version }) => !this.#keeps(version.cid))

@@ -2,7 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { PinRefusedError } from '../../base/errors.ts'
-import type { PeerAdderComponents, PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext, PeerAdderComponents } from '../../cluster/components.ts'
 import { wrongClocks } from '../../cluster/members/clock-skew.ts'
 import type { AddedPinOptions } from '../../content/adder/adder.ts'
 import type { AdderComponents } from '../../content/adder/components.ts'
@@ -32,7 +32,7 @@ import { checkLimits, isUnchanged, settingsFor } from './publish-rules.ts'
 import { SharedContentCheck } from './shared-content.ts'
 import { abortableEntries, blockReader, copyDag, openPath } from './sources.ts'
 
-export interface PublicationComponents extends PinEditorComponents {
+export interface PublicationComponents extends EditorContext {
   readonly upload: () => PeerAdderComponents
 }
 

@@ -1,5 +1,5 @@
 /** The RPC methods through which browser tabs change names. */
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import { catchUp, requireSynced } from '../../cluster/pins/bulk.ts'
 import { HeadsChangedError, type Names, type NameVersion } from '../../content/versions/names.ts'
 import { versionJson } from '../../content/versions/version-json.ts'
@@ -9,7 +9,7 @@ import { readPublish } from './publish-decoder.ts'
 const encoded = (versions: readonly NameVersion[]): readonly string[] =>
   versions.map((version) => JSON.stringify(versionJson.encode(version)))
 
-export const nameHandlers = (components: PinEditorComponents, names: Names): RpcHandlers => ({
+export const nameHandlers = (components: EditorContext, names: Names): RpcHandlers => ({
   'Names.Ready': async (_, { signal }) => {
     await catchUp(components, { signal })
     await requireSynced(components, { signal })

@@ -5,7 +5,7 @@ import type { AbortOptions } from '../../base/component.ts'
 import { formatBytes } from '../../base/encoding/format-number.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { prefixRange } from '../../base/store/store.ts'
-import type { PinEditorComponents } from '../../cluster/components.ts'
+import type { EditorContext } from '../../cluster/components.ts'
 import { minVersionBytes, type PublishRestrictions, type PublishResult } from '../../content/versions/names.ts'
 import { readNames } from '../../content/versions/reader.ts'
 
@@ -59,12 +59,12 @@ const dailyPrefix = '/names/daily/'
 const dailyKey = (prefix: string): string => dailyPrefix + encodeURIComponent(prefix)
 
 export class UploadQuotas {
-  readonly #components: PinEditorComponents
+  readonly #components: EditorContext
   readonly #accounts = new Map<string, Account>()
   /** One lock per owner. It keeps a new version from entering the pinset while the owner's usage is being counted. */
   readonly #locks = new KeyedLock()
 
-  constructor (components: PinEditorComponents) {
+  constructor (components: EditorContext) {
     this.#components = components
   }
 

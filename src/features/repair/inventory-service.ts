@@ -3,16 +3,17 @@ import { CID } from 'multiformats/cid'
 import { pauseFor, withAnySignal } from '../../base/async/signals.ts'
 import { errorText } from '../../base/component.ts'
 import { formatTime } from '../../base/encoding/go/json-time.ts'
+import type { ReplicationComponents } from '../../cluster/assembly/replication-service.ts'
 import { statusRequests } from '../../cluster/holders/status-requests.ts'
 import { restAfter, type Timing } from '../../cluster/holders/timing.ts'
 import type { RpcHandlers } from '../../network/rpc/rpc.ts'
 import type { SurveyHost } from './inventory/copy-survey.ts'
 import { FileTable } from './inventory/file-table.ts'
 import type { Inventory, InventoryFile } from './inventory/report.ts'
-import type { HostComponents, PeerHost } from './peer-host.ts'
+import type { PeerHost } from './peer-host.ts'
 import type { ReplicationCaveat } from './reconciler/report.ts'
 
-export interface InventoryComponents extends HostComponents {
+export interface InventoryComponents extends ReplicationComponents {
   /**
    * Returns the reasons why a result may be wrong. `wasLagging` is true if this peer lacked changes of the pinset when
    * the result was computed.

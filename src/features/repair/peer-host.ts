@@ -14,7 +14,6 @@ import { profileOf } from '../../cluster/members/peer-profile.ts'
 import { exclusionOf } from '../../cluster/pins/candidates.ts'
 import type { Member } from '../../cluster/types.ts'
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
-import { isSynchronized, progressOfPeer } from '../../model/log-progress.ts'
 import type { PinJson } from '../../model/pin/pin-json.ts'
 import type { Metric } from '../../network/monitor/metric.ts'
 import { responseTimeout } from '../../network/rpc/rpc.ts'
@@ -26,12 +25,12 @@ import { activeAmong } from './reconciler/reconciler.ts'
 import { ShardLists } from './shard-lists.ts'
 
 export interface HostComponents extends Omit<ReplicationComponents, 'membership' | 'announce' | 'onLagChange'> {
-  /** Returns true if changes of the pinset have been missing for the grace period. @default false */
-  readonly isGapOverdue?: (() => boolean) | undefined
-  /** Returns true while this peer has not run long enough to know all other peers. @default false */
-  readonly isStarting?: (() => boolean) | undefined
-  /** Returns the peers that are being drained. @default none */
-  readonly draining?: (() => ReadonlySet<string>) | undefined
+  /** Returns true if changes of the pinset have been missing for the grace period. */
+  readonly isGapOverdue: () => boolean
+  /** Returns true while this peer has not run long enough to know all other peers. */
+  readonly isStarting: () => boolean
+  /** Returns the peers that are being drained. */
+  readonly draining: () => ReadonlySet<string>
 }
 
 /** The maximum number of pins whose holders are asked to check their blocks at the same time. */
@@ -61,7 +60,7 @@ export class PeerHost implements ReconcilerHost {
   readonly sizes: FileSizes
 
   constructor (components: HostComponents) {
-    const { self, clock, random, draining = () => new Set<string>() } = components
+    const { self, clock, random, draining } = components
     this.#components = components
     this.#requests = statusRequests(components)
     this.self = self.toString()
@@ -118,7 +117,7 @@ export class PeerHost implements ReconcilerHost {
   presence = (): readonly PeerPresence[] => this.#components.members().map((member) => this.#presenceOf(member))
 
   #presenceOf ({ id, state, kind }: Member): PeerPresence {
-    const { self, monitor, lag: ownLag } = this.#components
+    const { self, monitor, freshness } = this.#components
     const ping = monitor.latestPing(id)
     const { partial, storageFailed, lag } = ping ?? {}
     const online = state === 'present'
@@ -130,12 +129,12 @@ export class PeerHost implements ReconcilerHost {
       light: kind === 'tab',
       partial,
       storageFailed: online && storageFailed,
-      lag: id.equals(self) ? ownLag?.()?.state : online ? lag : undefined,
+      lag: id.equals(self) ? freshness.lag?.state : online ? lag : undefined,
       awaited: state === 'awaited' || hasOnlyPlaceholder
     }
   }
 
-  isStarting = (): boolean => this.#components.isStarting?.() === true
+  isStarting = (): boolean => this.#components.isStarting()
 
   /**
    * Returns the CIDs of those `pins` whose content is on some server. Asks each server whether it has all blocks,
@@ -263,16 +262,14 @@ export class PeerHost implements ReconcilerHost {
       && (acceptance.known === 'accepted' || consensus.trust.includesSelf?.() !== false)
   }
 
-  isSynchronized = (): boolean => isSynchronized(progressOfPeer(this.#components))
-
-  isCurrent = (): boolean => this.isSynchronized() && !this.#isAhead()
+  isCurrent = (): boolean => this.#components.freshness.isSynchronized && !this.#isAhead()
 
   /**
    * Returns true if changes of the pinset have been missing for at least the grace period. Returns false if another
    * server has the missing changes, because this peer must then wait for them.
    */
   hasGap = (): boolean =>
-    this.#components.isGapOverdue?.() === true && this.#components.lag?.() === undefined && !this.#isAhead()
+    this.#components.isGapOverdue() && this.#components.freshness.lag === undefined && !this.#isAhead()
 
   #isAhead (): boolean {
     return (clockLead(this.#components) ?? 0) > 0

@@ -5,10 +5,8 @@ import { type AbortOptions, errorText } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
 import { limitedLog } from '../../base/observations/rate-limited-log.ts'
 import type { ReplicationComponents } from '../../cluster/assembly/replication-service.ts'
-import type { HostComponents, PeerHost } from './peer-host.ts'
+import type { PeerHost } from './peer-host.ts'
 import { Reconciler, type WriteRule } from './reconciler/reconciler.ts'
-
-export interface RepairComponents extends HostComponents, Pick<ReplicationComponents, 'announce'> {}
 
 /** The longest wait for a requested scan, in ms. It is shorter than the timeout of a forwarded request. */
 const scanWait = 10_000
@@ -23,7 +21,7 @@ const writeTexts: Readonly<Record<WriteRule, string>> = {
 
 export class Repair {
   readonly reconciler: Reconciler
-  readonly #components: RepairComponents
+  readonly #components: ReplicationComponents
   readonly #host: PeerHost
   readonly #pause: Wakeable
   /** The number of writes since the last log line. */
@@ -35,7 +33,7 @@ export class Repair {
   #isAnnounced = false
   #isActive = false
 
-  constructor (components: RepairComponents, host: PeerHost) {
+  constructor (components: ReplicationComponents, host: PeerHost) {
     const { options, clock, log } = components
     this.#components = components
     this.#host = host

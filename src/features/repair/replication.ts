@@ -14,7 +14,6 @@ import { statusRequests } from '../../cluster/holders/status-requests.ts'
 import { type Timing, timingFor } from '../../cluster/holders/timing.ts'
 import { currentHeads } from '../../cluster/members/known-changes.ts'
 import { SpaceLedger } from '../../cluster/pins/space-ledger.ts'
-import type { Lag } from '../../model/log-progress.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import type { RpcHandlers } from '../../network/rpc/rpc.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
@@ -81,9 +80,8 @@ export class Replication implements ReplicationService {
   /** The result of the last request for the report of another peer. */
   #fetched: { readonly from: string, readonly at: number, readonly report: ReplicationReport | undefined } | undefined
 
-  constructor (given: ReplicationComponents) {
-    this.lagWatch = new LagWatch(given)
-    const components = { ...given, lag: (): Lag | undefined => this.lagWatch.lag }
+  constructor (components: ReplicationComponents) {
+    this.lagWatch = new LagWatch(components)
     const { replicationGracePeriod, followerMode } = components.options
     this.#components = components
     this.#tasks = new TaskGroup(components)
@@ -401,7 +399,7 @@ export class Replication implements ReplicationService {
     const applies = {
       starting,
       isolated: !starting && others.length > 0 && others.every(({ online }) => !online),
-      syncing: lag !== undefined || !this.#host.isSynchronized(),
+      syncing: lag !== undefined || !this.#components.freshness.isSynchronized,
       catching_up: lag === 'catching_up',
       behind: lag === 'behind',
       pinset_lost: this.pinsetLoss.isActive

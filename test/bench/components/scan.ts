@@ -133,7 +133,13 @@ async function openPeer (folder: string) {
     clock,
     consensus,
     requests,
-    host: new PeerHost({ ...context, members: () => members.all() }),
+    host: new PeerHost({
+      ...context,
+      members: () => members.all(),
+      draining: () => new Set(),
+      isStarting: () => false,
+      isGapOverdue: () => false
+    }),
     ping: async () => {
       publish(
         'ping',

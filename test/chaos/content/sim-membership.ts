@@ -44,7 +44,14 @@ export class SimMembership {
   servicesOf (peer: ClusterPeer<Replication>): readonly Startable[] {
     const { signer, enforcer } = this
     const headsOf = async (): Promise<undefined> => undefined
-    this.manager = new ListManager({ peer, signer, enforcer, headsOf, hasPublicInvitation: () => false })
+    this.manager = new ListManager({
+      peer,
+      signer,
+      enforcer,
+      headsOf,
+      hasPublicInvitation: () => false,
+      beforeRevoking: async () => {}
+    })
     this.watch = new DivergenceWatch(peer.context)
     return [this.manager, this.watch]
   }

@@ -19,6 +19,7 @@ import { putAll } from '../../contract/ipfs-connector.ts'
 import { TestPinset } from '../../contract/tracker.ts'
 import { collect, testPeer } from '../../contract/values.ts'
 import { silentNetwork } from '../../doubles/silent-network.ts'
+import { withoutCluster } from '../../doubles/without-cluster.ts'
 
 export const damageKinds = ['flipped bit', 'truncated', 'missing', 'I/O error'] as const
 export type Damage = typeof damageKinds[number]
@@ -77,6 +78,7 @@ export class DamagedPeer {
     })
     const identity = () => ({ peerName: '', ipfsAddresses: [] })
     const tracker = statelessTracker({
+      ...withoutCluster,
       peerId: self,
       pinset: this.pinset,
       connector: peerConnector(connector),

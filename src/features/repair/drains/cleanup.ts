@@ -3,7 +3,6 @@ import { CID } from 'multiformats/cid'
 import { type AbortOptions, timeSince } from '../../../base/component.ts'
 import { timingFor } from '../../../cluster/holders/timing.ts'
 import type { Members } from '../../../cluster/members/members.ts'
-import { isSynchronized, progressOfPeer } from '../../../model/log-progress.ts'
 import { type DrainRecords, isRemoval, type KnownRecord } from './records.ts'
 import { DrainSurvey, type SurveyComponents } from './survey.ts'
 
@@ -37,7 +36,7 @@ export class DrainCleanup {
       if (record.state === 'gone' && lastSeen > record.learnedAt) await this.#rejoined(record)
       else if (state === 'silent') await membership.forget(record.peer, options)
     }
-    if (!isSynchronized(progressOfPeer(this.#components))) return
+    if (!this.#components.freshness.isSynchronized) return
     for (const record of this.#records.all()) {
       if (record.state !== 'ended') await this.#check(record, options)
     }

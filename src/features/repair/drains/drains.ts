@@ -11,7 +11,6 @@ import { hasChangesOf } from '../../../cluster/members/known-changes.ts'
 import type { Members } from '../../../cluster/members/members.ts'
 import { RecordExchange } from '../../../cluster/members/record-exchange.ts'
 import type { RemoveOptions } from '../../../cluster/types.ts'
-import { isSynchronized, progressOfPeer } from '../../../model/log-progress.ts'
 import type { DrainRecord } from '../../../network/rpc/methods.ts'
 import { responseTimeout } from '../../../network/rpc/rpc.ts'
 import { timedCall } from '../../../network/rpc/timed-call.ts'
@@ -181,7 +180,7 @@ export class Drains implements Startable {
       draining,
       // Missing parts of the pinset may name the peer.
       complete: draining && allocated + blocked + unhashed === 0 && !isBehind
-        && isSynchronized(progressOfPeer(this.#components)),
+        && this.#components.freshness.isSynchronized,
       online: await survey.isRunning(),
       reconciler: reconciler.active(),
       allocated,

@@ -10,7 +10,7 @@ import type { PeerContext } from '../../../cluster/components.ts'
 import { isSynchronized, type Lag, type LagCause } from '../../../model/log-progress.ts'
 import { type PositionComponents, Positions, type ServerPosition } from './positions.ts'
 
-export interface LagWatchComponents extends PositionComponents, Pick<PeerContext, 'options' | 'log'> {
+export interface LagWatchComponents extends PositionComponents, Pick<PeerContext, 'options' | 'freshness' | 'log'> {
   /** Called when the state or the cause of the lag has changed. */
   readonly onLagChange?: ((options: AbortOptions) => Promise<void>) | undefined
 }
@@ -34,12 +34,11 @@ const causeOf = (failure: Error): LagCause =>
   failure instanceof StoreError && failure.reason === 'full' ? 'disk_full' : 'write_failed'
 
 export class LagWatch implements Startable {
-  readonly positions: Positions
+  readonly #positions: Positions
   readonly #components: LagWatchComponents
   readonly #tasks: TaskGroup
   /** The goal for each server, by peer ID: the server's oldest position that this peer has not reached yet. */
   #goals = new Map<string, Goal>()
-  #lag: Lag | undefined
   #progress = { value: '', at: 0 }
   #hasReachedAny = false
   #fetchedAt = -Infinity
@@ -48,17 +47,17 @@ export class LagWatch implements Startable {
   constructor (components: LagWatchComponents) {
     this.#components = components
     this.#tasks = new TaskGroup(components)
-    this.positions = new Positions(components)
+    this.#positions = new Positions(components)
   }
 
   /** The result of the last check. Undefined if this peer keeps up. */
   get lag (): Lag | undefined {
-    return this.#lag
+    return this.#components.freshness.lag
   }
 
   /** True if this peer has reached the position of another server, and does not lag. */
   get hasCaughtUp (): boolean {
-    return this.#hasReachedAny && this.#lag === undefined
+    return this.#hasReachedAny && this.lag === undefined
   }
 
   async start (): Promise<void> {
@@ -66,9 +65,9 @@ export class LagWatch implements Startable {
     const startedAt = monotonicTime(clock)
     const interval = (): number => {
       const isStarting = !this.#hasReachedAny && monotonicTime(clock) - startedAt < allowedLag
-      return Math.min(options.monitorPingInterval, isStarting || this.#lag !== undefined ? shortInterval : longInterval)
+      return Math.min(options.monitorPingInterval, isStarting || this.lag !== undefined ? shortInterval : longInterval)
     }
-    this.#unlisten = this.positions.listen()
+    this.#unlisten = this.#positions.listen()
     this.#tasks.repeat('comparing the pinset with those of other servers', interval, async () => await this.check())
   }
 
@@ -87,7 +86,7 @@ export class LagWatch implements Startable {
   }
 
   async #updateGoals (cannotWrite: boolean, options: AbortOptions): Promise<void> {
-    const { positions } = this
+    const positions = this.#positions
     const now = monotonicTime(this.#components.clock)
     const [isFirst, mayFetch] = [!this.#hasReachedAny, now - this.#fetchedAt >= longInterval]
     // The goal for a server that has left is normally dropped, because that server's changes may be lost for good.
@@ -114,7 +113,7 @@ export class LagWatch implements Startable {
 
   #lagOf (failure: Error | undefined): Lag | undefined {
     const { clock, consensus } = this.#components
-    const [now, value] = [monotonicTime(clock), this.positions.progress()]
+    const [now, value] = [monotonicTime(clock), this.#positions.progress()]
     const hasProgressed = value !== this.#progress.value
     if (hasProgressed) this.#progress = { value, at: now }
     const goals = [...this.#goals.values()]
@@ -128,14 +127,14 @@ export class LagWatch implements Startable {
       state: isOverdue && now - this.#progress.at >= allowedLag ? 'behind' : 'catching_up',
       missing: goals.reduce((most, { position }) => Math.max(most, position.applied - progress.synced), 1),
       // Keep the previous cause until this peer makes progress: a small write may succeed while larger ones still fail.
-      cause: failure === undefined ? hasProgressed ? undefined : this.#lag?.cause : causeOf(failure)
+      cause: failure === undefined ? hasProgressed ? undefined : this.lag?.cause : causeOf(failure)
     }
   }
 
   #setLag (lag: Lag | undefined, failure: Error | undefined): void {
-    const { log, onLagChange } = this.#components
-    const before = this.#lag
-    this.#lag = lag
+    const { freshness, log, onLagChange } = this.#components
+    const before = freshness.lag
+    freshness.lag = lag
     if (lag?.state === before?.state && lag?.cause === before?.cause) return
     if (lag?.state === 'behind') {
       const cause = failure === undefined ? 'they do not arrive' : errorText(failure)

@@ -26,7 +26,6 @@ export async function recordPinsetLoss (store: Store): Promise<void> {
 export class PinsetLoss implements Startable {
   readonly #components: LossComponents
   readonly #tasks = new TaskGroup()
-  #isActive = false
   /**
    * The last orphan found: a stored pin that the pinset lacks. It is checked first, so that the stored pins need not be
    * listed again while it remains an orphan.
@@ -38,13 +37,13 @@ export class PinsetLoss implements Startable {
   }
 
   get isActive (): boolean {
-    return this.#isActive
+    return this.#components.freshness.hasLostChanges
   }
 
   async start (): Promise<void> {
-    const { store, consensus } = this.#components
+    const { store, consensus, freshness } = this.#components
     // The marker does not apply to Raft, which keeps its pinset in another database.
-    this.#isActive = consensus.name !== 'raft' && await store?.has(key) === true
+    freshness.hasLostChanges = consensus.name !== 'raft' && await store?.has(key) === true
   }
 
   async stop (): Promise<void> {
@@ -54,7 +53,7 @@ export class PinsetLoss implements Startable {
   /** Ends the loss if another server has supplied the lost changes. Never rejects. */
   async check (): Promise<void> {
     const { store, hasCaughtUp, log } = this.#components
-    if (!this.#isActive || store === undefined || !hasCaughtUp()) return
+    if (!this.isActive || store === undefined || !hasCaughtUp()) return
     await this.#tasks.singleFlight('check', async (options) => {
       if (!await this.#hasOrphans(store, options)) await this.end()
     }).catch((error: unknown) => log.debug('failed to compare the pinset with the stored pins:', errorText(error)))
@@ -62,9 +61,9 @@ export class PinsetLoss implements Startable {
 
   /** Clears the recorded loss, and accepts the pinset as it is. Returns false if no loss was recorded. */
   async end (): Promise<boolean> {
-    if (!this.#isActive) return false
+    if (!this.isActive) return false
     await this.#components.store?.batch([{ type: 'del', key }], { sync: true })
-    this.#isActive = false
+    this.#components.freshness.hasLostChanges = false
     return true
   }
 

@@ -4,7 +4,7 @@ import type { CID } from 'multiformats/cid'
 import { LruMap } from '../../../base/collections/bounded-map.ts'
 import { type AbortOptions, monotonicTime } from '../../../base/component.ts'
 import type { PeerContext } from '../../../cluster/components.ts'
-import { hasHeads, isCrdt } from '../../../cluster/members/known-changes.ts'
+import { hasHeads, isCrdt, positionOf } from '../../../cluster/members/known-changes.ts'
 import { isTab } from '../../../cluster/members/peer-profile.ts'
 import type { LogPosition, PingValue } from '../../../network/monitor/metric.ts'
 import { maxPositionHeads } from '../../../network/monitor/ping-value.ts'
@@ -26,8 +26,6 @@ interface Announcement {
 /** How long announced heads stay valid, in ms. Every head is announced again by some peer in about half this time. */
 const announcementLifetime = 300_000
 const maxAnnouncers = 4096
-/** The length of a log ID. The ID is the end of the pubsub topic, and tells apart the pinsets on one network. */
-const logIdLength = 8
 
 export class Positions {
   readonly #components: PositionComponents
@@ -51,14 +49,6 @@ export class Positions {
     })
   }
 
-  own (): LogPosition {
-    const { consensus } = this.#components
-    if (!isCrdt(consensus)) return { log: consensus.name, applied: consensus.progress().synced, heads: [] }
-    const { merged, heads } = consensus.stats()
-    const highest = heads.toSorted((one, other) => other.height - one.height).slice(0, maxPositionHeads)
-    return { log: consensus.topic.slice(-logIdLength), applied: merged, heads: highest.map(({ cid }) => cid) }
-  }
-
   /** Returns a value that changes whenever this peer applies a change from another peer. */
   progress (): string {
     const { consensus } = this.#components
@@ -71,7 +61,7 @@ export class Positions {
   /** Returns the positions of the online, trusted servers. `cannotWrite` is true if this peer's last write failed. */
   ofServers (cannotWrite: boolean): readonly ServerPosition[] {
     const { self, transport, consensus, consensus: { trust }, monitor } = this.#components
-    const { log } = this.own()
+    const { log } = positionOf(consensus)
     const { synced, known } = consensus.progress()
     // Go peers report no Raft position, so assume that they have every entry that this peer knows of. After a failed
     // write, assume instead that they are one entry ahead of this peer: the failure pauses Raft here, so this peer no

@@ -87,9 +87,11 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, ConflictSource, S
    * Asks the holders to check their blocks before another copy is removed. The result `checking` means that the checks
    * are still running, and that the caller must call this method again.
    */
-  verify?:
-    | ((cid: string, holders: readonly string[], options: AbortOptions) => Promise<'confirmed' | 'checking' | 'failed'>)
-    | undefined
+  verify: (
+    cid: string,
+    holders: readonly string[],
+    options: AbortOptions
+  ) => Promise<'confirmed' | 'checking' | 'failed'>
   /**
    * With rewards, returns the audit result for a replica. An `unproven` replica, whose untrusted holder has not passed
    * its latest audit, can be a source but justifies no removal.

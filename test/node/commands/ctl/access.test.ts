@@ -38,7 +38,14 @@ async function serve (size: number, rewards?: Rewards) {
   const enforcer = new ListEnforcer(peer.context, list)
   const { routes } = serverMembership(
     { config: () => ({ rewards: rewards && { payer: rewards.context.self } }) } as SignerOptions,
-    { peer, signer, enforcer, headsOf: async () => undefined, hasPublicInvitation: () => false },
+    {
+      peer,
+      signer,
+      enforcer,
+      headsOf: async () => undefined,
+      hasPublicInvitation: () => false,
+      beforeRevoking: async () => {}
+    },
     rewards
   )
   const { host } = await serveApi(

@@ -176,6 +176,7 @@ export class Archive {
       draining: () => new Set(),
       unfinished: async (id) => this.#statuses(id),
       statuses: async (id, cids) => this.#statuses(id, cids),
+      verify: async () => 'confirmed',
       mayReconcile: () => true,
       isCurrent: () => true,
       clock: { now: () => this.now, sleep: async (ms) => void (this.now += Math.ceil(ms)) },

@@ -112,6 +112,7 @@ export class Cluster extends World {
         this.onResponse(self)
         return response
       },
+      verify: async () => 'confirmed',
       mayReconcile: () => self.repairs,
       isCurrent: () => self.known === self.merged,
       clock: { now: () => this.now, sleep: async (ms) => void (this.now += Math.ceil(ms)) },

@@ -14,6 +14,7 @@ import { pinWith } from '../../../../src/model/pin/pin.ts'
 import { TestPinset } from '../../../contract/tracker.ts'
 import { collect, ManualClock, testCid, testPeer } from '../../../contract/values.ts'
 import { MemoryConnector } from '../../../doubles/memory-connector.ts'
+import { withoutCluster } from '../../../doubles/without-cluster.ts'
 import type { Member } from '../test-cluster.ts'
 import { repinning, runningCluster, TestCluster } from '../test-cluster.ts'
 
@@ -127,6 +128,7 @@ it('a retained copy is checked again after a restart', async () => {
   await connector.pin(moved)
   const run = async (reason: string | undefined, changed?: Pin): Promise<readonly string[]> => {
     const tracker = statelessTracker({
+      ...withoutCluster,
       peerId: testPeer(1),
       pinset,
       connector: peerConnector(connector),

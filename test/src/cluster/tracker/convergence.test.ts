@@ -9,6 +9,7 @@ import { parseStatusFilter } from '../../../../src/model/pin/status.ts'
 import { TestPinset } from '../../../contract/tracker.ts'
 import { collect, ManualClock, settle, testCid, testPeer } from '../../../contract/values.ts'
 import { MemoryConnector } from '../../../doubles/memory-connector.ts'
+import { withoutCluster } from '../../../doubles/without-cluster.ts'
 
 type Step = { readonly kind: 'pin' | 'direct' | 'elsewhere' | 'unpin' | 'lose', readonly number: number } | {
   readonly kind: 'break' | 'repair' | 'wait'
@@ -40,6 +41,7 @@ it.each([['one by one', MemoryConnector], ['several in one call', BatchConnector
           const [pinset, connector, clock] = [new TestPinset(), new Connector(), new ManualClock()]
           const tracker = statelessTracker(
             {
+              ...withoutCluster,
               peerId: testPeer(1),
               pinset,
               connector: peerConnector(connector),

@@ -20,6 +20,7 @@ import { nodeBlock, rawBlock } from '../../../contract/ipfs-connector.ts'
 import { TestPinset } from '../../../contract/tracker.ts'
 import { collect, ManualClock, settle, testCid, testPeer } from '../../../contract/values.ts'
 import { MemoryConnector } from '../../../doubles/memory-connector.ts'
+import { withoutCluster } from '../../../doubles/without-cluster.ts'
 import { testTracker } from './test-tracker.ts'
 
 const self = testPeer(1)
@@ -648,6 +649,7 @@ it(
         const [pinset, connector, clock] = [new TestPinset(), new MemoryConnector(), new ManualClock()]
         const tracker = statelessTracker(
           {
+            ...withoutCluster,
             peerId: self,
             pinset,
             connector: peerConnector(connector),

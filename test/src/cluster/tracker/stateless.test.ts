@@ -9,6 +9,7 @@ import { parseStatusFilter } from '../../../../src/model/pin/status.ts'
 import { TestPinset, trackerContract } from '../../../contract/tracker.ts'
 import { collect, ManualClock, testCid, testPeer } from '../../../contract/values.ts'
 import { MemoryConnector } from '../../../doubles/memory-connector.ts'
+import { withoutCluster } from '../../../doubles/without-cluster.ts'
 import { testTracker } from './test-tracker.ts'
 
 const identity = () => ({ peerName: 'one', ipfsId: testPeer(101), ipfsAddresses: [] })
@@ -17,7 +18,7 @@ trackerContract(
   'stateless',
   ({ pinset, connector, clock, maxPinQueueSize, concurrentPins }) =>
     statelessTracker(
-      { peerId: testPeer(1), pinset, connector: peerConnector(connector), clock, identity },
+      { ...withoutCluster, peerId: testPeer(1), pinset, connector: peerConnector(connector), clock, identity },
       { maxPinQueueSize, concurrentPins }
     )
 )
@@ -27,7 +28,7 @@ trackerContract(
   'stateless, on a light peer',
   ({ pinset, connector, clock, maxPinQueueSize, concurrentPins }) =>
     statelessTracker(
-      { peerId: testPeer(1), pinset, connector: peerConnector(connector), clock, identity },
+      { ...withoutCluster, peerId: testPeer(1), pinset, connector: peerConnector(connector), clock, identity },
       { maxPinQueueSize, concurrentPins, light: { keepEverywhere: true } }
     ),
   { replicationFactorMin: 1, replicationFactorMax: 1, allocations: [testPeer(1)] }

@@ -5,6 +5,7 @@ import type { PinTracker } from '../../../../src/cluster/tracker/tracker.ts'
 import { peerConnector } from '../../../../src/content/ipfs/peer-connector.ts'
 import type { IpfsConnector } from '../../../../src/model/blocks/connector.ts'
 import { testPeer } from '../../../contract/values.ts'
+import { withoutCluster } from '../../../doubles/without-cluster.ts'
 
 /** Creates a tracker, by default for `testPeer(1)`, and stops it when the test ends. Does not start it. */
 export function testTracker (
@@ -15,7 +16,10 @@ export function testTracker (
 ): PinTracker {
   const identity = () => ({ peerName: 'one', ipfsAddresses: [] })
   const connector = peerConnector(components.connector)
-  const tracker = statelessTracker({ peerId: testPeer(1), identity, ...components, connector }, options)
+  const tracker = statelessTracker(
+    { peerId: testPeer(1), identity, ...withoutCluster, ...components, connector },
+    options
+  )
   onTestFinished(() => tracker.stop())
   return tracker
 }

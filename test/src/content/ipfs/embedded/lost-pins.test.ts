@@ -20,6 +20,7 @@ import { putAll, rawBlock, sampleDag } from '../../../../contract/ipfs-connector
 import { TestPinset } from '../../../../contract/tracker.ts'
 import { collect, ManualClock, settle, testPeer } from '../../../../contract/values.ts'
 import { silentNetwork as network } from '../../../../doubles/silent-network.ts'
+import { withoutCluster } from '../../../../doubles/without-cluster.ts'
 
 const self = testPeer(1)
 
@@ -33,6 +34,7 @@ async function setup (members?: MemberBlocks) {
   const connector = new HeliaConnector({ storage, store, network, members, logger: silentLogger }, { pinTimeout: 200 })
   const tracker = statelessTracker(
     {
+      ...withoutCluster,
       peerId: self,
       pinset,
       connector: peerConnector(connector),
