@@ -44,6 +44,11 @@ export interface BulkSyncComponents {
 
 /** Minimum transfer rate in bytes per second. Every `minRate` bytes received extend the timeout by one second. */
 const minRate = 16 * 1024
+/**
+ * The time in ms by which each local block extends the timeout. The sender is silent while it reads the part of its
+ * index that both peers have. That takes about 0.005 ms per block on an idle machine.
+ */
+const comparisonTime = 0.2
 /** Maximum number of streams served concurrently. Further requesters are refused and try another peer. */
 const maxServed = 16
 const maxInboundStreams = 4
@@ -221,7 +226,7 @@ export class BulkSync {
     try {
       await stream.write(encodeSyncRequest(summary))
       await stream.closeWrite()
-      const source = timed(stream, this.#options.answerTimeout, clock)
+      const source = timed(stream, this.#options.answerTimeout + Math.floor(map.blocks * comparisonTime), clock)
       for await (const body of framesOf(source, maxSyncResponse)) {
         this.#received += body.length
         const response = decodeSyncResponse(body)

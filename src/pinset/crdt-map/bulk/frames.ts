@@ -21,8 +21,8 @@ export interface RangeSummary {
 
 export type SyncResponse =
   /**
-   * Announces how many blocks follow, not counting heads. The actual number can be slightly higher if the sender
-   * receives new blocks during the sync.
+   * Announces how many blocks follow at most, not counting heads. The actual number can be slightly higher if the
+   * sender receives new blocks during the sync.
    */
   | { readonly kind: 'plan', readonly blocks: number }
   /** The sender's head blocks. The requester may merge them before their ancestors arrive. */

@@ -1,6 +1,7 @@
 /** Sends other pinswarm peers the part of the DAG that they are missing. */
+import { startTimer } from '../../../base/async/signals.ts'
 import type { Logger } from '../../../base/component.ts'
-import { asError } from '../../../base/component.ts'
+import { asError, systemClock } from '../../../base/component.ts'
 import { framesOf } from '../../../base/encoding/frames.ts'
 import { DecodeError } from '../../../base/errors.ts'
 import type { ByteStream } from '../../../network/transport/transport.ts'
@@ -16,12 +17,14 @@ import {
   type SyncResponse
 } from './frames.ts'
 import type { PriorityRange } from './summary.ts'
-import { difference } from './summary.ts'
+import { Comparison } from './summary.ts'
 
 /** Number of blocks read from the store per batch. */
 const readAtOnce = 500
 /** Maximum number of heads sent before the other blocks. */
 const maxHeadsFirst = 1024
+/** The time in ms after which the response begins, even if the comparison of the blocks has not ended. */
+const planTimeout = 1000
 
 export interface SyncServerOptions {
   /** Timeout in ms for a requester that stops reading. */
@@ -79,14 +82,21 @@ async function respond (
   send: (response: SyncResponse) => Promise<void>
 ): Promise<void> {
   const heads = sortedHeads(map.heads).toSorted((one, other) => other.height - one.height).slice(0, maxHeadsFirst)
-  const { ranges, blocks } = await difference(map.order({ signal }), request)
-  await send({ kind: 'plan', blocks })
-  if (blocks > 0) {
+  const comparison = new Comparison(map.blocks)
+  const comparing = comparison.run(map.order({ signal }), request)
+  const late = Promise.withResolvers<boolean>()
+  const stopTimer = startTimer(systemClock, planTimeout, () => late.resolve(true))
+  const isLate = await Promise.race([comparing.then(() => false), late.promise]).finally(stopTimer)
+  const hasBlocks = isLate || comparison.ranges.length > 0
+  // The count can fall below the truth if blocks are merged during the comparison. The requester allows for that.
+  await send({ kind: 'plan', blocks: hasBlocks ? Math.max(1, comparison.blocks) : 0 })
+  if (hasBlocks) {
     for (const { cid } of heads) {
       const bytes = await map.block(cid)
       if (bytes !== undefined) await send({ kind: 'heads', blocks: [bytes] })
     }
-    await sendBlocks(map, upToHeads(ranges, heads[0]?.height ?? 0), signal, send)
+    await comparing
+    await sendBlocks(map, upToHeads(comparison.ranges, heads[0]?.height ?? 0), signal, send)
   }
   await send({ kind: 'end' })
 }

@@ -1,4 +1,5 @@
 /** Compact summaries of a peer's blocks. Comparing two summaries shows in which priority ranges the peers differ. */
+import { equals } from 'multiformats/bytes'
 import type { SortKey } from '../store/block-order.ts'
 import { sortKeyHash, sortKeyPriority } from '../store/block-order.ts'
 import { hashLength, maxRanges, type RangeSummary } from './frames.ts'
@@ -15,6 +16,8 @@ function add (sum: Sum, sortKey: SortKey): void {
   for (let at = 0; at < hashLength; at++) sum.hash[at] = (sum.hash[at] ?? 0) ^ (hash[at] ?? 0)
   sum.blocks++
 }
+
+const isSame = (one: Sum, other: Sum): boolean => one.blocks === other.blocks && equals(one.hash, other.hash)
 
 /** Summarizes the blocks in ranges of about equal size. Blocks with the same priority are always in the same range. */
 export async function summarize (
@@ -45,39 +48,37 @@ export interface PriorityRange {
   readonly upTo: number
 }
 
-export interface Difference {
-  readonly ranges: readonly PriorityRange[]
-  readonly blocks: number
-}
+/** Finds the ranges in which a remote summary differs from the local blocks. */
+export class Comparison {
+  readonly ranges: PriorityRange[] = []
+  /** The number of local blocks in `ranges`. Until `run` has ended, it is an upper bound. */
+  blocks: number
 
-/**
- * Returns the ranges in which the remote summary differs from the local blocks, and the number of local blocks in them.
- */
-export async function difference (
-  order: AsyncIterable<readonly SortKey[]>,
-  remoteRanges: readonly RangeSummary[]
-): Promise<Difference> {
-  const all = [...remoteRanges, { upTo: Number.MAX_SAFE_INTEGER, ...newSum() }]
-  const sums = all.map(newSum)
-  let at = 0
-  for await (const sortKeys of order) {
-    for (const sortKey of sortKeys) {
-      const priority = sortKeyPriority(sortKey)
-      while (at < all.length - 1 && priority > (all[at]?.upTo ?? 0)) at++
-      const sum = sums[at]
-      if (sum !== undefined) add(sum, sortKey)
+  /** @param blocks the number of local blocks */
+  constructor (blocks: number) {
+    this.blocks = blocks
+  }
+
+  /** Reads the sort keys only up to the end of the remote summary, because all later blocks differ. */
+  async run (order: AsyncIterable<readonly SortKey[]>, remoteRanges: readonly RangeSummary[]): Promise<void> {
+    let [at, from, local] = [0, 0, newSum()]
+    const endRange = (remote: RangeSummary): void => {
+      if (isSame(local, remote)) this.blocks -= local.blocks
+      else if (local.blocks > 0) this.ranges.push({ from, upTo: remote.upTo })
+      at++
+      from = remote.upTo + 1
+      local = newSum()
     }
+    for await (const sortKeys of order) {
+      for (const sortKey of sortKeys) {
+        const priority = sortKeyPriority(sortKey)
+        let remote = remoteRanges[at]
+        for (; remote !== undefined && priority > remote.upTo; remote = remoteRanges[at]) endRange(remote)
+        if (remote === undefined) return void this.ranges.push({ from, upTo: Number.MAX_SAFE_INTEGER })
+        add(local, sortKey)
+      }
+    }
+    const last = remoteRanges[at]
+    if (last !== undefined) endRange(last)
   }
-  const ranges: PriorityRange[] = []
-  let blocks = 0
-  for (const [index, { upTo, ...remote }] of all.entries()) {
-    const local = sums[index] ?? newSum()
-    if (
-      local.blocks === 0
-      || (local.blocks === remote.blocks && local.hash.every((byte, position) => byte === remote.hash[position]))
-    ) continue
-    ranges.push({ from: (all[index - 1]?.upTo ?? -1) + 1, upTo })
-    blocks += local.blocks
-  }
-  return { ranges, blocks }
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { MemoryStore } from '../../../../../src/base/store/memory.ts'
-import { difference, summarize } from '../../../../../src/pinset/crdt-map/bulk/summary.ts'
+import { Comparison, summarize } from '../../../../../src/pinset/crdt-map/bulk/summary.ts'
 import { sortKeyId, sortKeyPriority } from '../../../../../src/pinset/crdt-map/store/block-order.ts'
 import type { DeltaBlock } from '../../../../../src/pinset/crdt/block.ts'
 import { collect } from '../../../../contract/values.ts'
@@ -61,8 +61,11 @@ describe('the index of blocks sorted by priority', () => {
 })
 
 describe('a block summary', () => {
-  const differ = async (local: PinMap, remote: PinMap): Promise<number> =>
-    (await difference(local.order(), await summarize(remote.order(), remote.blocks))).blocks
+  const differ = async (local: PinMap, remote: PinMap): Promise<number> => {
+    const comparison = new Comparison(local.blocks)
+    await comparison.run(local.order(), await summarize(remote.order(), remote.blocks))
+    return comparison.blocks
+  }
 
   it('identifies the blocks that the other peer is missing, and few others', async () => {
     const blocks = chain(1500, 0)
