@@ -10,8 +10,9 @@ import type { Content } from '../src/api/multipart/writer.ts'
 import { AddedRoots } from '../src/api/peer/added-roots.ts'
 import { fileUrl } from '../src/api/peer/file-url.ts'
 import { Lifecycle } from '../src/api/peer/lifecycle.ts'
-import type { PutOptions } from '../src/api/peer/peer-api.ts'
+import type { PutOptions, SyncedOptions } from '../src/api/peer/peer-api.ts'
 import { put } from '../src/api/peer/put.ts'
+import { isSyncing, synced } from '../src/api/peer/synced.ts'
 import { raceSignal } from '../src/base/async/signals.ts'
 import type { AbortOptions, ComponentLogger, Logger } from '../src/base/component.ts'
 import { silentLogger } from '../src/base/component.ts'
@@ -135,7 +136,10 @@ class ServerPeer implements NodePeer {
     url: 'http://peer.invalid',
     transport: async (request) => await localTransport((await this.#lifecycle.started(request)).api)(request)
   })
-  readonly names = nameClient(this.#client, { isStopped: () => this.#lifecycle.isStopped })
+  readonly names = nameClient(this.#client, {
+    isStopped: () => this.#lifecycle.isStopped,
+    isSyncing: async (options) => await isSyncing(this.#client, options)
+  })
 
   constructor ({ config, ...parts }: Components) {
     this.#config = config
@@ -263,6 +267,10 @@ class ServerPeer implements NodePeer {
   }
   async connected (options?: AbortOptions): Promise<void> {
     await this.#lifecycle.connected(options)
+  }
+
+  async synced (options: SyncedOptions = {}): Promise<void> {
+    await synced(this.#client, options)
   }
 
   async pin (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {

@@ -16,6 +16,7 @@ import { fileUrl } from '../src/api/peer/file-url.ts'
 import { Lifecycle } from '../src/api/peer/lifecycle.ts'
 import { put } from '../src/api/peer/put.ts'
 import { remoteContent } from '../src/api/peer/remote-content.ts'
+import { isSyncing, synced } from '../src/api/peer/synced.ts'
 import type { AbortOptions, Logger } from '../src/base/component.ts'
 import { errorText, silentLogger, systemClock } from '../src/base/component.ts'
 import type { ConnectionState } from '../src/cluster/types.ts'
@@ -60,6 +61,7 @@ const leaveTimeout = 10_000
  * await peer.start()
  * await peer.connected()
  * console.log('added', String(await peer.put(new File(['hello'], 'note.txt'))))
+ * await peer.synced()
  * for await (const pin of peer.client.pins()) console.log(String(pin.cid), pin.name)
  * ```
  */
@@ -104,7 +106,7 @@ class TabPeer implements WebPeer {
       url: base,
       transport: resumable({ send, isHere: () => this.#role === 'leader', isOver: isStopped })
     })
-    this.names = nameClient(this.client, { isStopped })
+    this.names = nameClient(this.client, { isStopped, isSyncing: async (abort) => await isSyncing(this.client, abort) })
     this.#helia = new TabHelia(send, browserDns(options.dnsResolver))
     this.#localOnly = new LocalOnlyContent(this.client, options.askBeforeClose ?? true)
   }
@@ -141,6 +143,10 @@ class TabPeer implements WebPeer {
       if (this.connection === 'connected' || performance.now() - dialingSince < fallbackTimeout) return
       if (await (isBlocked ??= isBlockedByBrowser(this.joined.addresses))) throw new WebRtcDirectUnsupportedError()
     })
+  }
+
+  async synced (...[options = {}]: Parameters<WebPeer['synced']>): Promise<void> {
+    await synced(this.client, options, async (abort) => await this.connected(abort))
   }
 
   async helia (): Promise<Helia> {

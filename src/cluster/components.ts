@@ -23,6 +23,7 @@ import type { Admission } from './admission.ts'
 import type { AllocationRequest, Allocator } from './allocator/allocator.ts'
 import type { Freshness } from './freshness.ts'
 import type { InformerFactory } from './informer/index.ts'
+import type { PinLookup } from './pin-lookup.ts'
 import type { PeerTracing } from './traced-components.ts'
 import type { LightOptions } from './tracker/light/light-keeper.ts'
 import type { StatelessTrackerOptions } from './tracker/stateless.ts'
@@ -94,16 +95,17 @@ export interface PinEditorComponents extends PeerContext {
   readonly upload?: (() => PeerAdderComponents) | undefined
   /** Returns true if pins may be allocated to the peer. */
   readonly isEligible: (peer: PeerId) => boolean
+  /** @internal */
+  readonly guards: EditorGuards
 }
 
-// The second declaration is left out of the published types, in which these members stay optional.
-export interface EditorGuards {}
 /** The members that the built-in editor requires, because their absence would permit a change. @internal */
 export interface EditorGuards {
   readonly requireTrust: (options: AbortOptions) => Promise<void>
   readonly members: () => readonly Member[]
   readonly isClockReliable: () => boolean
 }
+/** @internal */
 export type EditorContext = PinEditorComponents & EditorGuards
 
 export interface PinEditor extends PinEditing, Startable {
@@ -115,7 +117,7 @@ export interface PinEditor extends PinEditing, Startable {
   /** Further RPC methods that the editor serves. @internal */
   readonly handlers?: RpcHandlers | undefined
 }
-export type PinEditorFactory = (components: EditorContext) => PinEditor
+export type PinEditorFactory = (components: PinEditorComponents) => PinEditor
 
 /** Connects to known peers at startup, and whenever there are too few connections. */
 export interface Bootstrapping extends Startable {
@@ -312,6 +314,8 @@ export interface PeerContext {
   readonly hasLostChanges?: (() => boolean) | undefined
   /** @internal */
   readonly freshness: Freshness
+  /** @internal */
+  readonly lookup: PinLookup
   readonly admission?: PeerComponents['admission']
   readonly isExternal?: PeerComponents['isExternal']
 }

@@ -14,6 +14,7 @@ import { parsePath } from '../content/ipfs/dag/resolve.ts'
 import type { ResolveOptions } from '../model/blocks/connector.ts'
 import type { RepoStat } from '../model/blocks/connector.ts'
 import type { GlobalPinInfo } from '../model/pin/pin-info.ts'
+import { encodePinLine } from '../model/pin/pin-json.ts'
 import type { Pin, PinOptions } from '../model/pin/pin.ts'
 import type { PinSelection } from '../model/pin/selection.ts'
 import type { StatusFilter } from '../model/pin/status.ts'
@@ -233,12 +234,19 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
   }
 
   async pinGet (cid: CID, options?: AbortOptions): Promise<Pin> {
-    const pin = await this.context.consensus.log.pinset.get(cid, options)
+    const pin = await this.#find(cid, options)
     if (pin === undefined) throw new PinNotFoundError()
     return pin
   }
 
+  async #find (cid: CID, options?: AbortOptions): Promise<Pin | undefined> {
+    const { lookup, consensus } = this.context
+    const isLocal = !lookup.isNeeded || this.#parts.deferred?.has(cid) === true
+    return await (isLocal ? consensus.log.pinset : lookup).get(cid, options)
+  }
+
   async pinLine (cid: CID, options?: AbortOptions): Promise<Uint8Array> {
+    if (this.context.lookup.isNeeded) return encodePinLine(await this.pinGet(cid, options), { fromState: true })
     const line = await this.context.consensus.log.pinset.line(cid, options)
     if (line === undefined) throw new PinNotFoundError()
     return line

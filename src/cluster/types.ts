@@ -54,6 +54,8 @@ export interface SyncState extends LogProgress {
    * include these changes.
    */
   readonly lostChanges?: boolean | undefined
+  /** True while this peer asks for the latest changes, or replays earlier ones. Listings show its last state then. */
+  readonly syncing?: boolean | undefined
 }
 
 /**

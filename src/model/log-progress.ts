@@ -38,6 +38,13 @@ export interface Lag {
   readonly cause: LagCause | undefined
 }
 
+/**
+ * Whether a peer applies changes of the past, whose effects it holds back. A `stalled` replay lacks changes, and makes
+ * no progress.
+ * @internal
+ */
+export type ReplayState = 'idle' | 'running' | 'stalled'
+
 /** Returns true if every known block or entry has been applied. */
 export const isSynchronized = ({ dirty, synced, known }: LogProgress): boolean => !dirty && synced >= known
 

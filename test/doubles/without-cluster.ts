@@ -2,5 +2,6 @@ import type { StatelessTrackerComponents } from '../../src/cluster/tracker/state
 
 /** The guards of a tracker that has no cluster, and so retains no copy. */
 export const withoutCluster = {
+  held: () => [],
   reasonToRetain: async () => undefined
 } satisfies Partial<StatelessTrackerComponents>

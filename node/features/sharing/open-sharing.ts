@@ -76,7 +76,7 @@ function tracking (
 
 export async function openSharing (components: SharingComponents): Promise<Sharing> {
   const { peer, members, upload, publicNode, store, logger, config, file, hasApis } = components
-  const { self, connector, consensus, clock } = peer.context
+  const { self, connector, consensus, freshness, clock } = peer.context
   const log = logger.forComponent('gateway')
   const listeners = (): PublicListeners => publicListeners(hasApis ? config() : { ...config(), gateway: undefined })
   const { network } = listeners()
@@ -98,8 +98,9 @@ export async function openSharing (components: SharingComponents): Promise<Shari
       const { nameResolver } = await import('../../ipfs/ipns/sources.ts')
       const resolveName = nameResolver(config().ipfsConnector, publicNode)
       await tracker.startIndexing()
+      const isSyncing = (): boolean => freshness.isSyncing && freshness.contact !== 'dialing'
       return gatewayServer(
-        { content, links, connector, members, upload, resolveName, clock, log, logger },
+        { content, isSyncing, links, connector, members, upload, resolveName, clock, log, logger },
         () => config().gateway ?? initial
       )
     },

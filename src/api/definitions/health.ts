@@ -27,7 +27,10 @@ export const syncJson: Codec<SyncState> = struct({
   ...fieldsOf(['heads', 'height', 'synced', 'known', 'queue', 'wanted'], integer),
   dirty: boolean,
   ...fieldsOf(['pins', 'pinQueued', 'pinning', 'pinError'], integer),
-  lostChanges: mark.about('true if the pinset has lost changes that no other server has supplied')
+  lostChanges: mark.about('true if the pinset has lost changes that no other server has supplied'),
+  syncing: mark.about(
+    'true while the peer asks for the latest changes or replays earlier ones, and lists its last state'
+  )
 }).about({ title: 'SyncState' })
 
 export const connectionJson = choice(connectionStates)

@@ -17,7 +17,7 @@ import { ApiResponse, isStream } from '../http/response.ts'
 import type { Api } from '../service.ts'
 import type { RunningRequest } from './limits.ts'
 import { clientOf, Limits } from './limits.ts'
-import { visitOf } from './mount.ts'
+import { NotSharedError, visitOf } from './mount.ts'
 import { errorPage, wantsPage } from './pages/error-page.ts'
 import type { ReaderComponents } from './reader.ts'
 import { authorize } from './reader.ts'
@@ -28,6 +28,8 @@ import { serveMount } from './serve-mount.ts'
 import { ZipArchives } from './zip-archive.ts'
 
 export interface GatewayComponents extends RouterComponents, ReaderComponents {
+  /** Returns true while changes of the pinset are arriving, which may share more content. */
+  readonly isSyncing: () => boolean
   /** Limits the bandwidth of responses. @default no limit */
   readonly upload?: Throttle | undefined
   /** Called when a block has been dropped for lack of memory, so that the platform can reclaim its memory soon. */
@@ -126,7 +128,9 @@ export class Gateway implements Api {
       end()
       // Other errors may contain file names and addresses, which the public must not see.
       if (!isExpected) this.#log.warn('failed to serve a request:', errorText(error))
-      const [status, message] = [statusOf(error), isExpected ? errorText(error) : 'internal error']
+      const [status, message] = error instanceof NotSharedError && this.#components.isSyncing()
+        ? [503, 'this server is still receiving the list of shared content. Try again soon']
+        : [statusOf(error), isExpected ? errorText(error) : 'internal error']
       return wantsPage(request.headers)
         ? errorPage(status, message, [...retryHeader(status), ...commonHeaders])
         : gatewayProblem(status, message, commonHeaders)

@@ -52,7 +52,10 @@ export interface Mount {
 }
 
 /** The same error for unknown, private and removed content, so that it reveals nothing about the pinset. */
-export const notFound = (): ApiError => new ApiError(404, 'not found: this content does not exist or is not shared')
+export class NotSharedError extends ApiError {}
+
+export const notFound = (): ApiError =>
+  new NotSharedError(404, 'not found: this content does not exist or is not shared')
 
 /** Builds a redirect. Without `no-cache`, browsers would keep a 301 forever. */
 export const redirect = (status: number, location: string): ApiResponse =>

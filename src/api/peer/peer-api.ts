@@ -30,6 +30,11 @@ export interface PeerAddOptions extends Omit<AddOptions, 'pin' | 'restrict'> {
   readonly durable?: boolean | undefined
 }
 
+export interface SyncedOptions extends AbortOptions {
+  /** Reports how many of the known changes of the pinset the peer has applied. `known` can grow. */
+  readonly onProgress?: ((progress: { readonly synced: number, readonly known: number }) => void) | undefined
+}
+
 export interface PeerEvents {
   /** The value of `connection` has changed. */
   'connection:changed': CustomEvent<ConnectionState>
@@ -63,6 +68,11 @@ export interface PeerApi<Events extends PeerEvents = PeerEvents> {
    * lost its access. A revoked peer keeps running.
    */
   readonly connected: (options?: AbortOptions) => Promise<void>
+  /**
+   * Resolves once the peer has the cluster's whole pinset, so that listings are complete. A tab first waits for a
+   * connection. While changes are missing that no peer supplies, the call waits until `signal` aborts.
+   */
+  readonly synced: (options?: SyncedOptions) => Promise<void>
   /**
    * Adds and pins one file or folder, and resolves with its CID once a server reports a complete copy. A list of files
    * becomes a folder. While no server is reachable, the call waits until `signal` aborts. The pin remains even if the

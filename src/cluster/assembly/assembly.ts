@@ -13,9 +13,10 @@ import { pubsubMonitor } from '../../network/monitor/pubsub-monitor.ts'
 import { createRpcClient } from '../../network/rpc/client.ts'
 import type { RpcHandlers } from '../../network/rpc/rpc.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
-import type { PinsetHooks } from '../../pinset/consensus/consensus.ts'
+import type { Consensus, PinsetHooks } from '../../pinset/consensus/consensus.ts'
 import { balancedAllocator } from '../allocator/balanced.ts'
 import type {
+  EditorGuards,
   PeerAdderComponents,
   PeerComponents,
   PeerContext,
@@ -30,10 +31,15 @@ import { Holders } from '../holders/holders.ts'
 import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
 import { Acceptance } from '../members/acceptance.ts'
 import { ConnectionWatch } from '../members/connection-watch.ts'
+import { HeadsQuery } from '../members/heads-query.ts'
+import { isCrdt } from '../members/known-changes.ts'
 import { Members } from '../members/members.ts'
 import { PeerDiscovery } from '../members/peer-discovery.ts'
 import { onlinePeers, profileOf } from '../members/peer-profile.ts'
 import { PeersService } from '../members/peers.ts'
+import { PinLookup } from '../pin-lookup.ts'
+import { DeferredAdds } from '../pins/deferred-adds.ts'
+import { deferredCommits } from '../pins/deferred-commits.ts'
 import { PinPipeline } from '../pins/pin-pipeline.ts'
 import { StatusService } from '../status/status.ts'
 import { Background } from '../tasks/background.ts'
@@ -54,6 +60,7 @@ export interface PeerServices<Replication extends ReplicationService> {
   readonly adder: Adder
   readonly background: Background
   readonly connection: ConnectionWatch
+  readonly deferred: DeferredAdds | undefined
   readonly drains: ReplicationService['drains'] | undefined
   readonly editor: PinEditor | undefined
   readonly events: ClusterEmitter
@@ -92,7 +99,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     }
   }
   const handlers: RpcHandlers = {}
-  const { context, metrics, holders } = createContext(components, resolveOptions(chosen), hooks, handlers)
+  const { context, metrics, holders, deferred } = createContext(components, resolveOptions(chosen), hooks, handlers)
   const { connector, consensus, monitor, options, tracker } = context
   if (!options.followerMode) consensus.attach?.(context)
 
@@ -106,21 +113,27 @@ export function assemblePeer<Replication extends ReplicationService> (
     }
   })
   const connection = new ConnectionWatch(context, (state) => events.emit('connection:changed', state))
+  const heads = isCrdt(consensus) ? new HeadsQuery({ ...context, consensus }) : undefined
   const acceptance = new Acceptance({ ...context, store: components.store })
   const pipeline: PinPipeline = new PinPipeline({
     ...context,
     replicas: holders,
+    deferred,
     draining: () => drains?.draining() ?? new Set(),
     unreachable: () => members.unreachable(),
     space: () => replication?.space
   })
   const upload = (): PeerAdderComponents => adderComponents(context, pipeline, logger, replication?.space)
+  const guards: EditorGuards = {
+    members: () => members.all(),
+    requireTrust: async (abort) => await acceptance.require(abort),
+    isClockReliable: () => members.isClockReliable()
+  }
   const editor = components.store && components.pinEditor?.({
     ...context,
     store: components.store,
-    members: () => members.all(),
-    requireTrust: async (abort) => await acceptance.require(abort),
-    isClockReliable: () => members.isClockReliable(),
+    ...guards,
+    guards,
     minimumOfAll: () => replication?.minimumOfAll,
     upload,
     place: (pin, current, full, ranking) => pipeline.allocation.allocate(pin, { current, full, ...ranking }),
@@ -132,7 +145,10 @@ export function assemblePeer<Replication extends ReplicationService> (
   const background = new Background({
     context,
     bootstrap,
-    onDialed: () => connection.dialed(),
+    onDialed: () => {
+      connection.dialed()
+      heads?.dialed()
+    },
     discovery: options.lightPeer === undefined || addressBook === undefined
       ? undefined
       : new PeerDiscovery(context, addressBook),
@@ -178,6 +194,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     adder: components.adder(upload()),
     background,
     connection,
+    deferred,
     drains,
     editor,
     events,
@@ -201,9 +218,11 @@ export function assemblePeer<Replication extends ReplicationService> (
       // The editor starts after the consensus, but must also stop after it, because the last batch may remove pins.
       onStop(async () => await editor?.stop()),
       consensus,
+      ...heads === undefined ? [] : [heads],
       { start: async () => await editor?.start(), stop: async () => {} },
       peerEvents({ context, background, events }),
       background,
+      ...deferred === undefined ? [] : [deferredCommits({ ...context, deferred, pipeline, acceptance })],
       ...replication === undefined ? [] : [replication]
     ]
   }
@@ -218,17 +237,25 @@ function createContext (
   options: ResolvedPeerOptions,
   hooks: PinsetHooks,
   local: RpcHandlers
-): { readonly context: PeerContext, readonly metrics: MetricsPublisher, readonly holders: Holders } {
+): {
+  readonly context: PeerContext,
+  readonly metrics: MetricsPublisher,
+  readonly holders: Holders,
+  readonly deferred: DeferredAdds | undefined
+} {
   const { transport, store, tracing, clock = systemClock, logger = silentLogger, random = Math.random } = components
   const self = transport.peerId
   const log = logger.forComponent('cluster')
   const connector = peerConnector(tracing?.connector(components.connector) ?? components.connector)
   const allMetrics = components.monitor ?? pubsubMonitor({ transport, clock, logger }, options.monitor)
-  const consensus = components.consensus({ monitor: allMetrics, hooks })
+  const create = (given: PinsetHooks): Consensus => components.consensus({ monitor: allMetrics, hooks: given })
+  const deferred = options.lightPeer && store && new DeferredAdds(store, log, hooks, create)
+  const consensus = deferred?.consensus ?? create(hooks)
   const monitor = peersetMonitor(allMetrics, consensus.peerset)
   const calls = createRpcClient({ transport, local, clock })
   const rpc = tracing?.rpc(calls) ?? calls
   const freshness = new Freshness(consensus)
+  const lookup = new PinLookup({ consensus: deferred?.shared ?? consensus, freshness, rpc, clock })
   const metrics = new MetricsPublisher({ self, options, connector, consensus, freshness, monitor, clock, log })
   const identity = (): PingValue => metrics.identity
   const holders = new Holders({ monitor, rpc, clock, random, log })
@@ -243,10 +270,13 @@ function createContext (
       clock,
       logger,
       onlinePeers: () => onlinePeers(monitor).filter((peer) => monitor.latestPing(peer)?.storageFailed !== true),
-      reasonToRetain: async (pin, abort, isSpare) =>
-        freshness.lag === undefined
+      held: () => consensus.replay?.pinset.cids() ?? [],
+      reasonToRetain: async (pin, abort, isSpare) => {
+        await freshness.caughtUp(abort)
+        return freshness.lag === undefined && !freshness.isReplaying
           ? await holders.reasonToRetain(pin, abort, isSpare)
           : 'retained: this peer lacks changes of the pinset, which may allocate the pin to it'
+      }
     },
     { ...options.tracker, light: options.lightPeer }
   )
@@ -254,6 +284,7 @@ function createContext (
   return {
     metrics,
     holders,
+    deferred,
     context: {
       self,
       options,
@@ -269,6 +300,7 @@ function createContext (
       log,
       identity,
       freshness,
+      lookup,
       lag: () => freshness.lag,
       hasLostChanges: () => freshness.hasLostChanges,
       admission: components.admission,
@@ -278,7 +310,7 @@ function createContext (
 }
 
 const adderComponents = (
-  { self, rpc, connector, monitor, clock, options, consensus: { log } }: PeerContext,
+  { self, rpc, connector, monitor, clock, options, lookup, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
   logger: ComponentLogger,
   space: ReplicationService['space'] | undefined
@@ -294,7 +326,11 @@ const adderComponents = (
   allocate: pipeline.allocateNew.bind(pipeline),
   reserve: space?.reserve.bind(space),
   pin: async (pin, options) => await pipeline.submit(pin, options),
-  isPinned: async (cid, options) => await log.pinset.has(cid, options),
+  isPinned: async (cid, abort = {}) => {
+    // A CID that cannot be looked up may be pinned, so its pin is merged, and is not removed if the add fails.
+    const { pin, isCurrent } = await lookup.forWrite(cid, abort)
+    return pin !== undefined || (!isCurrent && options.lightPeer !== undefined)
+  },
   expectNoPin: async (roots, peers) => {
     await Promise.allSettled(
       peers.filter((peer) => !peer.equals(self) && profileOf(monitor, peer).verifies).map(async (peer) => {

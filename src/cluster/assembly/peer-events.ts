@@ -15,7 +15,7 @@ export interface EventSources {
 
 /** Returns a service that emits cluster events while it runs. */
 export function peerEvents ({ context, background, events }: EventSources): Startable {
-  const { transport, tracker, monitor, consensus, connector, clock, options } = context
+  const { transport, tracker, monitor, freshness, connector, clock, options } = context
   const totals = new PinTotals({
     connector,
     spawn: (name, work) => {
@@ -44,7 +44,7 @@ export function peerEvents ({ context, background, events }: EventSources): Star
           events.emit('status:changed', info)
           progress.changed()
         }),
-        consensus.onProgress(() => {
+        freshness.onChange(() => {
           progress.changed()
         }),
         () => {

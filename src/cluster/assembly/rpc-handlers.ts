@@ -6,6 +6,7 @@ import type { BlockPutOptions } from '../../model/blocks/connector.ts'
 import type { NodeWithMeta } from '../../network/rpc/methods.ts'
 import type { RpcHandlers } from '../../network/rpc/rpc.ts'
 import { repoGcHere } from '../ipfs/repo-gc.ts'
+import { currentHeads } from '../members/known-changes.ts'
 import { profileOf } from '../members/peer-profile.ts'
 import type { PeersService } from '../members/peers.ts'
 import { type RemovalComponents, removePeer } from '../members/remove-peer.ts'
@@ -24,8 +25,11 @@ export interface ServedComponents extends RemovalComponents {
  * call.
  */
 export function rpcHandlers (components: ServedComponents): RpcHandlers {
-  const { context: { connector, consensus, monitor, tracker }, drains, peers, status } = components
+  const { context: { connector, consensus, monitor, tracker, lookup, options }, drains, peers, status } = components
   return {
+    // The pinset of a tab does not speak for the cluster.
+    ...options.lightPeer === undefined
+      && { ...lookup.handlers, 'Replication.Heads': async () => await currentHeads({ consensus }) },
     'Cluster.ID': async (_, call) => await peers.id(call),
     'Cluster.IDStream': async function* (_, call) {
       yield await peers.id(call)

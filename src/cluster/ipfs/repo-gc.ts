@@ -12,7 +12,10 @@ import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 import type { RepoGcOptions } from '../types.ts'
 
-type Components = Pick<PeerContext, 'self' | 'options' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'log'>
+type Components = Pick<
+  PeerContext,
+  'self' | 'options' | 'connector' | 'freshness' | 'consensus' | 'monitor' | 'rpc' | 'log'
+>
 
 /** Number of removed CIDs in each part of a garbage collection report. */
 const partKeys = 1000
@@ -49,10 +52,15 @@ async function takeAll (keys: AsyncIterable<RepoGcKey>, waiting: Waiting): Promi
  * even if the caller is slow.
  */
 export async function* repoGcHere (
-  { self, options: { peername }, connector }: Pick<Components, 'self' | 'options' | 'connector'>,
+  { self, options: { peername }, connector, freshness }: Pick<
+    Components,
+    'self' | 'options' | 'connector' | 'freshness'
+  >,
   { signal, force }: Omit<RepoGcOptions, 'local'> = {}
 ): AsyncGenerator<RepoGc, void> {
   const part = (keys: readonly RepoGcKey[], error = ''): RepoGc => ({ peer: self, peerName: peername, keys, error })
+  // The changes that are still arriving may pin stored content.
+  await freshness.caughtUp({ signal })
   const closed = new AbortController()
   const waiting: Waiting = new Channel(Infinity)
   const either = anySignal([signal, closed.signal])

@@ -15,11 +15,12 @@ const concurrentChunks = 4
 
 /** Rejects if this peer cannot write. Otherwise waits until the pinset has every acknowledged change. */
 export async function catchUp (
-  { options, consensus: { log }, requireTrust }: EditorContext,
+  { options, consensus: { log }, freshness, requireTrust }: EditorContext,
   abort: AbortOptions
 ): Promise<void> {
   if (options.followerMode) throw new FollowerModeError()
   await requireTrust(abort)
+  await freshness.caughtUp(abort)
   await log.confirm?.(abort)
   await log.settled()
 }
@@ -30,7 +31,10 @@ export async function requireSynced (
   abort: AbortOptions
 ): Promise<void> {
   // A peer that lags does not know how many changes it lacks, so treat that number as infinite.
-  const read = async (): Promise<LogProgress> => ({ ...consensus.progress(), ...freshness.lag && { known: Infinity } })
+  const read = async (): Promise<LogProgress> => ({
+    ...consensus.progress(),
+    ...(freshness.lag !== undefined || freshness.isReplaying) && { known: Infinity }
+  })
   if (await catchesUp(read, clock, abort)) return
   throw new PinRefusedError('this machine is still receiving the pinset. Follow it with "health sync"', {
     errorCode: 'conflict'

@@ -25,6 +25,7 @@ import type { PeerContext } from '../components.ts'
 import { isTab, onlinePeers } from '../members/peer-profile.ts'
 import { type AllocationComponents, PinAllocation } from './allocation.ts'
 import { NoDestinationsError, requireCopies } from './copies.ts'
+import type { DeferredAdds } from './deferred-adds.ts'
 import { invalidPin, preparePin } from './pin-rules.ts'
 import { mergedPin, RepeatedAdd, type RepeatedAddComponents, union } from './repeated-add.ts'
 import { removeOldParts, removePart, removeSharded } from './shard-removal.ts'
@@ -32,9 +33,13 @@ import { hasHigherFactor } from './shards.ts'
 import type { SpaceLedger } from './space-ledger.ts'
 
 interface Components
-  extends AllocationComponents, Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal'>
+  extends
+    AllocationComponents,
+    Pick<PeerContext, 'self' | 'connector' | 'clock' | 'log' | 'isExternal' | 'freshness' | 'lookup'>
 {
   readonly replicas: RepeatedAddComponents['replicas']
+  /** Keeps the adds that cannot look up their CID. Only a tab has it. */
+  readonly deferred: DeferredAdds | undefined
   /** Returns the IDs of the peers that have probably stopped. */
   readonly unreachable: () => ReadonlySet<string>
   /**
@@ -79,25 +84,31 @@ export class PinPipeline {
 
   /** Validates a pin of any type, allocates it to peers unless it already has allocations, and commits it. */
   async submit (
-    requested: Pin,
-    { delivery, onCommitted, keep, isPublished, ...abort }: AddedPinOptions = {}
+    given: Pin,
+    { delivery, onCommitted, keep: givenKeep, isPublished, ...abort }: AddedPinOptions = {}
   ): Promise<Pin> {
     this.#refuseFollower()
+    const { lookup, deferred, clock } = this.#components
+    const earlier = givenKeep && deferred?.get(given.cid)
+    const requested = earlier && givenKeep ? mergedPin(given, earlier.requested, givenKeep) : given
+    const keep = earlier && givenKeep ? { ...givenKeep, keepName: earlier.keepName && givenKeep.keepName } : givenKeep
     // Query the holders before reading the existing pin. They may take seconds to respond, and the pin could change in
     // that time.
     const intact = keep === undefined ? [] : await this.#repeated.intactHolders(requested, abort)
-    const existing = await this.#components.consensus.log.pinset.get(requested.cid, abort)
+    const { pin: existing, isCurrent } = await lookup.forWrite(requested.cid, abort)
+    const isDeferred = keep !== undefined && !isCurrent && deferred !== undefined
     const isRepeated = keep !== undefined && existing !== undefined
     const merged = isRepeated ? mergedPin(requested, existing, keep) : requested
     const marked = existing?.external === true ? { ...merged, external: true } : withoutExternalEntry(merged)
     const prepared = this.#prepare(isPublished === true ? marked : guardVersion(marked, existing), existing)
-    if (keep !== undefined && prepared.type === 'meta-pin') {
+    if (keep !== undefined && !isDeferred && prepared.type === 'meta-pin') {
       await this.#repeated.updateParts(prepared, requested.type === 'meta-pin', abort)
     }
     const placed = isRepeated
       ? { ...prepared, allocations: this.#repeated.allocations(prepared, existing, intact, delivery) }
       : sharing(prepared, existing)
-    const pin = await this.#commit(placed, existing, abort)
+    const pin = isDeferred ? { ...placed, timestamp: clock.now() } : await this.#commit(placed, existing, abort)
+    if (isDeferred) await deferred.add({ requested, keepName: keep.keepName === true }, pin, abort)
     onCommitted?.(pin, existing)
     if (delivery !== undefined && pin.type !== 'meta-pin') {
       const delivered = union(delivery.delivered, intact)
@@ -170,7 +181,8 @@ export class PinPipeline {
    * this peer catches up with the leader and looks again.
    */
   async #existing (cid: CID, abort: AbortOptions): Promise<Pin> {
-    const { log } = this.#components.consensus
+    const { consensus: { log }, freshness } = this.#components
+    await freshness.caughtUp(abort)
     let pin = await log.pinset.get(cid, abort)
     if (pin === undefined && await log.confirm?.(abort) !== undefined) pin = await log.pinset.get(cid, abort)
     if (pin === undefined) throw new PinNotFoundError()

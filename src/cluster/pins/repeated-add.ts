@@ -19,7 +19,7 @@ import type { PinAllocation } from './allocation.ts'
 import { hasHigherFactor, partName, partsOf } from './shards.ts'
 
 export interface RepeatedAddComponents
-  extends Pick<PeerContext, 'self' | 'connector' | 'clock' | 'consensus' | 'options'>
+  extends Pick<PeerContext, 'self' | 'connector' | 'clock' | 'consensus' | 'lookup' | 'options'>
 {
   readonly replicas: Pick<Holders, 'confirm' | 'mayHold' | 'servers'>
 }
@@ -71,10 +71,10 @@ export class RepeatedAdd {
    * acknowledged changes to that pin.
    */
   async intactHolders ({ cid, maxDepth }: Pin, abort: AbortOptions): Promise<readonly PeerId[]> {
-    const { log } = this.#components.consensus
+    const { consensus: { log }, lookup } = this.#components
     await log.confirm?.(abort)
     await log.settled(cid)
-    const existing = await log.pinset.get(cid, abort)
+    const { pin: existing } = await lookup.forWrite(cid, abort)
     return existing?.maxDepth === maxDepth ? await this.#check(existing, abort) : []
   }
 
@@ -106,7 +106,7 @@ export class RepeatedAdd {
    * shards' own blocks and cannot restore a lost shard, so this method then rejects if a shard is lost.
    */
   async updateParts (root: Pin, isSharding: boolean, abort: AbortOptions): Promise<void> {
-    const { consensus: { log }, clock, replicas } = this.#components
+    const { consensus: { log }, lookup, clock, replicas } = this.#components
     const { replicationFactorMin, replicationFactorMax, expireAt } = root
     await log.settled()
     const cids = await partsOf(this.#components, root, abort)
@@ -117,7 +117,7 @@ export class RepeatedAdd {
     }
     const updated: Pin[] = []
     await forEachConcurrently(cids, concurrentParts, async (cid) => {
-      const part = await log.pinset.get(cid, abort)
+      const { pin: part } = await lookup.forWrite(cid, abort)
       if (part === undefined || await isLost(part)) {
         throw new PinRefusedError(
           `${root.cid} is already stored in shards, but no online machine has the shard ${cid}. Start its holders, or remove the file and add it again`,

@@ -5,6 +5,7 @@ import type { SyncState } from '../types.ts'
 export const syncState = ({ consensus, freshness, tracker }: PeerContext): SyncState => ({
   ...freshness.progress(),
   ...freshness.hasLostChanges && { lostChanges: true },
+  ...freshness.isSyncing && { syncing: true },
   pins: consensus.log.pinset.count(),
   ...tracker.counts(),
   oldestQueued: tracker.oldestQueued()

@@ -48,6 +48,8 @@ export interface StatelessTrackerComponents {
   readonly transport?: Pick<Transport, 'connectedPeers' | 'onConnect'> | undefined
   /** Returns the peers that are online with working storage. @default none */
   readonly onlinePeers?: (() => readonly PeerId[]) | undefined
+  /** Returns the CIDs whose changes a replay holds back. Their content is not garbage. */
+  readonly held: () => Iterable<CID>
   /** Decides whether a local copy must be kept although this peer is no longer meant to store it. */
   readonly reasonToRetain: ReasonToRetain
   /**
@@ -361,6 +363,7 @@ class StatelessTracker implements PinTracker {
   *#awaited (): Generator<CID> {
     yield* this.#operations.awaited()
     yield* this.#keeper.awaited?.() ?? []
+    yield* this.#components.held()
   }
 
   async *#needed (options: AbortOptions): AsyncGenerator<Pin> {

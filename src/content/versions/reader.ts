@@ -1,6 +1,8 @@
 /** Reads names from the pinset, through its index of pin names. */
 import { type AbortOptions, systemClock } from '../../base/component.ts'
 import { PinRefusedError } from '../../base/errors.ts'
+import { pinToJson } from '../../model/pin/pin-json.ts'
+import type { Pin } from '../../model/pin/pin.ts'
 import type { PinsetReader } from '../../pinset/reader/pinset.ts'
 import { stateOf } from './history.ts'
 import type { Names, NameState, NameVersion } from './names.ts'
@@ -67,12 +69,19 @@ export async function* readNames (
   }
 }
 
-export const nameReader = (pinset: Pinset): Pick<Names, 'get' | 'list'> => ({
-  get: async (name, options) => {
-    const state = await readName(pinset, parseName(name), options)
+/** Finds the pins with a name on another peer. Returns undefined if the local pinset must be read instead. */
+type RemotePins = { readonly named: (name: string, options?: AbortOptions) => Promise<readonly Pin[] | undefined> }
+
+export const nameReader = (pinset: Pinset, remote?: RemotePins): Pick<Names, 'get' | 'list'> => ({
+  get: async (given, options) => {
+    const name = parseName(given)
+    const pins = await remote?.named(versionPrefix + name, options)
+    const state = pins === undefined
+      ? await readName(pinset, name, options)
+      : stateOfPins(pins.map((pin) => pinToJson(pin)))
     if (state !== 'unknown') return state
     throw new PinRefusedError(
-      `a later release of pinswarm has written ${JSON.stringify(name)}. Upgrade pinswarm on this machine`
+      `a later release of pinswarm has written ${JSON.stringify(given)}. Upgrade pinswarm on this machine`
     )
   },
   async *list (options) {

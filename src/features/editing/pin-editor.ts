@@ -1,6 +1,5 @@
 /** Edits pins, publishes names, and restores or erases removed pins. Browser tabs do not include this service. */
 import { TaskGroup } from '../../base/async/task-group.ts'
-import { errorText } from '../../base/component.ts'
 import type { PinEditorFactory } from '../../cluster/components.ts'
 import { timingFor } from '../../cluster/holders/timing.ts'
 import { clockLead } from '../../cluster/members/clock-skew.ts'
@@ -12,7 +11,6 @@ import { nameService } from '../publishing/service.ts'
 import { UploadQuotas } from '../publishing/upload-quota.ts'
 import { eraseHere } from './erase-here.ts'
 import { erasePins } from './erase.ts'
-import { InitialSync } from './initial-sync.ts'
 import { orphanedPins } from './orphans.ts'
 import { importPin } from './pin-import.ts'
 import { setPins } from './pin-set.ts'
@@ -33,12 +31,12 @@ export interface PinEditorOptions extends RemovalLogOptions {
 }
 
 /** Returns the `pinEditor` component of a peer. */
-export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): PinEditorFactory => (peer) => {
-  const { clock, connector, log, upload } = peer
+export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): PinEditorFactory => (given) => {
+  const peer = { ...given, ...given.guards }
+  const { clock, connector, upload } = peer
   const removals = new RemovalLog(peer, options)
-  const initialSync = new InitialSync(peer)
   const components = { ...peer, removals }
-  const journal = unpinJournal({ ...components, initialSync })
+  const journal = unpinJournal(components)
   const pruner = new VersionPruner(peer, keepsVersion)
   const quotas = new UploadQuotas(peer)
   const names = upload && nameService({ ...peer, upload }, quotas)
@@ -47,10 +45,6 @@ export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): 
 
   return {
     start: async () => {
-      await initialSync.load().catch((error: unknown) =>
-        log.warn('failed to read the state of the first sync:', errorText(error))
-      )
-      tasks.spawn('recording the first sync', async (abort) => await initialSync.finish(abort))
       tasks.repeat('expiring the records of removed pins', expiryInterval, async () => {
         // Subtract this clock's lead over the other peers, so that records do not expire early.
         const ahead = clockLead(peer)
@@ -67,7 +61,7 @@ export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): 
     },
     unpinned: (pin) => {
       pruner.unpinned(pin.cid)
-      if (!initialSync.isReplayed(pin)) removals.add(pin)
+      removals.add(pin)
     },
     hasContent: async (roots, abort) => await localContent(peer, roots, abort),
     handlers: {

@@ -23,23 +23,21 @@ import type { RemovedPin } from '../../model/pin/editing.ts'
 import { keyToCid } from '../../model/pin/keys.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { isAllocatedTo, pinWith } from '../../model/pin/pin.ts'
+import type { HeldPinset } from '../../pinset/reader/held-pinset.ts'
 import { keyOfEntry } from '../../pinset/reader/pin-view.ts'
-import { StoredPinset } from '../../pinset/reader/stored-pinset.ts'
 import type { ItemChange } from '../../pinset/records/effects.ts'
 import type { Records } from '../../pinset/records/records.ts'
-import type { InitialSync } from './initial-sync.ts'
 import { trackAgain } from './local-unpin.ts'
 import { decodeRemoval, encodeRemoval, type RemovalLog } from './removal-log.ts'
 
 export interface UnpinJournalComponents extends PeerContext {
   /** The log of removed pins. Removals that it missed in a crash are added from the journal. Undefined in a tab. */
   readonly removals?: RemovalLog | undefined
-  /** Recognizes the old removals that a new peer replays, which must not be logged. */
-  readonly initialSync?: InitialSync | undefined
 }
 
 interface Components extends UnpinJournalComponents {
-  readonly records: Records<Pin>
+  readonly pinset: HeldPinset
+  readonly records: Records
 }
 
 interface Entry {
@@ -64,10 +62,8 @@ const batchSize = 250
  * consensus, the service does nothing, because the journal cannot add entries to that pinset's write batches.
  */
 export function unpinJournal (components: UnpinJournalComponents): Startable {
-  const { pinset } = components.consensus.log
-  const journal = pinset instanceof StoredPinset
-    ? new UnpinJournal({ ...components, records: pinset.records })
-    : undefined
+  const pinset = components.consensus.replay?.pinset
+  const journal = pinset && new UnpinJournal({ ...components, pinset, records: pinset.stored.records })
   const tasks = new TaskGroup(components, 'warn')
   return {
     start: async () => tasks.spawn('resuming unpins', async (abort) => await journal?.run(abort)),
@@ -89,7 +85,7 @@ class UnpinJournal {
     this.#components = components
     this.#cursor = this.#prefix = `${components.records.layout.indexes}u/`
     this.#sleeper = new Wakeable(components.clock)
-    components.records.journal = (changes, batch) => {
+    components.pinset.journal = (changes, batch) => {
       for (const change of changes) this.#record(change, batch)
     }
   }
@@ -113,10 +109,10 @@ class UnpinJournal {
     }
   }
 
-  #record ({ key, item, removed, replaced }: Omit<ItemChange<Pin>, 'isChanged'>, batch: StoreOperation[]): void {
-    const { self, clock, connector, initialSync, removals } = this.#components
+  #record ({ key, item, removed, replaced }: ItemChange<Pin>, batch: StoreOperation[]): void {
+    const { self, clock, connector, removals } = this.#components
     const before = removed ?? replaced
-    if (before === undefined || initialSync?.isReplayed(before) === true) return
+    if (before === undefined) return
     // Entries also serve to repair the removal log after a crash. A peer without that log needs an entry only if it may
     // store the content.
     if (removals === undefined && !connector.mayHold(before.cid)) return

@@ -100,7 +100,7 @@ export function nameService (components: PublicationComponents, quotas: UploadQu
   }
 
   return {
-    ...reader,
+    ...nameReader(log.pinset, components.lookup),
 
     publish: async (given, source, options = {}) => {
       const name = parseName(given)

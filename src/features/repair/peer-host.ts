@@ -96,8 +96,8 @@ export class PeerHost implements ReconcilerHost {
     this.#components.consensus.log.pinset.listed(options)
 
   pinsetVersion = (): string => {
-    const { consensus } = this.#components
-    const { synced, height, dirty } = consensus.progress()
+    const { consensus, freshness } = this.#components
+    const { synced, height, dirty } = freshness.progress()
     return [synced, height, dirty, consensus.log.pinset.count()].join()
   }
 
@@ -269,7 +269,8 @@ export class PeerHost implements ReconcilerHost {
    * server has the missing changes, because this peer must then wait for them.
    */
   hasGap = (): boolean =>
-    this.#components.isGapOverdue() && this.#components.freshness.lag === undefined && !this.#isAhead()
+    this.#components.isGapOverdue() && this.#components.freshness.lag === undefined
+    && !this.#components.freshness.isReplaying && !this.#isAhead()
 
   #isAhead (): boolean {
     return (clockLead(this.#components) ?? 0) > 0

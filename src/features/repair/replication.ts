@@ -12,7 +12,6 @@ import { FollowerModeError, InvalidValueError } from '../../base/errors.ts'
 import type { ReplicationComponents, ReplicationService } from '../../cluster/assembly/replication-service.ts'
 import { statusRequests } from '../../cluster/holders/status-requests.ts'
 import { type Timing, timingFor } from '../../cluster/holders/timing.ts'
-import { currentHeads } from '../../cluster/members/known-changes.ts'
 import { SpaceLedger } from '../../cluster/pins/space-ledger.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import type { RpcHandlers } from '../../network/rpc/rpc.ts'
@@ -174,7 +173,6 @@ export class Replication implements ReplicationService {
         for (const root of roots) this.#components.connector.expectNoPin(root)
         return {}
       },
-      'Replication.Heads': async () => await currentHeads(this.#components),
       'Replication.Gaps': async () => this.gaps.givenUp,
       'PinTracker.Check': async (request, call) => await this.copies.check(request, call),
       'Replication.Report': async (isFresh) => {

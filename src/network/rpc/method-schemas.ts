@@ -74,6 +74,8 @@ export const maxErased = 1024
 export const maxLostPaths = 1000
 export const maxGaps = 1024
 export const maxHeads = 1024
+/** The maximum number of pins in the response to `Pinset.Named`. A name has up to 1000 versions. */
+export const maxNamedPins = 2000
 export const maxDrainRecords = 1024
 const drainRecords = list(
   struct<DrainRecord>('DrainRecord', { peer: ['p', peerId], state: ['s', str], time: ['t', int] }),
@@ -132,6 +134,8 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Replication.Drains': method('unary', drainRecords, drainRecords, { maxArgument: 256 * kib }),
   'Replication.Gaps': method('unary', empty, list(str, maxGaps), { maxReply: 256 * kib }),
   'Replication.Heads': method('unary', empty, list(cid, maxHeads), { maxReply: 256 * kib }),
+  'Pinset.Get': method('unary', cid, list(bytes, 1)),
+  'Pinset.Named': method('unary', str, list(bytes, maxNamedPins)),
   'IPFSConnector.ExpectNoPin': method('unary', list(cid, 100), empty, { maxArgument: 128 * kib }),
   // An IPFS block is normally at most 2 MiB. The limit is higher because a user can force a larger block.
   'IPFSConnector.BlockStream': method('stream', nodeWithMeta, empty, { maxArgument: 8 * mib }),

@@ -130,10 +130,13 @@ export interface RpcMethods {
    */
   'Replication.Gaps': Unary<Empty, readonly string[]>
   /**
-   * Returns the CRDT heads, once all acknowledged changes are committed. Supported only by peers that set `verifies` in
-   * their ping.
+   * Returns the CRDT heads, once all acknowledged changes are committed. Only pinswarm servers support it.
    */
   'Replication.Heads': Unary<Empty, readonly CID[]>
+  /** pinswarm servers only: returns the encoded pin of a CID, or none. Fails if the callee's pinset is not current. */
+  'Pinset.Get': Unary<CID, readonly Uint8Array[]>
+  /** Like `Pinset.Get`, for the pins with a name. */
+  'Pinset.Named': Unary<string, readonly Uint8Array[]>
   /**
    * Tells the callee that the uploads with these root CIDs will not be pinned, so that its garbage collection does not
    * wait for those pins. Supported only by peers that set `verifies` in their ping.
@@ -242,7 +245,9 @@ export const rpcPolicy = {
   'PinTracker.Holds': 'open',
   'PinTracker.Check': 'open',
   'Replication.Gaps': 'open',
-  'Replication.Heads': 'trusted',
+  'Replication.Heads': 'open',
+  'Pinset.Get': 'open',
+  'Pinset.Named': 'open',
   'IPFSConnector.ExpectNoPin': 'trusted',
   'Cluster.PeerRemove': 'trusted',
   'Cluster.Peers': 'trusted',

@@ -2,12 +2,13 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions, Clock, Logger, Startable } from '../../base/component.ts'
-import type { LogProgress } from '../../model/log-progress.ts'
+import type { LogProgress, ReplayState } from '../../model/log-progress.ts'
 import type { PinJson } from '../../model/pin/pin-json.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import type { RpcClient } from '../../network/rpc/rpc.ts'
 import type { Transport } from '../../network/transport/transport.ts'
-import type { PinsetReader } from '../reader/pinset.ts'
+import type { HeldPinset } from '../reader/held-pinset.ts'
+import type { PinsetHooks, PinsetReader } from '../reader/pinset.ts'
 
 /** One live version of a pin. */
 export interface PinElement {
@@ -16,16 +17,7 @@ export interface PinElement {
   readonly marked: boolean
 }
 
-/**
- * Callbacks that report the changes to the pinset, in order. They must be idempotent, because the same change may be
- * reported more than once.
- */
-export interface PinsetHooks {
-  /** Called when a pin is added or replaced, with the version that is now in effect for its CID. */
-  pinned: (pin: Pin) => void
-  /** Called when the CID leaves the pinset, with its last pin if that is known. */
-  unpinned: (cid: CID, removed?: Pin) => void
-}
+export type { PinsetHooks }
 
 export interface ChangeOptions extends AbortOptions {
   /** If set, the change is applied only if the pinset still contains exactly this pin. */
@@ -214,6 +206,13 @@ export interface Consensus extends Startable {
     readonly missing: (limit: number) => readonly string[],
     /** Makes `progress` ignore these blocks until the process exits. They are still merged if they turn up. */
     readonly giveUp: (ids: readonly string[]) => void
+  } | undefined
+  /** The replay of history. Without this member, every change takes effect at once. @internal */
+  readonly replay?: {
+    readonly state: ReplayState,
+    /** True if a local write wins over every change of the replay. */
+    readonly hasHeads: boolean,
+    readonly pinset: HeldPinset
   } | undefined
   /** Returns when another peer last announced its state, as Unix time in ms, or -Infinity if none has. */
   heardAt: () => number

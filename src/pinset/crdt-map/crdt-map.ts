@@ -20,12 +20,14 @@ import type { Head } from '../crdt/heads.ts'
 import { sortedHeads } from '../crdt/heads.ts'
 import { maxDeltaBytes } from '../crdt/limits.ts'
 import { cleanKey } from '../crdt/names.ts'
-import type { Records } from '../records/records.ts'
+import type { ChangeHolder, Records } from '../records/records.ts'
 import { BulkSync, type BulkSyncOptions, type SyncStreams } from './bulk/bulk-sync.ts'
 import type { AnnouncementRelay, RelayHost } from './relay/relay.ts'
 import { layoutOf } from './store/layout.ts'
 import { scanLiveValues, type ScanOptions } from './store/live-values.ts'
 import type { Change } from './store/operations.ts'
+import { ReplayGuard } from './store/replay-guard.ts'
+import type { Replay } from './store/replay.ts'
 import { type MergeObserver, StoredMap, type StoredMapOptions } from './store/stored-map.ts'
 import { DagSync, type DagSyncOptions } from './sync/dag-sync.ts'
 import { HeadBroadcaster } from './sync/head-broadcaster.ts'
@@ -73,6 +75,8 @@ export interface CrdtMapOptions<T extends object> extends Omit<StoredMapOptions<
    * ID that the pinset's map uses.
    */
   readonly syncProtocol?: string | undefined
+  /** Creates the holder for the effects of a replay, which reports the changes in place of `onChange`. */
+  readonly holder?: ((records: Records) => ChangeHolder<T>) | undefined
   readonly batching?: BatchingOptions | undefined
   /**
    * Interval in ms between repairs of a map that may be missing blocks. With 0, it is repaired only at startup.
@@ -114,13 +118,14 @@ export class CrdtMap<T extends object> implements Startable {
   /** The blocks that this peer serves. */
   readonly blocks: LocalBlocks
   /** The stored records, from which readers such as `StoredPinset` decode the values. */
-  readonly records: Records<T>
+  readonly records: Records
   readonly #components: CrdtMapComponents
   readonly #options: CrdtMapOptions<T>
   readonly #stored: StoredMap<T>
   readonly #sync: DagSync
   readonly #broadcaster: HeadBroadcaster
   readonly #relay: AnnouncementRelay | undefined
+  readonly #guard: ReplayGuard<T> | undefined
   readonly #ignored = new IgnoredHeads()
   readonly #listeners = new Set<() => void>()
   #running: Running<T> | undefined
@@ -131,11 +136,15 @@ export class CrdtMap<T extends object> implements Startable {
     this.#components = components
     this.#options = options
     this.topic = options.topic
-    const stored = new StoredMap<T>(components, {
-      ...options,
-      onMerged: () => {
-        for (const listener of this.#listeners) listener()
-      }
+    const onChange = (): void => this.#notify()
+    const stored = new StoredMap<T>(components, { ...options, onMerged: onChange })
+    const guard = this.#guard = stored.guard = options.holder && new ReplayGuard({
+      ...components,
+      map: stored,
+      holder: options.holder(stored.records),
+      key: layoutOf(options.namespace).oldestFirst,
+      isStreaming: () => this.#sync.isStreaming,
+      onChange
     })
     this.#stored = stored
     this.records = stored.records
@@ -144,12 +153,16 @@ export class CrdtMap<T extends object> implements Startable {
       { pubsub, clock, logger, random, heads: () => sortedHeads(stored.heads) },
       this.topic
     )
+    const onHeads = async (heads: readonly CID[]): Promise<void> => await guard?.expect(heads, false)
     const bulk = streams
       && new BulkSync(
-        { map: stored, protocol: options.syncProtocol, streams, isTrusted, clock, logger },
+        { map: stored, protocol: options.syncProtocol, streams, isTrusted, onHeads, clock, logger },
         options.bulk
       )
-    this.#sync = new DagSync({ map: stored, exchange, bulk, clock, logger }, options.fetching)
+    const onGivenUp = (id: string): void => {
+      if (streams?.connectedPeers().some(isTrusted) !== false) guard?.noteUnavailable(id)
+    }
+    this.#sync = new DagSync({ map: stored, exchange, bulk, onGivenUp, clock, logger }, options.fetching)
     this.#relay = components.relay?.({
       ...components,
       topic: this.topic,
@@ -163,6 +176,7 @@ export class CrdtMap<T extends object> implements Startable {
   async start (): Promise<void> {
     if (this.#running !== undefined) return
     await this.#stored.open()
+    await this.#guard?.start()
     const { clock, logger, pubsub, onConnect, measures = newMeasures(), tracer } = this.#components
     const tasks = new TaskGroup({ clock, log: logger })
     let greeting = Promise.resolve()
@@ -219,9 +233,12 @@ export class CrdtMap<T extends object> implements Startable {
     await running.writer.stop()
     await this.#broadcaster.settled()
     await this.#relay?.stop()
+    await this.#guard?.stop()
     await this.#sync.stop()
     await running.tasks.idle()
     await this.#stored.settled()
+    this.#guard?.replay.end()
+    this.#notify()
   }
 
   /**
@@ -328,6 +345,19 @@ export class CrdtMap<T extends object> implements Startable {
     if (this.#running !== undefined && this.#components.isTrusted(from)) this.#sync.announce(heads, from)
   }
 
+  /** Like `fetchHeads`, but the changes take effect only when all of them have arrived. */
+  async catchUp (heads: readonly CID[], from: PeerId): Promise<void> {
+    if (this.#running === undefined || !this.#components.isTrusted(from)) return
+    if (heads.length > 0) this.#lastContact = this.#components.clock.now()
+    await this.#guard?.expect(heads, true)
+    this.fetchHeads(heads, from)
+  }
+
+  /** Undefined without a holder. */
+  get replay (): Pick<Replay, 'state' | 'hasHeads'> | undefined {
+    return this.#guard?.replay
+  }
+
   /** Lists the IDs of up to `limit` missing blocks, excluding the blocks that were passed to `giveUp`. */
   missing (limit: number): readonly string[] {
     const ids: string[] = []
@@ -337,7 +367,8 @@ export class CrdtMap<T extends object> implements Startable {
 
   giveUp (ids: readonly string[]): void {
     for (const id of ids) this.#sync.abandoned.add(id)
-    for (const listener of this.#listeners) listener()
+    this.#guard?.giveUp(ids)
+    this.#notify()
   }
 
   /** Calls the listener whenever there is progress. Returns a function that removes the listener. */
@@ -392,6 +423,10 @@ export class CrdtMap<T extends object> implements Startable {
   async clear (): Promise<void> {
     if (this.#running !== undefined) throw new Error('the state can only be cleaned while consensus is stopped')
     await this.#stored.clear()
+  }
+
+  #notify (): void {
+    for (const listener of this.#listeners) listener()
   }
 
   #started (): Running<T> {

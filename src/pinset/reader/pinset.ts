@@ -32,3 +32,14 @@ export interface PinsetReader {
   /** Yields the pins that expire before `now` (Unix ms), using an index. */
   expired: (now: number, options?: AbortOptions) => AsyncIterable<Pin>
 }
+
+/**
+ * Callbacks that report the changes to the pinset, in order. They must be idempotent, because the same change may be
+ * reported more than once.
+ */
+export interface PinsetHooks {
+  /** Called when a pin is added or replaced, with the version that is now in effect for its CID. */
+  pinned: (pin: Pin) => void
+  /** Called when the CID leaves the pinset, with its last pin if that is known. */
+  unpinned: (cid: CID, removed?: Pin) => void
+}

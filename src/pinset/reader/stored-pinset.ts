@@ -23,10 +23,10 @@ const isLine = (line: Uint8Array): boolean => line[0] === 0x7b && line[line.leng
 
 /** Reads the pinset from the records of a log that uses `pinView`. */
 export class StoredPinset implements PinsetReader {
-  readonly records: Records<Pin>
+  readonly records: Records
   readonly count: () => number
 
-  constructor (records: Records<Pin>) {
+  constructor (records: Records) {
     this.records = records
     this.count = records.count
   }

@@ -27,8 +27,8 @@ export interface OwnChanges extends Pick<Names, 'get' | 'list'> {
 }
 
 export function ownChanges (peer: ClusterPeer): OwnChanges {
-  const { clock, consensus: { log: { pinset } } } = peer.context
-  const reader = nameReader(pinset)
+  const { clock, lookup, consensus: { log: { pinset } } } = peer.context
+  const reader = nameReader(pinset, lookup)
   const changes = new Map<string, Change>()
 
   const dropIfApplied = (cid: string, pin: Pin | undefined): void => {

@@ -41,7 +41,7 @@ interface Client {
   readonly json: JsonClient
 }
 
-interface NameClientOptions extends Partial<Pick<WatchComponents, 'clock' | 'isStopped'>> {
+interface NameClientOptions extends Partial<Pick<WatchComponents, 'clock' | 'isStopped' | 'isSyncing'>> {
   /**
    * If true, content is downloaded through `/names/` instead of `/ipfs/`. Only servers have that route, and upload
    * tokens cannot download through any other route.
@@ -51,10 +51,10 @@ interface NameClientOptions extends Partial<Pick<WatchComponents, 'clock' | 'isS
 
 export function nameClient (
   client: Client,
-  { clock = systemClock, isStopped, readsByName = false }: NameClientOptions = {}
+  { clock = systemClock, isStopped, isSyncing, readsByName = false }: NameClientOptions = {}
 ): NameClient {
   const calls = nameCalls(client.json)
-  const components = { client: client.json, calls, clock, isStopped }
+  const components = { client: client.json, calls, clock, isStopped, isSyncing }
   const updating = new KeyedLock()
   return {
     ...calls,

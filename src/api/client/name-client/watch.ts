@@ -18,27 +18,37 @@ export interface WatchComponents {
   readonly clock: Clock
   /** Returns true if the peer runs in this program and has stopped, so that reconnecting is pointless. */
   readonly isStopped?: (() => boolean) | undefined
+  /** Returns true while the peer is syncing. It then reads names from a server, and emits no events for them. */
+  readonly isSyncing?: ((options: AbortOptions) => Promise<boolean>) | undefined
 }
 
 /** The time in ms after which a silent event stream is aborted. By then, it has missed three keep-alive messages. */
 const idleTimeout = 50_000
+/** The interval in ms at which the name is read while the peer is syncing. */
+const pollInterval = 1000
 
 /**
  * Yields the bytes of the event stream. Once the subscription is active, a synthetic event is yielded first, which
  * makes the caller read the name's state. The state is thus read only after subscribing, so no change is missed.
  */
-async function* subscribe ({ client, clock }: WatchComponents, options: AbortOptions): AsyncGenerator<Uint8Array> {
+async function* subscribe (
+  { client, clock, isSyncing }: WatchComponents,
+  options: AbortOptions
+): AsyncGenerator<Uint8Array> {
   const connection = new AbortController()
   const unlink = abortWith(connection, options.signal)
   const watchdog = () => startTimer(clock, idleTimeout, () => connection.abort(new ApiError(0, 'the server is silent')))
   let stopTimer = watchdog()
   try {
     const { body } = await client.requestBytes('GET', '/events?types=pin:added,pin:removed', connection)
-    let isFirst = true
+    let mustRead = true
     for await (const chunk of body) {
       stopTimer()
-      if (isFirst) yield encodeSentEvent({ type: 'events:dropped', data: '0' })
-      isFirst = false
+      while (mustRead) {
+        mustRead = await isSyncing?.(options) === true
+        yield encodeSentEvent({ type: 'events:dropped', data: '0' })
+        if (mustRead) await clock.sleep(pollInterval, options)
+      }
       yield chunk
       stopTimer = watchdog()
     }

@@ -10,7 +10,7 @@ import { traced } from '../../../base/observations/tracer.ts'
 import type { Store } from '../../../base/store/store.ts'
 import type { BlockExchange, LocalBlocks } from '../../../model/blocks/block-exchange.ts'
 import type { LogProgress } from '../../../model/log-progress.ts'
-import { cidKey, keyToCid } from '../../../model/pin/keys.ts'
+import { cidKey } from '../../../model/pin/keys.ts'
 import { asStored } from '../../../model/pin/pin-json.ts'
 import { encodePin } from '../../../model/pin/pin-proto.ts'
 import type { Pin } from '../../../model/pin/pin.ts'
@@ -22,8 +22,9 @@ import type { AnnouncementRelay, RelayHost } from '../../crdt-map/relay/relay.ts
 import type { DagSyncOptions } from '../../crdt-map/sync/dag-sync.ts'
 import type { BatchingOptions } from '../../crdt-map/writer.ts'
 import { topicOf } from '../../crdt/topic.ts'
+import { HeldPinset } from '../../reader/held-pinset.ts'
 import { pinView } from '../../reader/pin-view.ts'
-import { StoredPinset } from '../../reader/stored-pinset.ts'
+import type { Records } from '../../records/records.ts'
 import type {
   ChangeOptions,
   Consensus,
@@ -113,11 +114,19 @@ export interface CrdtConsensus extends Consensus {
   received: () => number
   /** Fetches the heads of a peer as if it had announced them. Does nothing unless that peer is trusted. */
   fetchHeads: (heads: readonly CID[], from: PeerId) => void
+  /** Like `fetchHeads`, but the changes take effect only when all of them have arrived. @internal */
+  catchUp: (heads: readonly CID[], from: PeerId) => Promise<void>
   /** Fetches missing blocks now instead of at the next repair interval. */
   repair: () => Promise<void>
   /** Sets whether the next repair walks the whole DAG. */
   setDirty: (dirty: boolean) => Promise<void>
 }
+
+const partialPinsetError = (): Error =>
+  new PinRefusedError(
+    'nothing was removed, because this machine has received only a part of the pinset. Connect it to a server that has the rest. "health sync" shows the progress',
+    { errorCode: 'conflict' }
+  )
 
 export const createCrdtConsensus = (
   components: CrdtConsensusComponents,
@@ -132,6 +141,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
   readonly trust: Trust
   readonly topic: string
   readonly gaps: Consensus['gaps']
+  readonly replay: NonNullable<Consensus['replay']>
   readonly #map: CrdtMap<Pin>
   readonly #tracer: Tracer | undefined
   readonly #ready = Promise.withResolvers<void>()
@@ -148,7 +158,9 @@ class MerkleCrdtConsensus implements CrdtConsensus {
     })
     this.trust = trust
     this.#tracer = tracer
-    this.#map = new CrdtMap(
+    let held: HeldPinset | undefined
+    const holder = (records: Records): HeldPinset => held ??= new HeldPinset(records, hooks)
+    const map = this.#map = new CrdtMap(
       {
         ...components,
         isTrusted: (peer) => trust.isTrusted(peer) && trust.policy?.holds(peer) !== true,
@@ -162,18 +174,23 @@ class MerkleCrdtConsensus implements CrdtConsensus {
         namespace: options.namespace ?? '/c',
         view: pinView,
         rules: pinRules,
-        onChange: (key, pin, removed) => {
-          if (pin === undefined) {
-            hooks.unpinned(keyToCid(key), removed)
-          } else hooks.pinned(pin)
-        }
+        holder
       }
     )
     this.topic = this.#map.topic
     this.gaps = this.#map
     this.blocks = this.#map.blocks
     this.peerset = createMetricPeerset({ self: peerId, monitor }, options.peersetMetric ?? 'ping')
-    const pinset = new StoredPinset(this.#map.records)
+    const pinset = holder(map.records)
+    this.replay = {
+      get state () {
+        return map.replay?.state ?? 'idle'
+      },
+      get hasHeads () {
+        return map.replay?.hasHeads ?? true
+      },
+      pinset
+    }
     this.log = {
       put: async (pin, change) => {
         await this.#traced('consensus/LogPin', pin.cid, async () => {
@@ -234,6 +251,10 @@ class MerkleCrdtConsensus implements CrdtConsensus {
     this.#map.fetchHeads(heads, from)
   }
 
+  async catchUp (heads: readonly CID[], from: PeerId): Promise<void> {
+    await this.#map.catchUp(heads, from)
+  }
+
   async writeFailure (): Promise<Error | undefined> {
     return await this.#map.writeFailure()
   }
@@ -277,6 +298,22 @@ class MerkleCrdtConsensus implements CrdtConsensus {
 
   async #delete (cid: CID, { signal, unlessChanged }: ChangeOptions = {}): Promise<void> {
     signal?.throwIfAborted()
+    if (this.replay.state !== 'idle') await this.#requireHistory(signal)
     await this.#map.write({ key: cidKey(cid), when: unlessChanged && ifUnchanged(unlessChanged) })
+  }
+
+  /**
+   * Waits for the end of the replay, and rejects if it stalls. A removal covers only the values that this peer has
+   * merged, so an older value that arrives later would bring the pin back.
+   */
+  async #requireHistory (signal: AbortSignal | undefined): Promise<void> {
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    const check = (): void => {
+      if (this.replay.state === 'idle' || (this.replay.state === 'stalled' && !this.replay.pinset.isHolding)) resolve()
+      else if (this.replay.state === 'stalled') reject(partialPinsetError())
+    }
+    const unlisten = this.#map.onProgress(check)
+    check()
+    await raceSignal(promise, signal).finally(unlisten)
   }
 }

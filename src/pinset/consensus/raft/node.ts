@@ -4,7 +4,6 @@ import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { AbortOptions, Clock, Logger } from '../../../base/component.ts'
 import { errorText } from '../../../base/component.ts'
 import { StoreError } from '../../../base/store/errors.ts'
-import type { PinsetHooks } from '../consensus.ts'
 import type { Conditions } from './conditions.ts'
 import type { Call, DurableState, Request, Response, SnapshotRequest } from './core/messages.ts'
 import { isImport } from './core/messages.ts'
@@ -12,6 +11,7 @@ import { type Output, Raft } from './core/raft.ts'
 import { tickInterval } from './core/settings.ts'
 import { MembershipError, moveAdvice } from './errors.ts'
 import type { RaftOptions } from './options.ts'
+import type { RaftReplay } from './replay.ts'
 import type { StateMachine } from './state-machine.ts'
 import type { SnapshotFiles } from './storage.ts'
 import type { StoredRaft } from './stored-raft.ts'
@@ -29,7 +29,7 @@ export interface NodeComponents {
   readonly options: RaftOptions
   readonly client: RaftClient
   readonly snapshots: SnapshotFiles
-  readonly hooks: PinsetHooks
+  readonly replay: RaftReplay
   /** The conditions that callers are waiting for. The node re-evaluates them after every step. */
   readonly conditions: Conditions
   readonly clock: Clock
@@ -224,14 +224,15 @@ export class RaftNode {
 
   async #apply (): Promise<void> {
     const { machine, raft, raft: { log } } = this
-    const { hooks, conditions, options } = this.#components
+    const { replay, conditions, options } = this.#components
     const canApply = (): boolean => machine.applied < log.applicable && log.snapshot.index <= log.applicable
     const isCheckDue = (): boolean =>
       this.#isSnapshotDamaged || this.#isCheckWanted || raft.now - this.#lastCheck.at >= options.snapshotInterval
       || machine.applied - this.#lastCheck.index >= maxNewEntries
     while (!this.hasEnded) {
-      await this.until(() => canApply() || isCheckDue())
-      if (canApply()) await machine.advance(log, log.applicable, hooks, this.#tasks)
+      await this.until(() => canApply() || isCheckDue() || replay.isComplete(raft, machine.applied))
+      if (canApply()) await machine.advance(log, log.applicable, replay.hooksAt(raft, machine.applied), this.#tasks)
+      if (replay.isComplete(raft, machine.applied)) await replay.end(this.#tasks)
       conditions.check()
       if (isCheckDue()) await this.#snapshotIfDue()
     }

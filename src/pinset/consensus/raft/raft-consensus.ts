@@ -15,7 +15,7 @@ import { encodePin } from '../../../model/pin/pin-proto.ts'
 import { type Pin, pinWith } from '../../../model/pin/pin.ts'
 import { createRpcClient } from '../../../network/rpc/client.ts'
 import type { AddressBook, Transport } from '../../../network/transport/transport.ts'
-import { StoredPinset } from '../../reader/stored-pinset.ts'
+import { HeldPinset } from '../../reader/held-pinset.ts'
 import type { ChangeOptions, Consensus, Peerset, PinLog, PinsetHooks, RaftStatus, Trust } from '../consensus.ts'
 import { replacementOf } from '../replacement.ts'
 import { type BootstrapComponents, RaftBootstrap } from './bootstrap.ts'
@@ -25,7 +25,8 @@ import { raftHandlers } from './handlers.ts'
 import type { RaftOptions } from './options.ts'
 import { connectToVoters, watchPeers } from './peer-watch.ts'
 import { Redirect } from './redirect.ts'
-import { type ApplyHooks, raftLayout } from './state-machine.ts'
+import { RaftReplay } from './replay.ts'
+import { raftLayout } from './state-machine.ts'
 import { progressOf, requireMajorityWithout, statusOf } from './status.ts'
 import type { RaftStorage } from './storage.ts'
 import { checkNewcomer } from './survey.ts'
@@ -62,6 +63,8 @@ export class RaftConsensus implements Consensus {
   readonly trust = trustAll
   readonly log: PinLog
   readonly peerset: Peerset
+  /** @internal */
+  readonly replay: NonNullable<Consensus['replay']>
   readonly #components: BootstrapComponents
   readonly #tracer: Tracer | undefined
   readonly #redirect: Redirect
@@ -82,22 +85,18 @@ export class RaftConsensus implements Consensus {
     const log = logger.forComponent('raft')
     const rpc = createRpcClient({ transport, clock, local: {} })
     // Look up the store on each access, because it is opened at startup and reopened by a join.
-    const pinset: StoredPinset = new StoredPinset({
+    const pinset: HeldPinset = new HeldPinset({
       layout: raftLayout,
       get store () {
         return voter.machine.store
       },
       count: () => voter.isOpen ? voter.machine.count() : 0,
       onDamage: () => voter.machine.onDamage()
-    })
-    const hooks: ApplyHooks = {
-      pinned: (pin) => components.hooks.pinned(pin),
-      unpinned: (cid, removed) => components.hooks.unpinned(cid, removed),
-      journal: (changes, batch) => pinset.records.journal?.(changes, batch)
-    }
+    }, components.hooks)
+    const replay = new RaftReplay(pinset)
     const shared = {
       ...components,
-      hooks,
+      replay,
       self: transport.peerId.toString(),
       options,
       random,
@@ -112,6 +111,13 @@ export class RaftConsensus implements Consensus {
     }
     const voter = new Voter(shared)
     this.#components = { ...shared, voter }
+    this.replay = {
+      get state () {
+        return replay.stateOf(voter.running?.node.raft)
+      },
+      hasHeads: true,
+      pinset
+    }
     this.#tracer = tracer
     this.#redirect = new Redirect({ ...this.#components, stopped: this.#tasks.signal })
     this.#server = raftServer(transport, raftHandlers(voter, () => this.#heardAt = clock.now()))
@@ -161,6 +167,7 @@ export class RaftConsensus implements Consensus {
 
   async start (): Promise<void> {
     const bootstrap = new RaftBootstrap(this.#components, await this.#components.voter.open())
+    await this.replay.pinset.load()
     await this.#server.start()
     this.#spawn(this.#followProgress())
     this.#spawn(this.#followVoters())
@@ -219,7 +226,10 @@ export class RaftConsensus implements Consensus {
   async #change (action: 'pin' | 'unpin', pin: Pin, options: ChangeOptions = {}): Promise<void> {
     const { unlessChanged, unlessExists: ifAbsent, signal } = options
     const change = { command: makeCommand(pin, action), ifStill: unlessChanged && encodePin(unlessChanged), ifAbsent }
-    const commit = async (): Promise<void> => await this.#redirect.change(change, { signal })
+    const commit = async (): Promise<void> => {
+      await this.#redirect.change(change, { signal })
+      await this.#replayed({ signal })
+    }
     if (this.#tracer === undefined) return await commit()
     const name = action === 'pin' ? 'consensus/LogPin' : 'consensus/LogUnpin'
     await traced(this.#tracer, name, { attributes: { 'ipfs.cid': pin.cid.toString() } }, commit)
@@ -238,9 +248,16 @@ export class RaftConsensus implements Consensus {
   }
 
   async #confirm (options?: AbortOptions): Promise<boolean> {
-    if (await this.#redirect.confirm(options)) return true
-    await this.#settled()
-    return false
+    const isConfirmed = await this.#redirect.confirm(options)
+    if (!isConfirmed) await this.#settled()
+    await this.#replayed(options)
+    return isConfirmed
+  }
+
+  /** Waits until the applied changes are visible, or until the replay that holds them has lost its leader. */
+  async #replayed (options?: AbortOptions): Promise<void> {
+    if (this.replay.state !== 'running') return
+    await this.#components.conditions.until(() => this.replay.state !== 'running', options)
   }
 
   /**
@@ -281,7 +298,7 @@ export class RaftConsensus implements Consensus {
   }
 
   async #followProgress (): Promise<void> {
-    await this.#follow(() => this.#components.voter.running?.node.machine.applied, () => {
+    await this.#follow(() => `${this.#components.voter.running?.node.machine.applied} ${this.replay.state}`, () => {
       for (const listener of this.#listeners) listener()
     })
   }

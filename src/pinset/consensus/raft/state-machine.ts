@@ -3,15 +3,13 @@ import type { AbortOptions, Logger } from '../../../base/component.ts'
 import { errorText } from '../../../base/component.ts'
 import { decode, encode, struct, uint } from '../../../base/encoding/msgpack/msgpack.ts'
 import { prefixRange, type Store, type StoreOperation } from '../../../base/store/store.ts'
-import { keyToCid } from '../../../model/pin/keys.ts'
 import { asStored } from '../../../model/pin/pin-json.ts'
 import type { Pin } from '../../../model/pin/pin.ts'
 import { pinView } from '../../reader/pin-view.ts'
 import { type ItemChange, recordEffects } from '../../records/effects.ts'
 import { recordLayout } from '../../records/layout.ts'
 import { decodeRecord, readRecord } from '../../records/record.ts'
-import type { Journal, Records } from '../../records/records.ts'
-import type { PinsetHooks } from '../consensus.ts'
+import type { Records } from '../../records/records.ts'
 import type { RaftLog } from './core/log.ts'
 import type { Entry, Position } from './core/messages.ts'
 import type { SnapshotFiles } from './storage.ts'
@@ -46,9 +44,12 @@ interface KeyChange {
   readonly pin?: Pin
 }
 
-export interface ApplyHooks extends PinsetHooks {
-  readonly journal?: Journal<Pin> | undefined
-}
+/** Receives the changes that `batch` applies up to the log index `applied`. Returns the function to call afterwards. */
+export type ApplyHooks = (
+  changes: ReadonlyArray<ItemChange<Pin>>,
+  batch: StoreOperation[],
+  applied: number
+) => () => void
 
 export interface StateMachineComponents {
   readonly store: Store
@@ -168,7 +169,7 @@ export class StateMachine implements Records {
     const changes = [...new Map(all.map((change) => [change.key, change])).values()]
     const records = await this.store.getMany(changes.map(({ key }) => raftLayout.record(key)))
     const operations: StoreOperation[] = []
-    const notifications: Array<Omit<ItemChange<Pin>, 'isChanged'>> = []
+    const notifications: Array<ItemChange<Pin>> = []
     let { count } = this.#progress
     for (const [index, { key, value, pin }] of changes.entries()) {
       const record = records[index]
@@ -181,17 +182,16 @@ export class StateMachine implements Records {
       operations.push(...effects.operations)
       count += effects.count
       // Call the hooks even if the pin is unchanged, because users pin a CID again to make the tracker retry it.
-      if (effects.change !== undefined || item !== undefined) notifications.push(effects.change ?? { key, item })
+      if (effects.change !== undefined || item !== undefined) {
+        notifications.push(effects.change ?? { key, item, isChanged: false })
+      }
     }
     const progress = { view: pinView.version, applied, count }
     operations.push({ type: 'put', key: progressKey, value: encode(progressSchema, progress) })
-    hooks?.journal?.(notifications, operations)
+    const notify = hooks?.(notifications, operations, applied)
     await this.store.batch(operations)
     this.#progress = progress
-    for (const { key, item, removed } of notifications) {
-      if (item === undefined) hooks?.unpinned(keyToCid(key), removed)
-      else hooks?.pinned(item)
-    }
+    notify?.()
   }
 
   #changeOf (entry: Entry): KeyChange | [] {

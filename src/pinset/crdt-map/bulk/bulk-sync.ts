@@ -13,7 +13,7 @@ import { DecodeError } from '../../../base/errors.ts'
 import type { ByteStream, Transport } from '../../../network/transport/transport.ts'
 import type { BlockMerger } from '../store/stored-map.ts'
 import { decodeSyncResponse, encodeSyncRequest, maxSyncResponse, syncProtocol } from './frames.ts'
-import { BulkReceiver } from './receiver.ts'
+import { BulkReceiver, type OnHeads } from './receiver.ts'
 import { serveSync } from './server.ts'
 import { summarize } from './summary.ts'
 
@@ -38,6 +38,7 @@ export interface BulkSyncComponents {
   readonly map: BlockMerger
   readonly streams: SyncStreams
   readonly isTrusted: (peer: PeerId) => boolean
+  readonly onHeads?: OnHeads | undefined
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -220,7 +221,7 @@ export class BulkSync {
     const unsubscribe = onAbort(signal, () => {
       stream.abort(new Error('stopped'))
     })
-    const incoming = new BulkReceiver(map, this.#options.groupBlocks)
+    const incoming = new BulkReceiver(map, this.#options.groupBlocks, this.#components.onHeads)
     this.#incoming = incoming
     this.#sending = stream
     try {

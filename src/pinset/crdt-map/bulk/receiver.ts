@@ -3,6 +3,7 @@
  * yet tell whether a new block belongs to the DAG. Each block is therefore held back until a later block links to it,
  * or until the stream ends.
  */
+import type { CID } from 'multiformats/cid'
 import { DecodeError } from '../../../base/errors.ts'
 import type { DeltaBlock } from '../../crdt/block.ts'
 import { readBlock } from '../../crdt/block.ts'
@@ -38,10 +39,13 @@ const maxHeads = 1024
  */
 const maxOpenLinks = 64
 
+export type OnHeads = (heads: readonly CID[]) => Promise<void>
+
 /** Merges the blocks of one stream into the map, in batches. While one batch is merged, the next one is collected. */
 export class BulkReceiver {
   readonly #map: BlockMerger
   readonly #groupBlocks: number
+  readonly #onHeads: OnHeads | undefined
   readonly #blocksBefore: number
   /** IDs of the blocks that the stream must deliver: those that the sender's heads link to and that this peer lacks. */
   readonly #promised: string[] = []
@@ -58,7 +62,9 @@ export class BulkReceiver {
   #bytes = 0
   #merging: Promise<void> = Promise.resolve()
 
-  constructor (map: BlockMerger, groupBlocks: number) {
+  /** `onHeads` is called before the sender's heads are merged. */
+  constructor (map: BlockMerger, groupBlocks: number, onHeads?: OnHeads) {
+    this.#onHeads = onHeads
     this.#map = map
     this.#groupBlocks = groupBlocks
     this.#blocksBefore = map.blocks
@@ -92,6 +98,7 @@ export class BulkReceiver {
     this.#heads += blocks.length
     this.#headLinks += blocks.reduce((sum, { links }) => sum + links.length, 0)
     if (this.#heads > maxHeads || this.#headLinks > maxLinks) throw new DecodeError('too many heads')
+    await this.#onHeads?.(blocks.map(({ cid }) => cid))
     await this.#map.merge(blocks)
     // Require the stream to deliver the missing blocks that these heads link to. Other missing blocks are not required,
     // because the sender may not have them.
@@ -134,7 +141,7 @@ export class BulkReceiver {
     await this.#merging
     this.#openLinks += await this.#map.openLinks(group)
     if (this.#openLinks > maxOpenLinks) throw new DecodeError('too many blocks link to missing ancestors')
-    this.#merging = this.#map.merge(group)
+    this.#merging = this.#map.merge(group, 'oldest-first')
     // Prevent an unhandled rejection if the merge fails before it is awaited with the next batch.
     this.#merging.catch(() => {})
   }

@@ -11,6 +11,7 @@
  * <ns>/t<key><block id>    tombstone (deletion marker) that arrived before the block whose write it deletes
  * <ns>/w<block id>         CID of a missing block that a merged one links to
  * <ns>/d                   dirty flag, set manually or after an incomplete repair of records
+ * <ns>/p                   flag of an unfinished replay whose blocks arrive oldest first (replay.ts)
  * <ns>/o/<first sort key>  part of the index of merged blocks, sorted by priority (block-order.ts)
  * <ns>/r/<sort key>        block that waits to be merged again (rebuild.ts)
  *
@@ -23,6 +24,7 @@ export interface Layout extends RecordLayout {
   readonly state: string
   readonly announcements: string
   readonly dirty: string
+  readonly oldestFirst: string
   /** The common prefix of all keys of the map. */
   readonly all: string
   readonly blocks: string
@@ -45,6 +47,7 @@ export const layoutOf = (namespace: string): Layout => ({
   state: `${namespace}/state`,
   announcements: `${namespace}/announcements`,
   dirty: `${namespace}/d`,
+  oldestFirst: `${namespace}/p`,
   all: `${namespace}/`,
   blocks: `${namespace}/b/`,
   wanted: `${namespace}/w/`,

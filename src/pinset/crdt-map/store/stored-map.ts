@@ -21,7 +21,7 @@ import { blockOrder, type SortKey, sortKeyId } from './block-order.ts'
 import { BloomFilter } from './bloom-filter.ts'
 import { beginRebuild, clearMap, endRebuild, loadMap, type MapStorage } from './format.ts'
 import { type Layout, layoutOf } from './layout.ts'
-import { mergeBatch, mergeGroups } from './merge-batch.ts'
+import { type MergeBatch, mergeBatch, mergeGroups } from './merge-batch.ts'
 import { type KnownBlocks, missingOrDamaged } from './missing.ts'
 import { draftOf, type Operation } from './operations.ts'
 import { DamagedRecordsError, earlyTombstones, type KeyReads, mergedAmong, readKeys, type Reads } from './reads.ts'
@@ -61,6 +61,15 @@ export interface MergeObserver {
   reloaded: () => void
 }
 
+/** Where blocks come from. A bulk sync sends them `oldest-first`, and the other fetches begin at a head. */
+export type Origin = 'local' | 'fetched' | 'oldest-first'
+
+/** Takes over the reporting of changes from `onChange`. */
+export interface BatchGuard<T> {
+  /** Called before a batch is stored, and may add to it. Returns the function to call afterwards. */
+  prepare: (blocks: readonly DeltaBlock[], batch: MergeBatch<T>, origin: Origin) => () => Promise<void>
+}
+
 export interface Commit {
   /**
    * Number of operations that were committed, counted from the start of the list. The rest did not fit into the delta.
@@ -73,12 +82,13 @@ export interface Commit {
 /** The part of a map that is needed to fetch and serve blocks. */
 export type BlockMerger = Omit<
   StoredMap<object>,
-  'records' | 'commit' | 'liveIds' | 'liveValues' | 'observer' | 'open' | 'rebuild' | 'clear' | 'settled'
+  'records' | 'commit' | 'liveIds' | 'liveValues' | 'observer' | 'guard' | 'open' | 'rebuild' | 'clear' | 'settled'
 >
 
 export class StoredMap<T extends object> {
-  readonly records: Records<T>
+  readonly records: Records
   observer: MergeObserver | undefined
+  guard: BatchGuard<T> | undefined
   /** The number of fetched blocks that were merged. */
   received = 0
   readonly #storage: MapStorage<T> & { readonly view: CachingView<T> }
@@ -256,13 +266,18 @@ export class StoredMap<T extends object> {
   }
 
   /** Merges fetched blocks, parents first. Skips those that are already merged. */
-  async merge (blocks: readonly DeltaBlock[]): Promise<void> {
+  async merge (blocks: readonly DeltaBlock[], origin: Origin = 'fetched'): Promise<void> {
     const counted: DeltaBlock[] = []
     for (const block of blocks) {
       const left = applyRules(this.#storage.rules, block)
       counted.push(left instanceof Promise ? await left : left)
     }
-    for (const group of mergeGroups(counted)) await this.#mergeGroup(group)
+    for (const group of mergeGroups(counted)) await this.#mergeGroup(group, origin)
+  }
+
+  /** Runs `work` while no blocks are merged or committed. */
+  async exclusively (work: () => Promise<void>): Promise<void> {
+    await this.#mutex.run(work)
   }
 
   /**
@@ -308,7 +323,7 @@ export class StoredMap<T extends object> {
       if (draft.isEmpty) return { done, block: undefined }
       const links = sortedHeads(this.#state.heads).slice(0, maxLinks).map(({ cid }) => cid)
       const block = encodeBlock(draft.delta(priority), links)
-      await this.#write([block], reads, true)
+      await this.#write([block], reads, 'local')
       return { done, block }
     })
   }
@@ -375,7 +390,7 @@ export class StoredMap<T extends object> {
     })
   }
 
-  async #mergeGroup (group: readonly DeltaBlock[]): Promise<void> {
+  async #mergeGroup (group: readonly DeltaBlock[], origin: Origin): Promise<void> {
     await this.#mutex.run(async () => {
       await this.#refresh()
       const merged = await mergedAmong(
@@ -396,7 +411,7 @@ export class StoredMap<T extends object> {
       if (this.#state.early > 0) {
         await earlyTombstones(this.#reads, this.#layout, reads.states, [...elements, ...tombstones])
       }
-      await this.#write(fresh, reads)
+      await this.#write(fresh, reads, origin)
       this.received += fresh.length
     })
   }
@@ -471,18 +486,21 @@ export class StoredMap<T extends object> {
     return { reads: this.#reads, layout: this.#layout, state: this.#state, wanted: this.#wanted }
   }
 
-  async #write (blocks: readonly DeltaBlock[], reads: KeyReads, isLocal = false): Promise<void> {
-    const { operations, state, missing, keys, changes } = await mergeBatch(this.#storage, this.#known(), blocks, reads)
+  async #write (blocks: readonly DeltaBlock[], reads: KeyReads, origin: Origin): Promise<void> {
+    const isLocal = origin === 'local'
+    const batch = await mergeBatch(this.#storage, this.#known(), blocks, reads)
+    const { operations, state, missing, keys, changes } = batch
     if (this.#filter !== undefined) {
       for (const operation of operations) if (operation.type === 'put') this.#filter.add(operation.key)
     }
-    if (!this.#rebuilding) this.records.journal?.(changes, operations)
+    const report = this.#rebuilding ? undefined : this.guard?.prepare(blocks, batch, origin)
     await this.#batch(operations, isLocal && this.#options.sync)
     this.#state = state
     for (const { id } of blocks) this.#wanted.delete(id)
     for (const [id, cid] of missing) this.#wanted.set(id, cid)
     if (!this.#rebuilding) this.observer?.merged(blocks, keys, isLocal)
-    for (const { key, item, removed } of changes) this.#notify(key, item, removed)
+    if (report !== undefined) await report()
+    else for (const { key, item, removed } of changes) this.#notify(key, item, removed)
     this.#options.onMerged?.()
   }
 

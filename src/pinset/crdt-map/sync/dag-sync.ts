@@ -78,6 +78,7 @@ export class DagSync {
   readonly #exchange: BlockExchange
   readonly #bulk: BulkSync | undefined
   readonly #scheduler: BulkSyncScheduler | undefined
+  readonly #onGivenUp: ((id: string) => void) | undefined
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #limitedLog: Logger
@@ -98,6 +99,8 @@ export class DagSync {
       readonly map: BlockMerger,
       readonly exchange: BlockExchange,
       readonly bulk?: BulkSync | undefined,
+      /** Called when the attempts to fetch a missing block have failed. */
+      readonly onGivenUp?: ((id: string) => void) | undefined,
       readonly clock: Clock,
       readonly logger: Logger
     },
@@ -106,6 +109,7 @@ export class DagSync {
     this.#map = components.map
     this.#exchange = components.exchange
     this.#bulk = components.bulk
+    this.#onGivenUp = components.onGivenUp
     this.#clock = components.clock
     this.#logger = components.logger
     this.#limitedLog = limitedLog(components.logger, components.clock.now, warningLimit)
@@ -136,6 +140,11 @@ export class DagSync {
   /** Number of blocks being fetched or queued for fetching. */
   get queued (): number {
     return this.#jobs.queued + this.#jobs.fetching.size
+  }
+
+  /** True while a bulk sync runs. */
+  get isStreaming (): boolean {
+    return this.#scheduler?.isRunning === true
   }
 
   async start (): Promise<void> {
@@ -421,6 +430,7 @@ export class DagSync {
     }
     if (isHead) return
     this.#givenUp.add(job.id)
+    this.#onGivenUp?.(job.id)
     this.#planRetry()
   }
 

@@ -9,7 +9,12 @@ const count = 5500
 const peerWith = (
   repoGc: (options: { signal?: AbortSignal | undefined }) => AsyncIterable<RepoGcKey>
 ): Parameters<typeof repoGcHere>[0] =>
-  ({ self: testPeer(1), options: { peername: 'alpha' }, connector: { repoGc } }) as unknown as Parameters<
+  ({
+    self: testPeer(1),
+    options: { peername: 'alpha' },
+    connector: { repoGc },
+    freshness: { caughtUp: async () => {} }
+  }) as unknown as Parameters<
     typeof repoGcHere
   >[0]
 

@@ -105,7 +105,7 @@ it('a new Raft member records no replayed removals, but later ones', async () =>
   await cluster.clock.sleep(2000)
   const added = await cluster.add({ joinThrough: leader.addresses })
   await added.peer.ready()
-  expect(added.hookCalls.filter((call) => call.startsWith('unpinned'))).not.toEqual([])
+  expect(added.hookCalls).toEqual([`pinned ${testCid(0)} old`])
   expect(await removedNames(added)).toEqual([])
   expect(await collect(editorOf(follower).pinSet([testCid(0)], { name: 'new' }))).toMatchObject([{
     outcome: 'changed'
@@ -118,18 +118,12 @@ it('a new CRDT peer records no replayed removals, but later ones and those durin
   const cluster = await EditingCluster.of({})
   const { peer } = cluster.at(0)
   for (const at of [1, 2, 3]) await peer.pin(testCid(at), { name: `${at}` })
-  await cluster.clock.advance(2000)
-  const added = cluster.create()
-  // Keep the initial sync going, as a long history would.
-  const progress = added.peer.consensus.progress.bind(added.peer.consensus)
-  const syncing = vi.spyOn(added.peer.consensus, 'progress').mockImplementation(() => ({ ...progress(), queue: 1 }))
-  await cluster.start([added])
-  await cluster.until(() => expect(added.peer.pinCount()).toBe(3), 600_000)
   await peer.unpin(testCid(1))
-  await cluster.until(() => expect(added.peer.pinCount()).toBe(2))
-  expect([await removedNames(added), await added.store.has('/removed/initial-sync')]).toEqual([[], true])
-  syncing.mockRestore()
-  await cluster.until(async () => expect(await added.store.has('/removed/initial-sync')).toBe(false))
+  // Each block is merged by itself, as the blocks of a long history are merged in several batches.
+  const added = cluster.create({ crdt: { fetching: { maxWaitingBlocks: 1 } } })
+  await cluster.start([added])
+  await cluster.until(() => expect(added.peer.sync()).toMatchObject({ synced: 4, dirty: false }), 600_000)
+  expect(await removedNames(added)).toEqual([])
   await peer.unpin(testCid(2))
   await cluster.until(async () => expect(await removedNames(added)).toEqual(['2']))
   await added.peer.stop()

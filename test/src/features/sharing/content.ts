@@ -31,6 +31,7 @@ export interface Visit {
 }
 
 export class TestContent {
+  isSyncing = false
   readonly clock = new ManualClock()
   readonly upload = new Throttle(this.clock, 0)
   readonly store = new MemoryStore()
@@ -65,7 +66,7 @@ export class TestContent {
     this.content = new PublicContent({ self: testPeer(1), pinset, connector, store, clock, log }, this.config.serve)
     const members = { fetchNow: async (cid: CID) => this.remote.get(blockKey(cid)) }
     this.gateway = new Gateway(
-      { content: this.content, connector, members, upload, resolveName, clock, log },
+      { content: this.content, connector, members, upload, resolveName, isSyncing: () => this.isSyncing, clock, log },
       () => this.config
     )
     void this.content.start()

@@ -155,14 +155,14 @@ describe('bulk sync', () => {
     expect(await state(fresh)).toEqual(await state(full))
     expect(streams.opened).toBe(1)
     const [atHead, ...rest] = seen
-    expect(atHead).toMatchObject({ synced: 1 })
+    // The head is merged first, so that local writes build on it.
+    expect(atHead).toMatchObject({ synced: 1, height: 3000 })
     expect(rest.slice(0, -1).every(({ known }) => known >= 3000 && known <= 3001)).toBe(true)
     expect(rest.length).toBeGreaterThan(4)
     expect(seen.map(({ synced }) => synced)).toEqual(
       seen.map(({ synced }) => synced).toSorted((one, other) => one - other)
     )
-    // The head is merged first, so that local writes build on it. The other blocks follow oldest first.
-    expect(fresh.hookCalls.slice(0, 3).map((line) => line.split(' ')[2])).toEqual(['n2999', 'n0', 'n1'])
+    await waitFor(() => expect(fresh.hookCalls).toHaveLength(3000))
     await fresh.consensus.log.put(testPin(9000))
     expect(fresh.consensus.stats()).toMatchObject({ height: 3001 })
   })

@@ -1,0 +1,145 @@
+/** Asks the trusted peers for their CRDT heads after a start or a reconnection, and reports the result to `Freshness`. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { startTimer } from '../../base/async/signals.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
+import { type AbortOptions, errorText, type Startable } from '../../base/component.ts'
+import { RpcError } from '../../base/errors.ts'
+import { isOwnVersion } from '../../base/version.ts'
+import { timedCall } from '../../network/rpc/timed-call.ts'
+import type { CrdtConsensus } from '../../pinset/consensus/crdt/crdt-consensus.ts'
+import { decodeBroadcast } from '../../pinset/crdt/broadcast.ts'
+import type { PeerContext } from '../components.ts'
+import { isAuthorizationError } from '../errors.ts'
+import { isTab } from './peer-profile.ts'
+
+interface Components extends Pick<PeerContext, 'transport' | 'freshness' | 'monitor' | 'rpc' | 'clock' | 'log'> {
+  readonly consensus: CrdtConsensus
+}
+
+/** The longest time in ms after the start for which the first connections are awaited. */
+const dialTime = 5000
+/**
+ * The times in ms within which a server that does not report its heads announces them, unless it has none. A pinswarm
+ * server does so after each connection, and a Go peer when `HeadsRequester` has prompted it.
+ */
+const announcementTime = { pinswarm: 3000, go: 20_000 }
+const retryDelay = 5000
+
+interface Query {
+  readonly peer: PeerId
+  /** `ignored` means that the peer is a tab, whose pinset does not speak for the cluster. */
+  state: 'open' | 'done' | 'failed' | 'ignored'
+  isServer: boolean
+}
+
+export class HeadsQuery implements Startable {
+  readonly #components: Components
+  readonly #tasks: TaskGroup
+  readonly #undo: Array<(() => void) | undefined> = []
+  /** The queries to the connected peers, by peer ID. */
+  readonly #queries = new Map<string, Query>()
+  #isDialing = true
+  #hasHeard = false
+
+  constructor (components: Components) {
+    this.#components = components
+    this.#tasks = new TaskGroup(components)
+    this.#report()
+  }
+
+  /** Must be called after the consensus has started. */
+  async start (): Promise<void> {
+    const { transport, consensus, clock } = this.#components
+    const askAll = (): void => transport.connectedPeers().forEach((peer) => this.#ask(peer))
+    this.#undo.push(
+      startTimer(clock, dialTime, () => this.dialed()),
+      transport.onConnect((peer) => this.#ask(peer)),
+      transport.onDisconnect((peer) => this.#disconnected(peer)),
+      consensus.trust.policy?.onChange?.(askAll),
+      // The consensus validates the announcements, so only those of trusted peers arrive.
+      transport.pubsub.subscribe(consensus.topic, ({ from, data }) => {
+        if (this.#hasHeard) return
+        this.#tasks.spawn('reading announced heads', async () => await this.#received(decodeBroadcast(data), from))
+      })
+    )
+    askAll()
+  }
+
+  async stop (): Promise<void> {
+    for (const undo of this.#undo.splice(0)) undo?.()
+    await this.#tasks.stop()
+    this.#components.freshness.report('alone', [])
+  }
+
+  /** Called when the first attempt to dial the known peers has ended. */
+  dialed (): void {
+    this.#isDialing = false
+    this.#report()
+  }
+
+  #disconnected (peer: PeerId): void {
+    const { transport } = this.#components
+    this.#queries.delete(peer.toString())
+    if (transport.connectedPeers().length === 0) this.#hasHeard = false
+    this.#report()
+  }
+
+  #ask (peer: PeerId): void {
+    const { consensus, freshness, monitor, clock, log } = this.#components
+    const id = peer.toString()
+    const isWanted = !this.#hasHeard || freshness.isReplaying
+    if (!isWanted || this.#queries.has(id) || !consensus.trust.isTrusted(peer) || isTab(monitor, peer)) return
+    const query: Query = { peer, state: 'open', isServer: false }
+    this.#queries.set(id, query)
+    this.#report()
+    this.#tasks.spawn('asking for heads', async (abort) => {
+      do {
+        query.state = await this.#run(query, abort).catch((error: unknown) => {
+          abort.signal.throwIfAborted()
+          log.debug('failed to ask %s for its heads: %s', peer, errorText(error))
+          return 'failed' as const
+        })
+        this.#report()
+        if (query.state !== 'failed') return
+        await clock.sleep(retryDelay, abort)
+      } while (!this.#hasHeard && this.#queries.get(id) === query)
+    })
+  }
+
+  /** Resolves when the peer has reported its heads, or has had the time to announce them. */
+  async #run (query: Query, abort: AbortOptions): Promise<'done' | 'ignored'> {
+    const { consensus, clock } = this.#components
+    const { peer } = query
+    await consensus.trust.policy?.released(peer, abort)
+    try {
+      const heads = await timedCall(this.#components, peer, 'Replication.Heads', {}, abort)
+      query.isServer = true
+      await this.#received(heads, peer)
+    } catch (error) {
+      if (!(error instanceof RpcError) || error.kind === 'client') throw error
+      const isGo = query.isServer = !isOwnVersion(await timedCall(this.#components, peer, 'Cluster.Version', {}, abort))
+      // A server of an earlier release reports its heads only to the peers that it trusts.
+      if (!isGo && !isAuthorizationError(error)) return 'ignored'
+      this.#report()
+      await clock.sleep(isGo ? announcementTime.go : announcementTime.pinswarm, abort)
+    }
+    return 'done'
+  }
+
+  async #received (heads: readonly CID[], from: PeerId): Promise<void> {
+    const { consensus, transport } = this.#components
+    await consensus.catchUp(heads, from)
+    // A peer without heads may be new itself, so the other peers are still awaited.
+    this.#hasHeard ||= heads.length > 0 && transport.connectedPeers().length > 0
+    this.#report()
+  }
+
+  #report (): void {
+    const queries = [...this.#queries.values()]
+    const has = (state: Query['state']): boolean => queries.some((query) => query.state === state)
+    this.#hasHeard ||= has('done') && !has('open')
+    const contact = this.#hasHeard ? 'heard' : has('open') ? 'asking' : this.#isDialing ? 'dialing' : 'alone'
+    this.#components.freshness.report(contact, queries.filter(({ isServer }) => isServer).map(({ peer }) => peer))
+  }
+}

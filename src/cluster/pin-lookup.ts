@@ -1,0 +1,140 @@
+/** Looks up the present state of pins. While this peer is still syncing, a server that has the whole pinset is asked. */
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { toArray } from '../base/async/to-array.ts'
+import type { AbortOptions, Clock } from '../base/component.ts'
+import { CodedError, errorCodeOf } from '../base/error-codes.ts'
+import { decodePin, encodePin } from '../model/pin/pin-proto.ts'
+import type { Pin } from '../model/pin/pin.ts'
+import { maxNamedPins } from '../network/rpc/method-schemas.ts'
+import type { RpcClient, RpcHandlers } from '../network/rpc/rpc.ts'
+import { timedCall } from '../network/rpc/timed-call.ts'
+import type { Consensus } from '../pinset/consensus/consensus.ts'
+import type { Freshness } from './freshness.ts'
+
+/** The number of servers that are asked at once. The first result counts. */
+const maxAsked = 3
+
+interface Components {
+  readonly freshness: Freshness
+  readonly consensus: Pick<Consensus, 'log' | 'replay'>
+  readonly rpc: RpcClient
+  readonly clock: Clock
+}
+
+/** @internal */
+export interface FoundPin {
+  readonly pin: Pin | undefined
+  /** False if no peer could be asked, so that the result is only the saved state. */
+  readonly isCurrent: boolean
+}
+
+/** @internal */
+export class PinLookup {
+  readonly #components: Components
+
+  constructor (components: Components) {
+    this.#components = components
+  }
+
+  /** The RPC methods through which other peers look up pins. */
+  get handlers (): RpcHandlers {
+    const { freshness, consensus: { log: { pinset } } } = this.#components
+    const requireCurrent = async (options: AbortOptions): Promise<void> => {
+      await freshness.caughtUp(options)
+      if (!freshness.isOutdated) return
+      throw new CodedError('this machine lacks changes of the pinset', { errorCode: 'conflict' })
+    }
+    return {
+      'Pinset.Get': async (cid, call) => {
+        await requireCurrent(call)
+        const pin = await pinset.get(cid, call)
+        return pin === undefined ? [] : [encodePin(pin)]
+      },
+      'Pinset.Named': async (name, { signal }) => {
+        await requireCurrent({ signal })
+        return (await toArray(pinset.pins({ name, limit: maxNamedPins, signal }))).map((pin) => encodePin(pin))
+      }
+    }
+  }
+
+  /** True if a read must not use the local pinset alone. Without a connection, reads give the saved state at once. */
+  get isNeeded (): boolean {
+    const { freshness } = this.#components
+    return freshness.contact === 'asking' || (freshness.contact === 'heard' && freshness.isReplaying)
+  }
+
+  /** Returns the pin of a CID for a read. If no server can look it up, a saved pin is returned without waiting. */
+  async get (cid: CID, options: AbortOptions = {}): Promise<Pin | undefined> {
+    const { freshness, consensus: { log: { pinset } } } = this.#components
+    if (!this.isNeeded || this.#isCurrent(cid)) return await pinset.get(cid, options)
+    const found = await this.#askFor(cid, options)
+    if (found !== undefined) return found[0]
+    if (!await pinset.has(cid, options)) await freshness.caughtUp(options)
+    return await pinset.get(cid, options)
+  }
+
+  /** Returns the pins with this name, or undefined if the local pinset must be read instead. */
+  async named (name: string, options: AbortOptions = {}): Promise<readonly Pin[] | undefined> {
+    const { freshness, consensus: { log: { pinset } } } = this.#components
+    if (!this.isNeeded) return undefined
+    const found = await this.#ask(
+      async (peer) => await timedCall(this.#components, peer, 'Pinset.Named', name, options),
+      options
+    )
+    if (found !== undefined && found.length < maxNamedPins) return found
+    if ((await toArray(pinset.pins({ ...options, name, limit: 1 }))).length === 0) await freshness.caughtUp(options)
+    return undefined
+  }
+
+  /** Returns the pin that a write would replace. When this resolves, such a write wins over that pin. */
+  async forWrite (cid: CID, options: AbortOptions): Promise<FoundPin> {
+    const { freshness, consensus: { log: { pinset }, replay } } = this.#components
+    const hasContact = (): boolean => freshness.contact === 'heard'
+    await freshness.caughtUp(options, () => freshness.contact !== 'dialing')
+    const found = this.isNeeded && !this.#isCurrent(cid) ? await this.#askFor(cid, options) : undefined
+    if (found !== undefined) {
+      if (found.length > 0) await freshness.caughtUp(options, () => hasContact() && replay?.hasHeads !== false)
+      return { pin: found[0], isCurrent: found.length === 0 || hasContact() }
+    }
+    await freshness.caughtUp(options, () => this.#isCurrent(cid))
+    return {
+      pin: await pinset.get(cid, options),
+      isCurrent: hasContact() && (!freshness.isReplaying || this.#isCurrent(cid))
+    }
+  }
+
+  /** Returns true if the local pinset has the present value of a CID, although the sync has not ended. */
+  #isCurrent (cid: CID): boolean {
+    return this.#components.consensus.replay?.pinset.isCurrent(cid) === true
+  }
+
+  async #askFor (cid: CID, options: AbortOptions): Promise<readonly Pin[] | undefined> {
+    return await this.#ask(async (peer) => {
+      try {
+        return await timedCall(this.#components, peer, 'Pinset.Get', cid, options)
+      } catch (error) {
+        if (errorCodeOf(error) === 'conflict') throw error
+        // Go peers and earlier releases can only tell whether the CID is in their pinset.
+        const { status } = await timedCall(this.#components, peer, 'PinTracker.Status', cid, options)
+        if (status === 'unpinned') return []
+        throw error
+      }
+    }, options)
+  }
+
+  /** Returns the first result of a server, or undefined if none has one, or if this peer has caught up meanwhile. */
+  async #ask (
+    request: (peer: PeerId) => Promise<readonly Uint8Array[]>,
+    options: AbortOptions
+  ): Promise<readonly Pin[] | undefined> {
+    const { freshness } = this.#components
+    await freshness.caughtUp(options, () => freshness.servers.length > 0 || freshness.contact !== 'asking')
+    if (!this.isNeeded) return undefined
+    const results = freshness.servers.slice(0, maxAsked)
+      .map(async (peer) => (await request(peer)).map((value) => decodePin(value)))
+    const found = await Promise.any(results).catch(() => undefined)
+    options.signal?.throwIfAborted()
+    return found
+  }
+}

@@ -1,0 +1,59 @@
+/** Commits the deferred adds of a tab as soon as it can look up their CIDs. */
+import { TaskGroup } from '../../base/async/task-group.ts'
+import { Wakeable } from '../../base/async/wakeable-sleep.ts'
+import { type AbortOptions, errorText, type Startable } from '../../base/component.ts'
+import { errorCodeOf } from '../../base/error-codes.ts'
+import type { PeerContext } from '../components.ts'
+import type { DeferredAdds } from './deferred-adds.ts'
+import type { PinPipeline } from './pin-pipeline.ts'
+
+interface Components extends Pick<PeerContext, 'freshness' | 'clock' | 'log'> {
+  readonly deferred: DeferredAdds
+  readonly pipeline: Pick<PinPipeline, 'submit'>
+  readonly acceptance: { readonly require: (options: AbortOptions) => Promise<void> }
+}
+
+/** The time in ms after which the adds that could not be committed are tried again. */
+const retryDelay = 10_000
+
+async function commitAll ({ freshness, deferred, pipeline, acceptance, log }: Components, abort: AbortOptions) {
+  for (const { requested: { cid } } of deferred.all()) {
+    // Read the add again, because it may have been removed or repeated meanwhile.
+    const add = deferred.get(cid)
+    if (add === undefined || freshness.contact !== 'heard') continue
+    try {
+      await acceptance.require(abort)
+      await pipeline.submit(add.requested, { ...abort, keep: { keepName: add.keepName } })
+    } catch (error) {
+      abort.signal?.throwIfAborted()
+      log.warn(`failed to share the offline add of ${cid.toString()} with the cluster:`, errorText(error))
+      // A current peer would have refused this add too, or its pin has expired.
+      if (errorCodeOf(error) === 'invalid_pin') await deferred.drop(cid)
+    }
+  }
+}
+
+export function deferredCommits (components: Components): Startable {
+  const { freshness, clock } = components
+  const tasks = new TaskGroup(components)
+  const sleeper = new Wakeable(clock)
+  const stateOf = (): string => [freshness.contact, freshness.isReplaying, freshness.servers.length].join()
+  let unlisten: (() => void) | undefined
+  return {
+    start: async () => {
+      let tried = ''
+      unlisten = freshness.onChange(() => stateOf() !== tried && sleeper.wake())
+      tasks.spawn('committing offline adds', async (abort) => {
+        while (!abort.signal.aborted) {
+          tried = stateOf()
+          await commitAll(components, abort)
+          if (stateOf() === tried) await sleeper.sleep(retryDelay, abort.signal)
+        }
+      })
+    },
+    stop: async () => {
+      unlisten?.()
+      await tasks.stop()
+    }
+  }
+}
