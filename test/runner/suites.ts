@@ -70,7 +70,7 @@ const ofWholeProject = ['node/project/{changed,config-used,error-text,import-cyc
 
 /** The tests of `node` that start daemons or other programs, or that need root or kubo. */
 const withProcesses = [
-  'node/{features/repair/drain,features/sharing/sharing,readiness,stop}',
+  'node/{features/repair/drain,features/sharing/first-sync,features/sharing/sharing,readiness,stop}',
   'node/apis/nftstorage-client',
   'node/commands/{completion,follow,golden,old-node,pinswarm,streams,usage}',
   'node/commands/ctl/{add,add-options,editing,encryption,health-replication,hosts,lists,progress,publish/*}',
@@ -129,7 +129,7 @@ const slow = [
 const mainFlows = [
   'e2e/dashboard/{access,remote,tab}',
   'e2e/tabs/{old-browsers,tab-and-node,tab-and-tab,web-app}',
-  'e2e/tabs/{frozen-tab,full-tab,membership,tab-life}',
+  'e2e/tabs/{first-sync,frozen-tab,full-tab,membership,tab-life}',
   'e2e/{origins/*,examples/library}'
 ]
 /** Playwright tests that keep all cores busy. */

@@ -51,6 +51,8 @@ export class EmbeddedIpfs implements SimIpfs {
   readonly settings = { repair: true, budget: 0 }
   /** Whether the next start resumes pending unpins as a tab does, without the pin editor. */
   unpinsLikeTab = false
+  /** Whether the next start is that of a light peer. */
+  isTab = false
   /** Whether the next start has a member list, and whether the peer has its private key. */
   listRole: 'manager' | 'member' | undefined
   /** Called with the peer of each start, before it starts. */
@@ -134,9 +136,10 @@ export class EmbeddedIpfs implements SimIpfs {
         replicationRepair: repair,
         replicationGracePeriod: gracePeriod,
         scrubInterval,
+        lightPeer: this.isTab ? { keepEverywhere: true } : undefined,
         tracker: { share: budget === 0 ? undefined : keepWithin(budget) }
       },
-      (parts) => new Replication(parts)
+      (parts) => this.isTab ? undefined : new Replication(parts)
     )
     this.onCreated(peer)
     const ready = async (): Promise<void> => await peer.ready()
