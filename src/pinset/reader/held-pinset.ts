@@ -21,6 +21,8 @@ import { StoredPinset } from './stored-pinset.ts'
 
 /** The number of changes that are released with one store batch. */
 const releasedAtOnce = 500
+/** The number of pins of a first sync that are kept in memory. A larger pinset is read again when the sync ends. */
+const maxArrived = 20_000
 const noValue = new Uint8Array(0)
 
 /** @internal */
@@ -32,6 +34,8 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
   readonly #hooks: PinsetHooks
   /** The keys that have received a current change since the holding began. */
   readonly #current = new Set<string>()
+  /** All pins that a first sync has brought, by key. Undefined if there are too many, or after a restart. */
+  #arrived: Map<string, Pin> | undefined
 
   constructor (records: Records, hooks: PinsetHooks) {
     const stored = new StoredPinset(records)
@@ -61,6 +65,7 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
   async load (): Promise<void> {
     const { store } = this.stored.records
     this.entries.clear()
+    this.#arrived = undefined
     this.hidesBase = await store.has(this.#prefix)
     for await (const chunk of store.entries(prefixRange(`${this.#prefix}/`))) {
       for (const [name, value] of chunk) {
@@ -70,9 +75,15 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
   }
 
   record (changes: ReadonlyArray<ItemChange<Pin>>, batch: StoreOperation[], timing: Timing): () => void {
-    if (timing === 'replayed' && (this.hidesBase ||= this.isEmpty && this.count() === 0)) {
+    if (timing === 'replayed' && this.isEmpty && this.count() === 0) [this.hidesBase, this.#arrived] = [true, new Map()]
+    if (timing === 'replayed' && this.hidesBase) {
       batch.push({ type: 'put', key: this.#prefix, value: noValue })
-      return () => {}
+      return () => {
+        for (const { key, item } of changes) {
+          if (item === undefined) this.#arrived?.delete(key)
+          else if ((this.#arrived?.set(key, item).size ?? 0) > maxArrived) this.#arrived = undefined
+        }
+      }
     }
     const passing: Array<ItemChange<Pin>> = []
     for (const change of changes) {
@@ -93,12 +104,13 @@ export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {
 
   async release ({ signal }: AbortOptions): Promise<void> {
     const { store } = this.stored.records
-    const [held, wasEmpty] = [new Map(this.entries), this.hidesBase]
+    const [held, wasEmpty, arrived] = [new Map(this.entries), this.hidesBase, this.#arrived?.values()]
     // Readers get the whole new state at once. Otherwise an old version of a name could be current for a moment.
     this.entries.clear()
     this.hidesBase = false
     this.#current.clear()
-    for await (const pin of wasEmpty ? this.stored.pins({ signal }) : []) {
+    this.#arrived = undefined
+    for await (const pin of wasEmpty ? arrived ?? this.stored.pins({ signal }) : []) {
       if (held.size === 0 || !held.has(cidKey(pin.cid))) this.#hooks.pinned(pin)
     }
     const all = [...held]
