@@ -26,6 +26,8 @@ export interface SlowSource {
   readonly addresses: readonly string[]
   /** Lets the server send the rest of its history. */
   readonly release: () => void
+  /** Withholds the blocks that were written since the start too, except for the newest ones. */
+  readonly withhold: () => void
 }
 
 /** `write` creates the history. The server sends it block by block, as Go does, and at first only the `newest` blocks. */
@@ -44,7 +46,7 @@ export async function startSlowSource (
   const { promise: released, resolve: release } = Promise.withResolvers<void>()
   const { blocks, log } = consensus
   const [get, settled, publish] = [blocks.get, log.settled, transport.pubsub.publish.bind(transport.pubsub)]
-  const height = consensus.stats().height
+  let { height } = consensus.stats()
 
   await transport.unhandle(syncProtocol)
   blocks.get = async (cid, options) => {
@@ -59,5 +61,11 @@ export async function startSlowSource (
     await publish(topic, data)
   }
   const addresses = (await peer.cluster.id()).addresses.map(String)
-  return { peer, secret: environment.CLUSTER_SECRET, addresses, release }
+  return {
+    peer,
+    secret: environment.CLUSTER_SECRET,
+    addresses,
+    release,
+    withhold: () => void ({ height } = consensus.stats())
+  }
 }

@@ -6,6 +6,7 @@ import { errorText } from '../../base/component.ts'
 import { FollowerModeError, PinRefusedError } from '../../base/errors.ts'
 import { catchesUp, type LogProgress } from '../../model/log-progress.ts'
 import type { Pin } from '../../model/pin/pin.ts'
+import { partialPinsetError } from '../../pinset/reader/held-pinset.ts'
 import type { EditorContext } from '../components.ts'
 import { hasChangesOf } from '../members/known-changes.ts'
 
@@ -23,6 +24,13 @@ export async function catchUp (
   await freshness.caughtUp(abort)
   await log.confirm?.(abort)
   await log.settled()
+}
+
+/** Like `catchUp`, but also rejects after a stalled replay, because an edit could undo a removal that it holds back. */
+export async function catchUpForEdit (components: EditorContext, abort: AbortOptions): Promise<void> {
+  const { replay } = components.consensus
+  await catchUp(components, abort)
+  if (replay?.state === 'stalled' && replay.pinset.isHolding) throw partialPinsetError('changed')
 }
 
 /** Waits briefly for the changes that this peer knows of but has not applied, and rejects if some remain. */

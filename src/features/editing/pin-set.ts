@@ -3,7 +3,7 @@ import { equals } from 'multiformats/bytes'
 import type { CID } from 'multiformats/cid'
 import { PinNotFoundError, PinRefusedError } from '../../base/errors.ts'
 import type { EditorContext } from '../../cluster/components.ts'
-import { catchUp, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
+import { catchUpForEdit, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
 import { preparePin } from '../../cluster/pins/pin-rules.ts'
 import { rootsByPart } from '../../cluster/pins/shard-removal.ts'
 import { hasHigherFactor, partName, partsOf } from '../../cluster/pins/shards.ts'
@@ -39,7 +39,7 @@ export async function* setPins (
   if (typeof edit.expireAt === 'number' && edit.expireAt <= components.clock.now()) {
     throw new PinRefusedError('the expiry is in the past', { errorCode: 'invalid_request' })
   }
-  await catchUp(components, { signal })
+  await catchUpForEdit(components, { signal })
   const request = new EditRequest(components, edit, options)
   const types = pinTypeFlag('pin') | pinTypeFlag('meta-pin')
   const targets = Symbol.iterator in pins

@@ -6,7 +6,7 @@ import { PinRefusedError } from '../../base/errors.ts'
 import type { EditorContext } from '../../cluster/components.ts'
 import { type Copy, HolderQueries } from '../../cluster/holders/holder-queries.ts'
 import { Holders } from '../../cluster/holders/holders.ts'
-import { catchUp, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
+import { catchUpForEdit, failure, inChunks, writeAll } from '../../cluster/pins/bulk.ts'
 import { partsOf } from '../../cluster/pins/shards.ts'
 import { VersionHolders } from '../../content/versions/version-holders.ts'
 import { distinct } from '../../model/blocks/block.ts'
@@ -55,7 +55,7 @@ export async function* restorePins (
   options: RestoreOptions = {}
 ): AsyncGenerator<RestoreResult> {
   const { signal } = options
-  await catchUp(components, { signal })
+  await catchUpForEdit(components, { signal })
   await components.removals.flush()
   const isList = Symbol.iterator in pins
   const request = new RestoreRequest(components, isList ? { ...options, includeExpired: true } : options)

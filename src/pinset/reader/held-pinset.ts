@@ -7,6 +7,7 @@
  */
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
+import { PinRefusedError } from '../../base/errors.ts'
 import { prefixRange, type StoreOperation } from '../../base/store/store.ts'
 import { cidKey, keyToCid } from '../../model/pin/keys.ts'
 import { encodePin } from '../../model/pin/pin-proto.ts'
@@ -24,6 +25,13 @@ const releasedAtOnce = 500
 /** The number of pins of a first sync that are kept in memory. A larger pinset is read again when the sync ends. */
 const maxArrived = 20_000
 const noValue = new Uint8Array(0)
+
+/** Returns the error for a change that a stalled replay does not permit. */
+export const partialPinsetError = (action: 'changed' | 'removed'): Error =>
+  new PinRefusedError(
+    `nothing was ${action}, because this machine has received only a part of the pinset. Connect it to a server that has the rest. "health sync" shows the progress`,
+    { errorCode: 'conflict' }
+  )
 
 /** @internal */
 export class HeldPinset extends OverlaidPinset implements ChangeHolder<Pin> {

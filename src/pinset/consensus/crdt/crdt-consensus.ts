@@ -22,7 +22,7 @@ import type { AnnouncementRelay, RelayHost } from '../../crdt-map/relay/relay.ts
 import type { DagSyncOptions } from '../../crdt-map/sync/dag-sync.ts'
 import type { BatchingOptions } from '../../crdt-map/writer.ts'
 import { topicOf } from '../../crdt/topic.ts'
-import { HeldPinset } from '../../reader/held-pinset.ts'
+import { HeldPinset, partialPinsetError } from '../../reader/held-pinset.ts'
 import { pinView } from '../../reader/pin-view.ts'
 import type { Records } from '../../records/records.ts'
 import type {
@@ -121,12 +121,6 @@ export interface CrdtConsensus extends Consensus {
   /** Sets whether the next repair walks the whole DAG. */
   setDirty: (dirty: boolean) => Promise<void>
 }
-
-const partialPinsetError = (): Error =>
-  new PinRefusedError(
-    'nothing was removed, because this machine has received only a part of the pinset. Connect it to a server that has the rest. "health sync" shows the progress',
-    { errorCode: 'conflict' }
-  )
 
 export const createCrdtConsensus = (
   components: CrdtConsensusComponents,
@@ -310,7 +304,7 @@ class MerkleCrdtConsensus implements CrdtConsensus {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const check = (): void => {
       if (this.replay.state === 'idle' || (this.replay.state === 'stalled' && !this.replay.pinset.isHolding)) resolve()
-      else if (this.replay.state === 'stalled') reject(partialPinsetError())
+      else if (this.replay.state === 'stalled') reject(partialPinsetError('removed'))
     }
     const unlisten = this.#map.onProgress(check)
     check()

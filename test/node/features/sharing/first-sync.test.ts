@@ -1,5 +1,6 @@
-/** The gateway of a server that joins a cluster, and has received only a part of its history. */
+/** A server that has received only a part of the history. */
 import { multiaddr } from '@multiformats/multiaddr'
+import type { CID } from 'multiformats/cid'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { createNodePeer } from '../../../../node/peer.ts'
 import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
@@ -51,3 +52,25 @@ it('serves no old version of a site, and removes nothing, until it has the whole
     expect(await (source.peer.cluster as ClusterPeer).consensus.log.pinset.has(withdrawn)).toBe(false)
   )
 })
+
+it('refuses to edit a saved pin if its source fails halfway', async () => {
+  const pins: CID[] = []
+  const source = await startSlowSource(await temporaryFolder(), async (peer) => void pins.push(await peer.put('file')))
+  onTestFinished(source.release)
+  const peer = await createNodePeer({ folder: await temporaryFolder(), environment: environmentOf(source.secret) })
+  onTestFinished(async () => await peer.stop())
+  await peer.start()
+  await peer.cluster.join(multiaddr(source.addresses[0]))
+  await vi.waitFor(async () => expect(await collect(peer.pins())).toHaveLength(1))
+  await peer.stop()
+  for (const text of ['withheld', 'removed']) await source.peer.put(text)
+  await source.peer.unpin(pins[0] ?? expect.unreachable())
+  source.withhold()
+  await peer.start()
+  await vi.waitFor(() => expect(peer.cluster.sync()).toMatchObject({ synced: 2, syncing: true }))
+  const stopping = source.peer.stop()
+  await expect(collect(peer.cluster.pinSet?.(pins, { name: 'edited' }) ?? expect.unreachable()))
+    .rejects.toThrow('nothing was changed, because this machine has received only a part of the pinset')
+  source.release()
+  await stopping
+}, 180_000)
