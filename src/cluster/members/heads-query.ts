@@ -111,7 +111,7 @@ export class HeadsQuery implements Startable {
   async #run (query: Query, abort: AbortOptions): Promise<'done' | 'ignored'> {
     const { consensus, clock } = this.#components
     const { peer } = query
-    await consensus.trust.policy?.released(peer, abort)
+    await this.#released(query, abort)
     try {
       const heads = await timedCall(this.#components, peer, 'Replication.Heads', {}, abort)
       query.isServer = true
@@ -125,6 +125,23 @@ export class HeadsQuery implements Startable {
       await clock.sleep(isGo ? announcementTime.go : announcementTime.pinswarm, abort)
     }
     return 'done'
+  }
+
+  /**
+   * Waits until the member list permits the peer's changes. That takes half a minute if a member is offline, so a
+   * returning peer works with its saved pinset meanwhile.
+   */
+  async #released (query: Query, abort: AbortOptions): Promise<void> {
+    const { consensus: { trust, log }, clock } = this.#components
+    const cancel = startTimer(clock, announcementTime.pinswarm, () => {
+      if (log.pinset.count() > 0) query.state = 'failed'
+      this.#report()
+    })
+    try {
+      await trust.policy?.released(query.peer, abort)
+    } finally {
+      cancel()
+    }
   }
 
   async #received (heads: readonly CID[], from: PeerId): Promise<void> {
