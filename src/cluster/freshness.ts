@@ -24,13 +24,24 @@ export class Freshness {
   readonly #listeners = new Set<() => void>()
   #contact: Contact = 'heard'
   #servers: readonly PeerId[] = []
-  /** The changes that another server has applied and this peer lacks, as reported by `LagWatch`. */
-  lag: Lag | undefined
+  #lag: Lag | undefined
+  /** The number of changes that this peer will have when it has those of `lag`. */
+  #lagGoal = 0
   /** True while the pinset database has lost changes that no other server has supplied, as reported by `PinsetLoss`. */
   hasLostChanges = false
 
   constructor (consensus: Source) {
     this.#consensus = consensus
+  }
+
+  /** The changes that another server has applied and this peer lacks, as reported by `LagWatch`. */
+  get lag (): Lag | undefined {
+    return this.#lag
+  }
+
+  set lag (lag: Lag | undefined) {
+    this.#lag = lag
+    this.#lagGoal = lag === undefined ? 0 : this.#consensus.progress().synced + lag.missing
   }
 
   /** With Raft, this is always `heard`, because the consensus is not ready until it has reached the leader. */
@@ -68,7 +79,7 @@ export class Freshness {
     const progress = this.#consensus.progress()
     return {
       ...progress,
-      known: Math.max(progress.known, progress.synced + (this.lag?.missing ?? 0)),
+      known: Math.max(progress.known, this.#lagGoal, progress.synced + Number(this.lag !== undefined)),
       dirty: progress.dirty || this.isSyncing || this.isReplaying
     }
   }

@@ -60,6 +60,9 @@ export function formatSync (sync: JsonObject, isPlain = false): string {
       count('wanted')
     } | dirty: ${asBoolean(sync['dirty'], 'dirty') ? 'yes' : 'no'}\n`
     + `pin_queued: ${count('pin_queued')} | pinning: ${count('pinning')} | pin_error: ${count('pin_error')}\n`
+    + (isPlain && sync['syncing'] === true
+      ? 'This machine is receiving changes. Edits and removals wait for them.\n'
+      : '')
     + (sync['lost_changes'] === true
       ? 'The pinset has lost changes. For the remedy, see "health replication".\n'
       : '')
