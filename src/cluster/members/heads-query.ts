@@ -109,7 +109,7 @@ export class HeadsQuery implements Startable {
 
   /** Resolves when the peer has reported its heads, or has had the time to announce them. */
   async #run (query: Query, abort: AbortOptions): Promise<'done' | 'ignored'> {
-    const { consensus, clock } = this.#components
+    const { clock } = this.#components
     const { peer } = query
     await this.#released(query, abort)
     try {
