@@ -32,6 +32,7 @@ import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
 import { Acceptance } from '../members/acceptance.ts'
 import { ConnectionWatch } from '../members/connection-watch.ts'
 import { HeadsQuery } from '../members/heads-query.ts'
+import { isNeededOnNode } from '../members/ipfs-nodes.ts'
 import { isCrdt } from '../members/known-changes.ts'
 import { Members } from '../members/members.ts'
 import { PeerDiscovery } from '../members/peer-discovery.ts'
@@ -271,10 +272,11 @@ function createContext (
       logger,
       onlinePeers: () => onlinePeers(monitor).filter((peer) => monitor.latestPing(peer)?.storageFailed !== true),
       held: () => consensus.replay?.pinset.cids() ?? [],
+      isNeededOnNode: (pin) => isNeededOnNode({ self, monitor, consensus, identity }, pin),
       reasonToRetain: async (pin, abort, isSpare) => {
         await freshness.caughtUp(abort)
         return freshness.lag === undefined && !freshness.isReplaying
-          ? await holders.reasonToRetain(pin, abort, isSpare)
+          ? await holders.reasonToRetain(pin, abort, isSpare === true, identity().ipfsId?.toString())
           : 'retained: this peer lacks changes of the pinset, which may allocate the pin to it'
       }
     },

@@ -12,6 +12,7 @@ import type { CopyReply, CopyRequest } from '../../network/rpc/methods.ts'
 import { responseTimeout } from '../../network/rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
+import { ipfsNodeOf } from '../members/ipfs-nodes.ts'
 import { isOnline, isTab, onlineServers, profileOf } from '../members/peer-profile.ts'
 import { confirmationLifetime } from './timing.ts'
 
@@ -122,12 +123,20 @@ export class Holders {
    * - The pin has replication factor -1.
    * - The refusing server has no storage budget, so it is expected to store every such pin.
    * - No server is still checking its copy.
+   *
+   * A holder on `ownNode`, this peer's IPFS node, confirms nothing.
    */
-  async reasonToRetain (pin: Pin, options: AbortOptions, isSpare = false): Promise<string | undefined> {
+  async reasonToRetain (
+    pin: Pin,
+    options: AbortOptions,
+    isSpare: boolean,
+    ownNode: string | undefined
+  ): Promise<string | undefined> {
     const isAll = isEverywhere(pin)
     // Reverse the allocations, so that the newest holder is queried first. It downloaded the content recently, and that
     // download may still count as a check of its blocks.
-    const holders = isAll ? this.servers() : pin.allocations.toReversed()
+    const isApart = (peer: PeerId): boolean => ipfsNodeOf(this.#components.monitor, peer) !== ownNode
+    const holders = isAll ? this.servers(isApart) : pin.allocations.filter(isApart).toReversed()
     const needed = Math.max(1, pin.replicationFactorMin)
     const { isEnough, isChecking, confirmed, problems } = await this.confirm(pin.cid, holders, needed, options)
     if (isEnough) return undefined
@@ -141,7 +150,7 @@ export class Holders {
   /**
    * Queries the holders in turn until `needed` of them have confirmed their copies. Each holder checks that all blocks
    * exist, and one holder also hashes them. For a Go peer or an earlier release, the status `pinned` counts as
-   * confirmation. A long check continues in the background, so call this method again to get its result.
+   * confirmation. Holders on one IPFS node count once. A long check continues in the background, so call this method again to get its result.
    */
   async confirm (
     cid: CID,
@@ -156,8 +165,14 @@ export class Holders {
     const problems: string[] = []
     let [confirmed, checking, bytes] = [0, 0, 0]
     let hashedBy: PeerId | undefined
+    const nodes = new Set<string>()
     for (const peer of holders.toSorted((one, other) => Number(this.verifies(other)) - Number(this.verifies(one)))) {
       if (confirmed + checking >= needed) break
+      const [node, counted] = [ipfsNodeOf(this.#components.monitor, peer), confirmed + checking]
+      if (nodes.has(node)) {
+        problems.push(`${peer.toString()} uses the same IPFS node as another holder`)
+        continue
+      }
       const maxAge = Math.ceil(monotonicTime(clock) - (since ?? first) + confirmationLifetime)
       const request = { cid, hash: hash && hashedBy === undefined && checking === 0, maxAge }
       const copy = await this.#query(peer, request, this.verifies(peer) && byStatus !== true, { signal })
@@ -170,6 +185,7 @@ export class Holders {
         confirmed++
         if (copy.state === 'hashed') hashedBy ??= peer
       } else problems.push(`${peer.toString()} has not pinned it`)
+      if (confirmed + checking > counted) nodes.add(node)
       // A server from the random sample has the pin, so ask it first from now on.
       if (needed === 1 && confirmed + checking > 0 && holders.indexOf(peer) >= steadyServers) {
         this.#order.ids = [...new Set([peer.toString(), ...this.#order.ids])]

@@ -22,6 +22,7 @@ export type ReasonToRetain = (pin: Pin, options: AbortOptions, isSpare?: boolean
 export interface RetentionComponents {
   readonly connector: Pick<IpfsConnector, 'pinStatus'>
   readonly reasonToRetain: ReasonToRetain
+  readonly isNeededOnNode: (pin: Pin) => boolean
   /** The store that saves which local copies may not be unpinned yet, so that the list survives a restart. */
   readonly store?: Store | undefined
   /** Queues another attempt to unpin a retained copy. */
@@ -34,6 +35,8 @@ export interface RetentionComponents {
 export class RetainedError extends Error {
   override name = 'RetainedError'
 }
+
+export const neededOnNode = 'retained: another server that uses the same IPFS node needs this copy'
 
 const prefix = '/retained/'
 /** Milliseconds between checks. The delay doubles while the list of retained copies does not change. */
@@ -78,13 +81,17 @@ export class Retention {
     return this.#copies.size > 0 && this.#copies.has(cid.toString())
   }
 
-  /** Throws RetainedError if the local IPFS holds the pin and must keep it. */
-  async check (pin: Pin, options: AbortOptions, isSpare: boolean): Promise<void> {
-    const { connector, reasonToRetain } = this.#components
+  /**
+   * Throws RetainedError if the local IPFS holds the pin and must keep it. Returns false if it lacks the pin, but another
+   * server may pin it there at any moment.
+   */
+  async check (pin: Pin, options: AbortOptions, isSpare: boolean): Promise<boolean> {
+    const { connector, reasonToRetain, isNeededOnNode } = this.#components
     const held = await connector.pinStatus(pin, options) !== 'unpinned'
-    const reason = held ? await reasonToRetain(pin, options, isSpare) : undefined
+    if (!held) return !isNeededOnNode(pin)
+    const reason = isNeededOnNode(pin) ? neededOnNode : await reasonToRetain(pin, options, isSpare)
     options.signal?.throwIfAborted()
-    if (reason === undefined) return
+    if (reason === undefined) return true
     const key = pin.cid.toString()
     if (!this.#copies.has(key)) this.#changed({ type: 'put', key: prefix + key, value: new Uint8Array(0) })
     this.#copies.set(key, reason)

@@ -8,6 +8,7 @@ import { TaskGroup } from '../../base/async/task-group.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../base/component.ts'
 import { errorText, silentLogger, systemClock } from '../../base/component.ts'
 import { errorCodeOf } from '../../base/error-codes.ts'
+import { PinRefusedError } from '../../base/errors.ts'
 import type { Store } from '../../base/store/store.ts'
 import type { PeerConnector } from '../../content/ipfs/peer-connector.ts'
 import type { IpfsPinStatus } from '../../model/blocks/connector.ts'
@@ -30,7 +31,7 @@ import { StatusListing } from './listing.ts'
 import { Operations } from './operations.ts'
 import type { StatusListener } from './reports.ts'
 import { Reports } from './reports.ts'
-import { type ReasonToRetain, Retention } from './retention.ts'
+import { neededOnNode, type ReasonToRetain, Retention } from './retention.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import type { PinTracker, RecoverOptions, RetainedCopy } from './tracker.ts'
 import { Workers } from './workers.ts'
@@ -52,6 +53,8 @@ export interface StatelessTrackerComponents {
   readonly held: () => Iterable<CID>
   /** Decides whether a local copy must be kept although this peer is no longer meant to store it. */
   readonly reasonToRetain: ReasonToRetain
+  /** Returns true if another server that uses the same IPFS node should store the pin. */
+  readonly isNeededOnNode: (pin: Pin) => boolean
   /**
    * Persists the list of retained copies and the list of pins that fit in the storage budget. If omitted, both lists
    * are kept only in memory.
@@ -313,6 +316,8 @@ class StatelessTracker implements PinTracker {
 
   async release (cid: CID, options?: AbortOptions): Promise<boolean> {
     if (!this.#retention.has(cid)) return false
+    const pin = await this.#components.pinset.get(cid, options)
+    if (pin !== undefined && this.#components.isNeededOnNode(pin)) throw new PinRefusedError(neededOnNode)
     await this.#workers.release(cid, options)
     return true
   }

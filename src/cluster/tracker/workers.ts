@@ -287,8 +287,8 @@ export class Workers {
         return undefined
       }
       const isSpare = isEverywhere(current) && keeper.isSpare?.(cid) === true
-      if (type === 'remote') await retention.check(current, { signal }, isSpare)
-      if (operation.cancelled) return undefined
+      const mayUnpin = type !== 'remote' || await retention.check(current, { signal }, isSpare)
+      if (!mayUnpin || operation.cancelled) return undefined
     }
     await connector.unpin(cid, { signal: stopped, isRemoved: current === undefined })
     return 'unpinned'

@@ -8,6 +8,7 @@ import { plural } from '../../base/encoding/counts.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import { isAuthorizationError } from '../../cluster/errors.ts'
 import { wrongClocks } from '../../cluster/members/clock-skew.ts'
+import { ipfsNodeOf, sharingNodes } from '../../cluster/members/ipfs-nodes.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
 import type { Member } from '../../cluster/types.ts'
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
@@ -53,7 +54,8 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   site: (peer) => `${peer} serves all of its configured websites again`,
   disk: (peer) => `The disks of ${peer} no longer need attention`,
   unclaimed: (peer) => `${peer} has no unclaimed content any longer`,
-  pinset_lost: (peer) => `The lost changes of ${peer} were received again, or given up`
+  pinset_lost: (peer) => `The lost changes of ${peer} were received again, or given up`,
+  shared_node: (peer) => `${peer} no longer shares its IPFS node with an online server`
 }
 
 /** The server problems that can leave files with too few copies. */
@@ -141,8 +143,15 @@ export class ProblemFinder {
 
   /** Returns a function that describes a server from the monitor's data alone, without contacting that server. */
   #monitorFacts (): (member: Member) => Omit<ServerFacts, 'state'> {
-    const { monitor } = this.#components
+    const { monitor, members, consensus: { trust } } = this.#components
     const [skewed, doubled] = [wrongClocks(this.#components), monitor.doubled()]
+    const online = members().filter(({ kind, state }) => kind === 'server' && state === 'present')
+      .map(({ id, name }) => ({ id: id.toString(), peer: id, name, node: ipfsNodeOf(monitor, id) }))
+    // The first server of a group keeps the node, so an untrusted peer's claim raises only an alert about that peer.
+    const firstOnNode = new Map(
+      sharingNodes(online, ({ peer }) => trust.isTrusted(peer))
+        .flatMap(([first, ...others]) => others.map(({ id }) => [id, first && machineName(first.id, first.name)]))
+    )
     return ({ id, name, state }) => {
       const { lag, lagCause } = monitor.latestPing(id) ?? {}
       return {
@@ -151,7 +160,8 @@ export class ProblemFinder {
         isMember: true,
         behind: state === 'present' && lag === 'behind' ? { cause: lagCause } : undefined,
         hasWrongClock: skewed.some(({ peer }) => peer.equals(id)),
-        sharesIdentity: doubled.some((peer) => peer.equals(id))
+        sharesIdentity: doubled.some((peer) => peer.equals(id)),
+        sharesNodeWith: firstOnNode.get(id.toString())
       }
     }
   }

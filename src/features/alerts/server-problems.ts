@@ -21,6 +21,8 @@ export interface ServerFacts extends MachineState {
   readonly behind?: { readonly cause?: LagCause | undefined } | undefined
   readonly hasWrongClock?: boolean
   readonly sharesIdentity?: boolean
+  /** The name of another server that uses this server's IPFS node. */
+  readonly sharesNodeWith?: string | undefined
 }
 
 export interface ServersFacts {
@@ -165,4 +167,25 @@ const identity = eachServer('identity', 'alert', ({ name, sharesIdentity }) => {
   }
 })
 
-export const serverSources = [offline, storageFailed, storageFull, storageLow, failedFiles, behind, clock, identity]
+const sharedNode = eachServer('shared_node', 'alert', ({ name, sharesNodeWith: other }) => {
+  if (other === undefined) return undefined
+  return {
+    title: `${name} and ${other} use the same IPFS node, so their copies count as one`,
+    advice: sentences(
+      `Start another kubo for ${name}, set its address in ipfs_connector.ipfshttp.node_multiaddress, and restart ${name}.`,
+      'If the two kubos are clones, stop one and run "ipfs key rotate -o old" on it instead.'
+    )
+  }
+})
+
+export const serverSources = [
+  offline,
+  storageFailed,
+  storageFull,
+  storageLow,
+  failedFiles,
+  behind,
+  clock,
+  identity,
+  sharedNode
+]

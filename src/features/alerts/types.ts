@@ -35,6 +35,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `disk`: this peer's store still works, but one of its disks is missing or needs attention.
  * - `unclaimed`: this peer's store has blocks that none of its records explains.
  * - `pinset_lost`: this peer's pinset has lost changes that no other server has supplied.
+ * - `shared_node`: two servers use the same IPFS node.
  */
 export const alertNames = [
   'offline',
@@ -54,7 +55,8 @@ export const alertNames = [
   'disk',
   'unclaimed',
   'behind',
-  'pinset_lost'
+  'pinset_lost',
+  'shared_node'
 ] as const
 export type AlertName = typeof alertNames[number]
 

@@ -7,6 +7,7 @@ import { candidatesIn, candidatesText, PinRefusedError } from '../../base/errors
 import type { EditorContext } from '../../cluster/components.ts'
 import { HolderQueries } from '../../cluster/holders/holder-queries.ts'
 import { awaitConfirmation, Holders } from '../../cluster/holders/holders.ts'
+import { outlasting } from '../../cluster/members/ipfs-nodes.ts'
 import { isTab, onlinePeers } from '../../cluster/members/peer-profile.ts'
 import { VersionHolders } from '../../content/versions/version-holders.ts'
 import type { Pin } from '../../model/pin/pin.ts'
@@ -90,8 +91,15 @@ export class HolderChoice {
     const isUnprotected = (peer: PeerId): boolean =>
       !after.allocations.some((kept) => kept.equals(peer)) && !holders.verifies(peer)
       && !isTab(monitor, peer)
-    if (!after.allocations.some((peer) => holders.verifies(peer)) || !former.some(isUnprotected)) return
-    const { isEnough, problems } = await awaitConfirmation({ holders, clock }, after.cid, after.allocations, options)
+    const leaving = former.filter(isUnprotected)
+    const remaining = outlasting(this.#components, after.allocations, leaving)
+    if (remaining.length === 0) {
+      throw new PinRefusedError(
+        'the remaining holders use the IPFS node of one that would unpin, so all holders are kept'
+      )
+    }
+    if (!remaining.some((peer) => holders.verifies(peer)) || leaving.length === 0) return
+    const { isEnough, problems } = await awaitConfirmation({ holders, clock }, after.cid, remaining, options)
     if (isEnough) return
     throw new PinRefusedError(
       `no remaining holder has all blocks (${problems.join('; ')}), so all holders are kept. Try again later`

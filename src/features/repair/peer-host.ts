@@ -10,6 +10,7 @@ import { HolderQueries, retainedBy } from '../../cluster/holders/holder-queries.
 import type { StatusRequests, StatusResponse } from '../../cluster/holders/holder-status.ts'
 import { statusRequests } from '../../cluster/holders/status-requests.ts'
 import { clockLead } from '../../cluster/members/clock-skew.ts'
+import { outlasting } from '../../cluster/members/ipfs-nodes.ts'
 import { profileOf } from '../../cluster/members/peer-profile.ts'
 import { exclusionOf } from '../../cluster/pins/candidates.ts'
 import type { Member } from '../../cluster/types.ts'
@@ -128,6 +129,7 @@ export class PeerHost implements ReconcilerHost {
       online,
       light: kind === 'tab',
       partial,
+      node: ping?.ipfsId?.toString(),
       storageFailed: online && storageFailed,
       lag: id.equals(self) ? freshness.lag?.state : online ? lag : undefined,
       awaited: state === 'awaited' || hasOnlyPlaceholder
@@ -156,10 +158,12 @@ export class PeerHost implements ReconcilerHost {
     return new Set(found.map(([{ cid }]) => cid.toString()))
   }
 
-  verify: NonNullable<ReconcilerHost['verify']> = async (cid, holders, options) => {
+  verify: NonNullable<ReconcilerHost['verify']> = async (cid, holders, options, leaving) => {
+    const peers = holders.map(peerIdFromText)
+    if (outlasting(this.#components, peers, leaving.map(peerIdFromText)).length < peers.length) return 'failed'
     await this.#checks.acquire()
     const { isEnough, isChecking } = await this.#components.holders
-      .confirm(CID.parse(cid), holders.map(peerIdFromText), holders.length, options)
+      .confirm(CID.parse(cid), peers, peers.length, options)
       .finally(() => this.#checks.release())
     return isEnough ? 'confirmed' : isChecking ? 'checking' : 'failed'
   }

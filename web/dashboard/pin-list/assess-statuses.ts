@@ -35,7 +35,8 @@ export function assessStatuses ({ minimum, holders }: Layout, statuses: Statuses
       if (status === 'remote' && minimum < 0) return 'unverified'
       if (status === 'pin_error' && codeOfStatus({ error, errorCode }) === 'out_of_space') return 'full'
       return status === 'pinned' ? undefined : reasons[status] ?? 'unverified'
-    }
+    },
+    (peer) => statuses.get(peer)?.ipfsId?.toString() ?? peer
   )
   return minimum < 0 && servers.length === 0 ? { ...health, state: 'unknown' } : health
 }

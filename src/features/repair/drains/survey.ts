@@ -7,6 +7,7 @@ import { type AbortOptions, monotonicTime } from '../../../base/component.ts'
 import type { PeerContext } from '../../../cluster/components.ts'
 import { retainedBy } from '../../../cluster/holders/holder-queries.ts'
 import { Holders } from '../../../cluster/holders/holders.ts'
+import { outlasting } from '../../../cluster/members/ipfs-nodes.ts'
 import type { Members } from '../../../cluster/members/members.ts'
 import type { PinJson } from '../../../model/pin/pin-json.ts'
 import { timedCall } from '../../../network/rpc/timed-call.ts'
@@ -164,7 +165,11 @@ export class DrainSurvey {
   async *copies (ignored: ReadonlySet<string>): AsyncGenerator<Copy> {
     const { consensus: { trust, log: { pinset } } } = this.#components
     const others = (ids: Iterable<string>): readonly PeerId[] =>
-      [...ids].flatMap((id) => id === this.#id || ignored.has(id) ? [] : this.#online.get(id) ?? [])
+      outlasting(
+        this.#components,
+        [...ids].flatMap((id) => id === this.#id || ignored.has(id) ? [] : this.#online.get(id) ?? []),
+        [this.#peer]
+      )
     const isOther = (peer: PeerId): boolean => others([peer.toString()]).length > 0
     const servers = [true, false].flatMap((isTrusted) =>
       this.holders.servers((peer) => isOther(peer) && trust.isTrusted(peer) === isTrusted)

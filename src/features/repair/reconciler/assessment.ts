@@ -51,10 +51,12 @@ export function everywhereMinimum (
   return Math.max(1, Math.min(2, full.length))
 }
 
+/** `nodeOf` returns the IPFS node of a holder. The holders on one node have one copy between them. */
 export function assess (
   minimum: number,
   holders: readonly string[],
-  reasonOf: (peer: string) => MissingReason | undefined
+  reasonOf: (peer: string) => MissingReason | undefined,
+  nodeOf = (peer: string): string => peer
 ): Assessment {
   const missing: Record<string, MissingReason> = {}
   const present: string[] = []
@@ -63,8 +65,14 @@ export function assess (
     if (reason === undefined) present.push(peer)
     else missing[peer] = reason
   }
-  const count = (reason: MissingReason): number => Object.values(missing).filter((each) => each === reason).length
-  const copies = present.length
+  const nodes = new Set<string>()
+  /** Counts the further nodes of the holders with this reason. */
+  const count = (reason: MissingReason | undefined): number => {
+    const before = nodes.size
+    for (const peer of holders) if (missing[peer] === reason) nodes.add(nodeOf(peer))
+    return nodes.size - before
+  }
+  const copies = count(undefined)
   return {
     key: `${minimum} ${holders.map((peer) => peer + (missing[peer] ?? '')).join()}`,
     state: stateOf(Math.max(1, minimum), copies, count('fetching'), count('unverified')),

@@ -5,6 +5,7 @@
 import type { AbortOptions } from '../../../base/component.ts'
 import type { StatusRequests } from '../../../cluster/holders/holder-status.ts'
 import type { Timing } from '../../../cluster/holders/timing.ts'
+import { sharingNodes } from '../../../cluster/members/ipfs-nodes.ts'
 import type { PinJson } from '../../../model/pin/pin-json.ts'
 import {
   assess,
@@ -91,6 +92,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
    * not recompute `summary`.
    */
   #compared: string | undefined
+  /** Maps each server that shares its IPFS node to all servers on that node, the trusted ones first. */
+  #sharing: ReadonlyMap<string, readonly string[]> = new Map()
   #refreshedAt = 0
   /** How long the local peer has been connected to another server, or undefined if it is not. */
   connectedFor: number | undefined
@@ -124,6 +127,9 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     const isFull = (id: string): boolean => this.peers.get(id)?.partial !== true
     this.#minimumOfAll = everywhereMinimum(peers, isAccepted)
     this.#holdersOfAll = this.#servers.filter((id) => isFull(id) || this.#poll?.withSkipped.has(id) === true)
+    const groups = sharingNodes(servers, (peer) => 'trusted' in peer && peer.trusted === true)
+      .map((group) => group.map(({ id }) => id))
+    this.#sharing = new Map(groups.flatMap((group) => group.map((id) => [id, group])))
     this.#assessments.clear()
     this.#refreshedAt = now
     this.connectedFor = isConnected ? (this.connectedFor ?? 0) + elapsed : undefined
@@ -166,7 +172,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     const found = assess(
       this.minimumOf(pin),
       [...new Set(this.allHoldersOf(pin))],
-      (peer) => this.#reasonOf(pin.cid, peer)
+      (peer) => this.#reasonOf(pin.cid, peer),
+      (peer) => this.#sharing.get(peer)?.[0] ?? peer
     )
     const mayBeOnPartialPeer = pin.replication_factor_min < 0 && found.state === 'unavailable'
       && this.#servers.some((peer) => !this.#holdersOfAll.includes(peer) && this.isUp(peer))
@@ -257,7 +264,20 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     const { grace, shortGrace } = this.#timing
     const replicas = [...new Set(this.holdersOf(pin))].map((peer) => this.replica(pin.cid, peer, grace, responders))
     const healthy = replicas.filter(({ state, draining }) => state === 'healthy' && !draining).length
-    return healthy > 1 ? replicas : replicas.map(({ peer }) => this.replica(pin.cid, peer, shortGrace, responders))
+    return this.#oncePerNode(
+      healthy > 1 ? replicas : replicas.map(({ peer }) => this.replica(pin.cid, peer, shortGrace, responders))
+    )
+  }
+
+  /** Lets only one of the replicas on an IPFS node justify a removal. */
+  #oncePerNode (replicas: readonly Replica[]): readonly Replica[] {
+    if (this.#sharing.size === 0) return replicas
+    const counts = (id: string): boolean =>
+      replicas.some(({ peer, confirmed, draining, unproven }) => peer === id && confirmed && !draining && !unproven)
+    return replicas.map((replica) => {
+      const first = this.#sharing.get(replica.peer)?.find(counts) ?? replica.peer
+      return first === replica.peer ? replica : { ...replica, unproven: true }
+    })
   }
 
   replica (cid: string, peer: string, grace: number, responders?: ReadonlySet<string>): Replica {
@@ -308,7 +328,8 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
 
   /** Returns the peers whose replicas are in order, unless a problem is recorded for the pin. */
   sound (): ReadonlySet<string> {
-    return new Set([...this.peers.keys()].filter((peer) => this.problemOf(peer) === null && !this.#isLeaving(peer)))
+    const isApart = (peer: string): boolean => !this.#isLeaving(peer) && !this.#sharing.has(peer)
+    return new Set([...this.peers.keys()].filter((peer) => this.problemOf(peer) === null && isApart(peer)))
   }
 
   /** Returns the peers that pins depend on and that are down, and all servers whose storage has failed. */
@@ -332,7 +353,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
     const problems = troubled.map((peer) => `${peer} ${this.problemOf(peer) ?? ''}`).sort()
     const lags = [this.#host.self, ...this.loads.keys()].filter(lagOf).map((peer) => `${peer} ${lagOf(peer) ?? ''}`)
       .sort()
-    return [this.#minimumOfAll, Math.min(2, sound), ...this.draining, ...problems, ...lags].join()
+    return [this.#minimumOfAll, Math.min(2, sound), ...this.draining, ...problems, ...lags, ...this.#sharing].join()
   }
 
   /** Returns true if the peers have changed since the last call, and `summary()` no longer returns the given value. */
@@ -343,7 +364,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       if (isInDoubt) inputs.push(id, online, awaited, lag)
     }
     const before = this.#compared
-    this.#compared = [summary, inputs, ...this.statuses.failures].join()
+    this.#compared = [summary, inputs, ...this.statuses.failures, ...this.#sharing.keys()].join()
     return before !== this.#compared && summary !== this.summary()
   }
 

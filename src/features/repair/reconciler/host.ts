@@ -19,6 +19,8 @@ export interface PeerPresence {
   readonly partial?: boolean | undefined
   /** True if its ping says that its disk or IPFS node does not work. */
   readonly storageFailed?: boolean | undefined
+  /** The ID of its IPFS node. Copies on one node count once. @default a node of its own */
+  readonly node?: string | undefined
   /** Set if it is online, and lacks changes of the pinset that another server has applied. */
   readonly lag?: LagState | undefined
   /** True if the local peer has just started, and is still waiting for the first ping from the described peer. */
@@ -84,13 +86,14 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, ConflictSource, S
   /** Returns the CIDs of those pins whose content an online server has, whether it is a holder or not. */
   locate?: ((pins: readonly PinJson[], options: AbortOptions) => Promise<ReadonlySet<string>>) | undefined
   /**
-   * Asks the holders to check their blocks before another copy is removed. The result `checking` means that the checks
+   * Asks the holders to check their blocks before the copies of `leaving` are removed. The result `checking` means that the checks
    * are still running, and that the caller must call this method again.
    */
   verify: (
     cid: string,
     holders: readonly string[],
-    options: AbortOptions
+    options: AbortOptions,
+    leaving: readonly string[]
   ) => Promise<'confirmed' | 'checking' | 'failed'>
   /**
    * With rewards, returns the audit result for a replica. An `unproven` replica, whose untrusted holder has not passed

@@ -22,7 +22,7 @@ export interface Replica {
   readonly responded: boolean
   /** True if that response was `pinned`, with the current allocations and timestamp. */
   readonly confirmed: boolean
-  /** True if the holder still has to pass an audit. */
+  /** True if the holder still has to pass an audit, or if the replica of another holder stands for its IPFS node. */
   readonly unproven: boolean
   readonly outOfSpace: boolean
   readonly draining: boolean

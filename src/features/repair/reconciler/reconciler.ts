@@ -389,7 +389,8 @@ export class Reconciler {
       confirmed && !draining && !unproven && change.allocations.includes(peer)
     )
     // Ask the newest holder (the last one) first, because its recent fetch may still count as a check of its blocks.
-    const result = await this.#host.verify(cid, kept.map(({ peer }) => peer).toReversed(), options)
+    const leaving = removedBy(change, before).map(({ peer }) => peer)
+    const result = await this.#host.verify(cid, kept.map(({ peer }) => peer).toReversed(), options, leaving)
     if (result === 'checking') this.#checking.push(cid)
     return result === 'confirmed'
   }

@@ -67,9 +67,9 @@ it('finds the only one of 40 servers that has a pin with factor -1, and then ask
   const holder: PeerId | undefined = servers.find((peer) => !first.includes(peer))
   const pin = pinWith(cid, { replicationFactorMin: -1, replicationFactorMax: -1 })
   for (let round = 0; round < 50; round++) {
-    await holders.reasonToRetain(pin, {})
+    await holders.reasonToRetain(pin, {}, false, undefined)
     expect(asked.splice(0).length).toBeLessThanOrEqual(16)
   }
-  expect(await holders.reasonToRetain(pin, {})).toBeUndefined()
+  expect(await holders.reasonToRetain(pin, {}, false, undefined)).toBeUndefined()
   expect(asked).toEqual([holder])
 })

@@ -170,8 +170,8 @@ describe('a pin holder that does not support the PinTracker.Holds RPC method', (
     const calls: string[] = []
     const statuses = ['pinned', 'pinning']
     const replicas = check(() => statuses.pop() ?? '', calls)
-    expect(await replicas.reasonToRetain(allocatedTo([holder]), {})).toContain('has not pinned it')
-    expect(await replicas.reasonToRetain(allocatedTo([holder]), {})).toBeUndefined()
+    expect(await replicas.reasonToRetain(allocatedTo([holder]), {}, false, undefined)).toContain('has not pinned it')
+    expect(await replicas.reasonToRetain(allocatedTo([holder]), {}, false, undefined)).toBeUndefined()
     expect(calls).toEqual(['PinTracker.Holds', 'PinTracker.Status', 'PinTracker.Status'])
   })
 
@@ -179,7 +179,9 @@ describe('a pin holder that does not support the PinTracker.Holds RPC method', (
     const replicas = check(() => {
       throw new RpcError('client does not have permissions', 'authorization')
     })
-    expect(await replicas.reasonToRetain(allocatedTo([holder]), {})).toContain('refuses status requests')
+    expect(await replicas.reasonToRetain(allocatedTo([holder]), {}, false, undefined)).toContain(
+      'refuses status requests'
+    )
   })
 })
 
