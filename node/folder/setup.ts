@@ -12,7 +12,7 @@ import { decodeConfig, readConfig } from '../../src/config/decode.ts'
 import { withSection } from '../../src/config/document.ts'
 import { configText, encodeConfig } from '../../src/config/encode.ts'
 import type { JsonObject } from '../../src/config/json.ts'
-import { withRepair } from '../../src/config/replication.ts'
+import { withRepair, withScrub } from '../../src/config/replication.ts'
 import { defaultsOf } from '../../src/config/schema/schema.ts'
 import { newStoreKeys } from '../../src/config/sections/helia.ts'
 import { raftSchema } from '../../src/config/sections/raft.ts'
@@ -35,7 +35,7 @@ export interface SetupOptions {
   /** Initial peers, which are trusted. With Raft, they are the other members of the initial peerset. */
   readonly peers?: readonly Multiaddr[] | undefined
   /**
-   * Enables repair and scrubbing, like `ipfs-cluster-service replication enable`, unless the environment sets
+   * Enables repair, like `ipfs-cluster-service replication enable`, unless the environment sets
    * `CLUSTER_DISABLEREPINNING`.
    * @default false
    */
@@ -131,9 +131,13 @@ async function newDocument (options: SetupOptions): Promise<JsonObject> {
     ? withSection(encodedDefaults, ['ipfs_connector', 'helia'], newStoreKeys)
     : encodedDefaults
   const repairs = options.repair === true && environment['CLUSTER_DISABLEREPINNING'] === undefined
-  const { config, document, findings } = readConfig(repairs ? withRepair(plain, 'repair') : plain, environment, {
-    peername: defaultPeerName()
-  })
+  const { config, document, findings } = readConfig(
+    repairs ? withRepair(plain, 'repair') : withScrub(plain),
+    environment,
+    {
+      peername: defaultPeerName()
+    }
+  )
   findings.settle(options.warn ?? ((): void => {}))
   const ids = (options.peers ?? []).flatMap((peer) => peerIdOf(peer) ?? [])
   const { crdt, raft } = config.consensus

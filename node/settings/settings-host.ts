@@ -106,6 +106,7 @@ export const settingsHost = (
       web_page_warning: webPageWarning(config()),
       cluster_name: config().consensus.raft === undefined ? config().consensus.crdt.clusterName : undefined,
       store: config().ipfsConnector.kind === 'helia' ? 'helia' : 'kubo',
+      scrubs: config().cluster.replication.scrubInterval > 0,
       storage_used: storage && Number(storage.repoSize),
       storage: storage && storageUseOf(storage),
       disk,

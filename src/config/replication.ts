@@ -25,16 +25,21 @@ const keys = [
 const valueAt = (document: JsonObject, key: string): Json | undefined =>
   key.split('.').reduce<Json | undefined>((part, name) => isObject(part) ? lookUp(part, name) : undefined, document)
 
+/** Enables a monthly scrub, unless the document has a scrub interval. */
+export const withScrub = (document: JsonObject): JsonObject =>
+  withSection(document, ['cluster', 'replication'], {
+    scrub_interval: valueAt(document, 'cluster.replication.scrub_interval') ?? '720h0m0s'
+  })
+
 /**
  * Enables repair and a monthly scrub. A scrub interval in the document is kept, and so is rebalancing. Repinning is
  * disabled, because a Go peer or an older release that reads the same file would work against the reconciler.
  */
 export const withRepair = (document: JsonObject, mode: ReplicationMode): JsonObject =>
-  withSection(withSection(document, ['cluster'], { disable_repinning: true }), ['cluster', 'replication'], {
+  withScrub(withSection(withSection(document, ['cluster'], { disable_repinning: true }), ['cluster', 'replication'], {
     repair: true,
-    ...mode === 'rebalance' ? { rebalance: true } : {},
-    scrub_interval: valueAt(document, 'cluster.replication.scrub_interval') ?? '720h0m0s'
-  })
+    ...mode === 'rebalance' ? { rebalance: true } : {}
+  }))
 
 /** Replaces default replication factors of -1, with which more peers would add no capacity, with 2 and 3. */
 export const withFactors = (document: JsonObject): JsonObject =>

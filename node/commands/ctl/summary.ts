@@ -29,6 +29,8 @@ interface Summary {
   readonly tasks: readonly Problem[]
   /** The problems of the webhook and the heartbeat. Only a terminal shows them. */
   readonly notifications: readonly Problem[]
+  /** True if the server never hashes its copies. Only a terminal shows that. */
+  readonly lacksScrub: boolean
 }
 
 /** The maximum number of entries in each list of the summary. Problems come first. */
@@ -56,6 +58,7 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
     machines,
     activities: situation === undefined ? activitiesOf(inventory, report, noun) : [],
     notifications: settings === undefined ? [] : notificationProblems(settings),
+    lacksScrub: settings?.scrubs === false && inventory.files > 0,
     tasks: tasksOf(
       { machines, inventory, report, alerts, raft, situation, selectorOf: (machine) => quoted(selectorOf(machine)) },
       noun
@@ -97,7 +100,7 @@ const more = ({ length }: readonly unknown[]): string =>
   length > maxShown ? `and ${formatCount(length - maxShown)} more\n` : ''
 
 function formatSummary (
-  { headline: { sentence, cause, notes }, machines, activities, tasks, notifications }: Summary,
+  { headline: { sentence, cause, notes }, machines, activities, tasks, notifications, lacksScrub }: Summary,
   noun: Noun
 ): string {
   const taskLines = ({ title, advice, commands = [] }: Problem): readonly string[] => [
@@ -111,7 +114,8 @@ function formatSummary (
     tasks.length === 0
       ? ''
       : wrapped('What to do:', ...tasks.slice(0, maxShown).flatMap(taskLines)) + more(tasks),
-    notifications.length === 0 ? '' : wrapped('Monitoring:', ...notifications.flatMap(taskLines))
+    notifications.length === 0 ? '' : wrapped('Monitoring:', ...notifications.flatMap(taskLines)),
+    lacksScrub ? 'Nothing checks the copies here. Set cluster.replication.scrub_interval to 720h.\n' : ''
   ].filter((paragraph) => paragraph !== '').join('\n')
 }
 

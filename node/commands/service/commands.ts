@@ -17,7 +17,7 @@ const init = command({
   usage: '[source]',
   flags: initFlags,
   notes:
-    '[source] is the URL of a remote configuration to use instead of a local file.\n\nWith --ipfs helia, repair is enabled, as by `replication enable`.',
+    '[source] is the URL of a remote configuration to use instead of a local file.\n\nWith --ipfs helia, repair is enabled, as by `replication enable`. With either store, the server hashes its content every 30 days.',
   run: async (context) => await (await import('./init.ts')).init(context, context.args[0], context.flags)
 })
 

@@ -64,6 +64,7 @@ export const settingsJson = object({
   web_page_warning: optional(text).about('present if web pages can read an API. It names the remedy'),
   cluster_name: optional(text).about('absent with Raft, and up to pinswarm 0.3.0'),
   store: choice(['helia', 'kubo']).about('`helia` is the embedded store'),
+  scrubs: optional(boolean).about('whether the server hashes its copies regularly. Absent up to pinswarm 0.5.0'),
   storage_used: optional(integer).about('in bytes, with the bin and garbage'),
   storage: optional(object({
     capacity: integer.about('the storage limit in bytes, or less if the disk fills up first'),

@@ -9,6 +9,7 @@ import { freePort } from '../../ports.ts'
 import { has, needs } from '../../prerequisites.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { createPeerProcess } from '../../processes.ts'
+import { Machines } from '../support/machines.ts'
 import { copiesOf, corrupt } from '../support/stored-bytes.ts'
 
 const eventually = { timeout: 30_000, interval: 50 }
@@ -80,4 +81,17 @@ it.runIf(has('kubo'))(`the scrub repairs the embedded store, and reports damage 
   await Promise.all(paths.map(flipBit))
   await request(withKubo, '/pins/recover?local=true', { method: 'POST' })
   await expect.poll(() => statuses(withKubo), eventually).toEqual(all('pinned'))
+})
+
+it('`status` says on a terminal that a server does not scrub', async () => {
+  const machines = new Machines()
+  onTestFinished(async () => await machines.remove())
+  const machine = await machines.start('alone')
+  await machine.add('file', '--wait')
+  expect(await machine.onTerminal('status')).not.toContain('Nothing checks the copies')
+  await machine.stop()
+  machine.env['CLUSTER_REPLICATION_SCRUBINTERVAL'] = '0s'
+  await machine.start()
+  expect(await machine.onTerminal('status')).toContain('Nothing checks the copies')
+  expect(await machine.pinswarm('status')).not.toContain('Nothing checks the copies')
 })

@@ -38,8 +38,9 @@ async function peerFrom (command: string, variables: Variables = {}) {
 
 test('enable changes only the replication settings, reports them, and can be repeated', async () => {
   const peer = await peerFrom('init')
-  expect(await peer.settings()).toEqual([false, false, 0])
-  await editConfig(peer, 'cluster', { disable_repinning: false, mine: 1 })
+  expect(await peer.settings()).toEqual([false, false, 720])
+  // Earlier releases wrote no scrub interval.
+  await editConfig(peer, 'cluster', { disable_repinning: false, mine: 1, replication: undefined })
   const before = await peer.text()
   const { code, stderr } = await peer.run('replication enable')
   expect(code).toBe(0)
@@ -82,11 +83,16 @@ test('enable writes nothing if the environment, a remote source or an invalid fi
 test.each<[string, Variables, unknown[], RegExp]>([
   ['init --ipfs helia', {}, [true, false, 720], /^$/],
   ['init --ipfs helia', { CLUSTER_REPLICATION_REPAIR: 'false' }, [false, false, 720], /^$/],
-  ['init --ipfs helia', { CLUSTER_DISABLEREPINNING: 'true' }, [false, false, 0], /^$/],
-  ['init', { CLUSTER_DISABLEREPINNING: 'false' }, [true, false, 0], /enables repair.*1h0m0s.*replication enable/],
-  ['init', { CLUSTER_DISABLEREPINNING: 'false', CLUSTER_FOLLOWERMODE: 'true' }, [true, false, 0], /^$/],
-  ['init', { CLUSTER_DISABLEREPINNING: 'false', CLUSTER_REPLICATION_REPAIR: 'false' }, [false, false, 0], /no effect/],
-  ['init', { CLUSTER_REPLICATION_REBALANCE: 'true' }, [false, true, 0], /rebalance has no effect/]
+  ['init --ipfs helia', { CLUSTER_DISABLEREPINNING: 'true' }, [false, false, 720], /^$/],
+  ['init', { CLUSTER_DISABLEREPINNING: 'false' }, [true, false, 720], /enables repair.*1h0m0s.*replication enable/],
+  ['init', { CLUSTER_DISABLEREPINNING: 'false', CLUSTER_FOLLOWERMODE: 'true' }, [true, false, 720], /^$/],
+  [
+    'init',
+    { CLUSTER_DISABLEREPINNING: 'false', CLUSTER_REPLICATION_REPAIR: 'false' },
+    [false, false, 720],
+    /no effect/
+  ],
+  ['init', { CLUSTER_REPLICATION_REBALANCE: 'true' }, [false, true, 720], /rebalance has no effect/]
 ])('%s with %j', async (command, variables, settings, warning) => {
   const peer = await peerFrom(command, variables)
   expect(await peer.settings()).toEqual(settings)
@@ -118,7 +124,7 @@ test('a peer that joins repairs and rebalances only if its cluster does', async 
   ]
   await paying.run('rewards init --rate 1 --pool 1 --unit EUR --only-this-peer-pins')
   expect(await paying.settings()).toEqual([true, true, 720])
-  expect(await (await peerFrom(`join ${await plain.invitation()}`)).settings()).toEqual([false, false, 0])
+  expect(await (await peerFrom(`join ${await plain.invitation()}`)).settings()).toEqual([false, false, 720])
   expect((await plain.run('invite')).stdout).toContain('CLUSTER_REPLICATION_REPAIR=false npm start')
 
   const peer = await peerFrom(`join ${await paying.invitation()}`)
