@@ -1,6 +1,7 @@
 /** Opens the IPFS connector that the configuration selects. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { ComponentLogger, Startable } from '../../src/base/component.ts'
+import { plural } from '../../src/base/encoding/counts.ts'
 import type { Measures } from '../../src/base/observations/measures.ts'
 import type { Store } from '../../src/base/store/store.ts'
 import { onStop } from '../../src/cluster/assembly/stop-stack.ts'
@@ -41,9 +42,15 @@ export interface OpenedConnector {
   readonly publicNode?: PublicNode | undefined
   /** Changes the storage limit. Undefined with kubo, which has its own. */
   readonly setStorageMax?: ((bytes: bigint) => void) | undefined
-  /** Returns messages about disk problems that the operator should fix, although the embedded store still works. */
+  /** Returns messages about disk problems that the operator should fix, although the store still works. */
   readonly diskProblems?: (() => readonly string[]) | undefined
 }
+
+const kuboDamageProblems = (pins: number): readonly string[] =>
+  pins === 0 ? [] : [
+    `kubo has corrupt or missing blocks in ${plural(pins, 'file')}. Run "pinswarm ipfs verify --full --repair" on `
+    + 'that machine. If no other machine has a file, add it again, or restore it from a backup'
+  ]
 
 /** Opens the embedded store or the connection to kubo. The peer must run the returned `services`. */
 export async function openConnector (
@@ -97,5 +104,9 @@ export async function openConnector (
       freeAt: diskFree
     }
   )
-  return { connector: withMembers({ connector, members, logger }), services: [onStop(() => poster.close())] }
+  return {
+    connector: withMembers({ connector, members, logger }),
+    services: [onStop(() => poster.close())],
+    diskProblems: () => kuboDamageProblems(connector.damagedPins())
+  }
 }

@@ -8,6 +8,7 @@ export type ErrorCode =
   | 'conflict'
   | 'content_shrunk'
   | 'content_unavailable'
+  | 'damaged_copy'
   | 'drain_refused'
   | 'edit_refused'
   | 'fewer_copies'

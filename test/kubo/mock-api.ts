@@ -28,6 +28,9 @@ export class MockKuboApi {
         return okResponse({ ID: this.#id, Addresses: [], AgentVersion: 'stand-in' })
       case 'repo/stat':
         return okResponse({ RepoSize: this.#repoSize, StorageMax: 1e15, NumObjects: 0 })
+      case 'config':
+        // The mock keeps no blocks, so a peer must not try to hash its recent pins after a restart.
+        return okResponse({ Value: { type: 'flatfs', sync: true } })
       case 'swarm/peers':
         return okResponse({ Peers: [] })
       case 'stand-in/pins':

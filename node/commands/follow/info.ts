@@ -4,10 +4,10 @@ import { splitCredentials } from '../../../src/base/encoding/basic-auth.ts'
 import { sourceOf, SourceUnavailableError } from '../../../src/config/source.ts'
 import { readDocument } from '../../folder/folder.ts'
 import { exists } from '../../folder/setup.ts'
+import { isKuboOnline } from '../../ipfs/kubo-queries.ts'
 import { followerClient } from './client.ts'
 import type { FollowContext } from './context.ts'
 import { FollowError, notInitialized } from './context.ts'
-import { isKuboOnline } from './kubo-online.ts'
 import { defaultKubo, loadFollower, usesHelia } from './load.ts'
 
 /** Timeout for requests to the peer and its IPFS node, in ms. */

@@ -7,6 +7,7 @@ import { Findings } from '../../../src/config/schema/diagnostics.ts'
 import { sourceOf } from '../../../src/config/source.ts'
 import { inspectRewards } from '../../features/rewards/inspect-rewards.ts'
 import { inspectFolder } from '../../folder/folder.ts'
+import { leavesBlocksUnsynced } from '../../ipfs/kubo-queries.ts'
 import { inspectStart } from '../../preflight.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError } from './context.ts'
@@ -14,6 +15,12 @@ import { CommandError } from './context.ts'
 export interface ConfigCheckFlags {
   readonly resync?: boolean
 }
+
+const unsyncedNote =
+  `kubo does not sync its blocks, so a power failure can destroy the files of the last minute. This server finds such
+damage when it restarts, but cannot undo it. To prevent it, set "sync" to true for the flatfs mount in kubo's
+Datastore.Spec, and restart kubo. Each block then waits for the disk, which slows down small files most.
+`
 
 /** Formats a finding: the key, the problem, and the origin of the value (an environment variable or `file`). */
 export function findingLine ({ level, key, text, value, variable }: Finding, file: string): string {
@@ -42,6 +49,8 @@ export async function configCheck (
     }
     const isRunning = await inspectStart({ folder, config: inspected.config, findings }, { resync })
     await inspectRewards(folder, inspected.identity?.peerId.toString(), inspected.config.rewards, findings)
+    const { ipfsConnector } = inspected.config
+    if (ipfsConnector.kind === 'ipfshttp' && await leavesBlocksUnsynced(ipfsConnector.ipfshttp)) err(unsyncedNote)
     if (isRunning) {
       err('Skipped the check for ports in use, because a server is running in this folder.\n')
     }

@@ -53,7 +53,10 @@ type Reads =
   | 'addEventListener'
   | 'removeEventListener'
 
-/** The members of `Cluster` whose routes need the scope `admin`. A name prefix or a quota does not limit them. */
+/**
+ * The members of `Cluster` whose routes need the scope `admin`, or change no pin. A name prefix or a quota does not
+ * limit them.
+ */
 type Administration =
   | 'peerAdd'
   | 'peerRemove'

@@ -54,6 +54,9 @@ const maxBody = 4 * 2 ** 20
 const pin = optional(pinJson)
 const error = optional(text)
 
+/** The maximum number of pins in one request to repair their copies. */
+export const maxRepaired = 10_000
+
 const since = optional(text).about('only pins removed within this Go duration, or since this RFC 3339 time')
 const write = {
   all: flag.about('`true`: select every pin. Required if there are neither `cids` nor a filter'),
@@ -195,5 +198,25 @@ export const editingApi = define({
     returns: 'the servers that had lost blocks, or that failed',
     body: 'the CID of the pin',
     failures: { 400: 'invalid body or parameter', 404: unsupported }
+  }),
+  repairCopies: route('POST', '/pinset/repair', ['pin'], {
+    body: struct({
+      cids: checked(listOf(cid), ({ length }) => length <= maxRepaired, `at most ${maxRepaired} CIDs are allowed`)
+    }),
+    maxBody,
+    lines: struct({
+      peer: peerId,
+      name: text,
+      state: choice(['scanning', 'repaired', 'failed']),
+      scanned: integer.about('the number of blocks that kubo has read'),
+      error
+    }).about({ title: 'RepairStep' })
+  }).about({
+    summary: 'Replace the known corrupt blocks of pins in kubo, after their content was uploaded again',
+    description:
+      'A holder deletes its corrupt blocks only if it has intact bytes for all that it knows. The response starts at once, and has empty lines while it waits.',
+    returns: 'the progress and the result of each holder that had corrupt blocks',
+    body: 'the CIDs of the pins',
+    failures: { 400: 'invalid body', 404: unsupported }
   })
 })

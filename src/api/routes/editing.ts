@@ -116,5 +116,9 @@ export const editingRoutes: readonly RestRoute[] = [
     const cid = orBadRequest(() => cidOf(body.cid, 'cid'), (reason) => reason)
     const results = recoveryOf(context).acceptLoss(cid, { force, signal: context.request.signal })
     return slowListing(context, editingApi.acceptLoss.lines, results)
+  }),
+  handle(editingApi.repairCopies, (context, { body }) => {
+    const steps = recoveryOf(context).repairCopies(cidsOf(body.cids), context.request)
+    return slowListing(context, editingApi.repairCopies.lines, steps)
   })
 ]

@@ -39,6 +39,7 @@ export class MetricsPublisher {
   #isIpfsUp = false
   #storageFailure = ''
   #hasPinged = false
+  #refreshing: Promise<void> | undefined
   #onIpfsBack: (() => void) | undefined
   /** Whether the ping announces this peer as a reconciler candidate. */
   isReconciler = false
@@ -109,9 +110,12 @@ export class MetricsPublisher {
     // ping is sent. The storage was already checked when the peer became ready.
     const isFirst = !this.#hasPinged
     this.#hasPinged = true
-    await this.refreshIdentity(options, !isFirst).catch((error: unknown) => {
-      this.#components.log.debug('IPFS ID request failed:', errorText(error))
-    })
+    const { clock, log, options: { monitorPingInterval } } = this.#components
+    const refreshing = this.#refreshing ??= this.refreshIdentity(options, !isFirst)
+      .catch((error: unknown) => log.debug('IPFS ID request failed:', errorText(error)))
+      .finally(() => this.#refreshing = undefined)
+    // A hanging IPFS node must not delay the ping until the last one has expired, because this peer would seem offline.
+    await within(clock, monitorPingInterval / 2, options, async () => await refreshing).catch(() => {})
     options.signal?.throwIfAborted()
     await this.#publishPing(Math.max(this.#defaultTtl, this.#components.options.leastMetricTtl()), options)
   }
@@ -197,6 +201,7 @@ export class MetricsPublisher {
       reconciler: this.isReconciler,
       storageFailed: !this.#isIpfsUp,
       verifies: this.verifies,
+      kubo: this.verifies && this.#components.connector.properties.kind === 'kubo',
       memberList: consensus.trust.policy?.version,
       host: this.#components.options.hostId || undefined,
       partial: this.#components.options.tracker?.share !== undefined,

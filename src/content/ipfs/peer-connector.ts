@@ -10,6 +10,8 @@ import { cidKey } from '../../model/pin/keys.ts'
 import { cautiousProperties, type StatedProperties, statedProperties } from './connector-properties.ts'
 import { checkDag, hashingReader } from './dag/check-dag.ts'
 import type { IncompletePinSource } from './embedded/pins/pin-check.ts'
+import type { Dag } from './kubo/damage/damaged-pins.ts'
+import type { ScanOptions } from './kubo/damage/repair.ts'
 
 /**
  * The properties that a connector declares, plus those that are inferred from which optional methods it implements.
@@ -53,6 +55,11 @@ interface BuiltInMethods {
   readonly releaseUnclaimed: (options: AbortOptions) => Promise<void>
   /** Gives up on the blocks of a pin that no peer has, and returns the paths that they belong to. */
   readonly acceptLoss: (root: CID, options: AbortOptions) => Promise<readonly string[]>
+  /**
+   * Replaces the known bad blocks of these DAGs with the bytes of earlier uploads or of other peers, and rejects if one
+   * stays damaged. Returns the roots that should be pinned again. The embedded store needs no such step.
+   */
+  readonly repairCopies: (dags: readonly Dag[], options: ScanOptions) => Promise<readonly CID[]>
 }
 
 type Method<Name extends keyof IpfsConnector> = NonNullable<IpfsConnector[Name]>
@@ -163,6 +170,7 @@ export function peerConnector (ipfs: Candidate): PeerConnector {
     },
     releaseUnclaimed: async (options) => await builtIn.releaseUnclaimed?.(options),
     acceptLoss: async (...args) => await (builtIn.acceptLoss?.(...args) ?? unsupported('keep a part of a pin')),
+    repairCopies: async (...args) => await builtIn.repairCopies?.(...args) ?? [],
 
     // Forward these two methods although `reportDamage` covers them, because user code receives this object as an
     // `IpfsConnector` in `PeerContext`.

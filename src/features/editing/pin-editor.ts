@@ -9,6 +9,7 @@ import { VersionPruner } from '../publishing/pruner.ts'
 import { nameHandlers } from '../publishing/rpc-handlers.ts'
 import { nameService } from '../publishing/service.ts'
 import { UploadQuotas } from '../publishing/upload-quota.ts'
+import { repairHere } from './copy-repair.ts'
 import { eraseHere } from './erase-here.ts'
 import { erasePins } from './erase.ts'
 import { orphanedPins } from './orphans.ts'
@@ -67,6 +68,7 @@ export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): 
     handlers: {
       ...names && nameHandlers(peer, names),
       'IPFSConnector.Erase': async (targets, call) => await eraseHere(components, targets, call),
+      'IPFSConnector.Repair': (dags, call) => repairHere(peer, dags, call),
       'IPFSConnector.AcceptLoss': async (cid, call) => (await connector.acceptLoss(cid, call)).slice(0, maxLostPaths)
     },
     backup: upload && {

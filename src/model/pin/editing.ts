@@ -173,6 +173,16 @@ export interface AcceptedLoss {
   readonly error?: string | undefined
 }
 
+/** The progress or the result of `Recovery.repairCopies` on one server. @internal */
+export interface RepairStep {
+  readonly peer: string
+  readonly name: string
+  readonly state: 'scanning' | 'repaired' | 'failed'
+  /** The number of blocks that kubo has scanned. */
+  readonly scanned: number
+  readonly error?: string | undefined
+}
+
 /** @internal */
 export interface ForceOptions extends AbortOptions {
   /**
@@ -193,6 +203,8 @@ export interface Recovery {
    * had lost blocks, and for each server on which the operation failed.
    */
   readonly acceptLoss: (cid: CID, options: ForceOptions) => AsyncIterable<AcceptedLoss>
+  /** Tells the holders that use kubo to replace the known corrupt blocks of these pins. */
+  readonly repairCopies: (cids: readonly CID[], options: AbortOptions) => AsyncIterable<RepairStep>
 }
 
 export interface PinEditing {

@@ -77,6 +77,8 @@ export interface PingValue {
   readonly storageFailed?: boolean | undefined
   /** Whether the peer checks its blocks on request, and serves its replication report. @default false */
   readonly verifies?: boolean | undefined
+  /** Whether the peer uses kubo, and repairs its copies on request. @default false */
+  readonly kubo?: boolean | undefined
   /** The version of the peer's member list, as `<public key> <hash of the list>`. */
   readonly memberList?: string | undefined
   /** The hashed ID of the computer on which the peer runs. */

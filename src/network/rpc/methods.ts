@@ -150,6 +150,8 @@ export interface RpcMethods {
    * the DAGs of its parts. Returns one outcome per list, such as `erased` or `absent`.
    */
   'IPFSConnector.Erase': Unary<ReadonlyArray<readonly DagRoot[]>, readonly string[]>
+  /** pinswarm servers only: repairs the known damage of these DAGs in kubo. Each reply counts the scanned blocks. */
+  'IPFSConnector.Repair': Stream<DagRoot, number>
   /** pinswarm servers only: accepts the loss of a pin's blocks that no peer has, and returns the affected paths. */
   'IPFSConnector.AcceptLoss': Unary<CID, readonly string[]>
   'IPFSConnector.RepoStat': Unary<Empty, RepoStat>
@@ -226,7 +228,7 @@ export type Access = 'open' | 'trusted' | 'closed'
  * Matches the methods with `trusted` access that only report on content or add content. Calls to these methods are
  * never delayed (see `isHeld`), because uploads and health checks depend on them.
  */
-const harmless = /^(PinTracker\.|Replication\.(?!Drains)|IPFSConnector\.(BlockStream|HasContent|RepoStat)$)/
+const harmless = /^(PinTracker\.|Replication\.(?!Drains)|IPFSConnector\.(BlockStream|HasContent|Repair|RepoStat)$)/
 
 /**
  * Returns true if calls to this method are delayed while the local member list may be outdated. The delay is needed
@@ -269,6 +271,7 @@ export const rpcPolicy = {
   'IPFSConnector.HasContent': 'trusted',
   'IPFSConnector.Erase': 'trusted',
   'IPFSConnector.AcceptLoss': 'trusted',
+  'IPFSConnector.Repair': 'trusted',
   'IPFSConnector.RepoStat': 'trusted',
   'IPFSConnector.SwarmPeers': 'trusted',
   'Names.Ready': 'trusted',

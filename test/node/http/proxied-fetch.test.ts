@@ -158,7 +158,9 @@ describe('CLI programs behind a proxy', () => {
     expect(requests.splice(0)).toEqual([
       'CONNECT files.invalid:443',
       expect.stringMatching(/^POST \/add/),
-      'with the content'
+      'with the content',
+      'POST /pinset/repair ',
+      expect.stringContaining('cids')
     ])
     await run('ipfs-cluster-ctl', ['--host', `/ip4/127.0.0.1/tcp/${port}`, 'id'], { env })
     expect(requests.splice(0)).toEqual(['GET /id '])

@@ -125,6 +125,7 @@ export const routes: Readonly<Record<Exclude<OperationName, Unmeasured>, Example
   unclaimed: request('GET /store/unclaimed'),
   releaseUnclaimed: request('DELETE /store/unclaimed?force=true'),
   acceptLoss: request('POST /pinset/accept-loss', { cid: '$FILE' }),
+  repairCopies: request('POST /pinset/repair', { cids: ['$FILE'] }),
   names: request('GET /names'),
   nameGet: request('GET /names/$NAME'),
   namePublish: async (server) => {

@@ -20,6 +20,7 @@ import { quoted } from '../../invocation.ts'
 import { type CtlContext, DamageError, nounOf } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { withTag } from '../lookup/resolve.ts'
+import { repairCopies } from '../repair-copies.ts'
 import { type FileGroup, forEachFile } from './each-file.ts'
 import { remoteCluster } from './remote-cluster.ts'
 import { damagedList, labelOf } from './snapshots.ts'
@@ -89,6 +90,7 @@ export async function restoreFiles (
   const { client, out, err, program } = context
   const counts = { restored: 0, repaired: 0, exists: 0, expired: 0, too_few_copies: 0, skipped: 0 }
   const names = new Map<FileGroup, NameRestore>()
+  const uploaded: string[] = []
   let sharedFiles = 0
   const { failed, hasDamagedList } = await withArchive(
     folder,
@@ -115,6 +117,7 @@ export async function restoreFiles (
               : await (names.get(group)?.restore(file, isRequested(pin), { signal })
                 ?? restoreFile(file, archive, target, { signal })))
             counts[outcome]++
+            if (['restored', 'too_few_copies', 'repaired'].includes(outcome)) uploaded.push(pin.cid.toString())
             if (isShared(pin) && !names.has(group) && (outcome === 'restored' || outcome === 'too_few_copies')) {
               sharedFiles++
             }
@@ -123,6 +126,7 @@ export async function restoreFiles (
         }
       })
   )
+  await repairCopies(context, uploaded)
   const summaries = Array.from(names.values(), (name) => name.summary(Date.now()))
   const versions = {
     skipped: summaries.flatMap(({ skipped }) => skipped),

@@ -20,6 +20,7 @@ import { sameNameNote } from '../lookup/resolve.ts'
 import { prettyJson } from '../output.ts'
 import { pinFlags, pinRequest } from '../pin-options.ts'
 import { uploadBar } from '../progress.ts'
+import { repairCopies } from '../repair-copies.ts'
 import { LocalWalk, walkFlags } from '../upload/local-walk.ts'
 import { olderText, releaseOf, requireAbility, storingAttributes } from '../upload/release.ts'
 import { entriesOf, isUrl, sizeOf, sourcesOf } from '../upload/upload.ts'
@@ -234,7 +235,7 @@ them. It never shortens the file's life: without --expire-in, the file no longer
       for await (const one of results) {
         last = one
         const [name, cid] = [asText(one['name'] ?? '', 'name'), one['cid']]
-        if (given.wait && typeof cid === 'string' && cid !== '' && hasOwnPin(name, CID.parse(cid), request)) {
+        if (typeof cid === 'string' && cid !== '' && hasOwnPin(name, CID.parse(cid), request)) {
           roots.set(name, cid)
         }
         if (given.quieter) continue
@@ -258,9 +259,11 @@ them. It never shortens the file's life: without --expire-in, the file no longer
       // Ignore errors, because the note is optional and the token may lack the scope to list pins.
       err(await sameNameNote(context, pinName, asText(last['cid'], 'cid')).catch(() => ''))
     }
+    const pinned = given.noPin ? [] : [...new Set([...roots.values(), asText(last['cid'], 'cid')])]
+    await repairCopies(context, pinned)
     // Print the CIDs before waiting for the pin, because the content is added even if the wait times out.
-    if (given.wait && !given.noPin) {
-      for (const cid of new Set([...roots.values(), asText(last['cid'], 'cid')])) {
+    if (given.wait) {
+      for (const cid of pinned) {
         // Do not wait for content that is already stored in shards, because it never gets the status `pinned`. The add
         // request has already checked the peers that hold it.
         if (existing.get(cid)?.sharded === true) continue

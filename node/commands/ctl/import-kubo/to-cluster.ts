@@ -16,6 +16,7 @@ import { readIfExists } from '../../../system/files.ts'
 import { hasFileList, rethrow, stillReceiving } from '../backup/remote-cluster.ts'
 import { UsageError } from '../command.ts'
 import { explainUnsupported } from '../editing.ts'
+import { repairCopies } from '../repair-copies.ts'
 import { existingPins, untilStored, upload, withoutCopy } from './cluster-copy.ts'
 import { copiesOf, type ImportContext, secretVariable, withKubo } from './context.ts'
 import type { ImportRun } from './import-run.ts'
@@ -88,6 +89,8 @@ async function copy (
   const remedy = `Free disk space, or raise the limit with \`${context.program} settings set storage-limit=SIZE\``
   if (!context.flags.force) run.requireSpace(pins, { free: await freeSpace(context, settings), bound: size, remedy })
   await upload(context, run, pins)
+  run.progress.clear()
+  await repairCopies(context, pins.filter((pin) => !run.failed.has(pin)).map(({ cid }) => cid.toString()))
   await untilStored(context, run, pins)
 }
 

@@ -12,6 +12,7 @@ import { versionId } from '../../../../src/content/versions/version-ids.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { addressOf } from '../lookup/address.ts'
 import type { PublishContext } from '../lookup/requests.ts'
+import { repairCopies } from '../repair-copies.ts'
 import type { Totals } from '../upload/files.ts'
 import { waitUntil } from '../wait.ts'
 import type { VersionFlags } from './flags.ts'
@@ -56,6 +57,7 @@ export async function reportVersion (
   const replaced = `This replaces ${plural(conflicts.length, 'conflicting version')}, to which retention now applies`
   if (conflicts.length > 0) printNotes(context, [`${replaced}: ${conflicts.join(', ')}`])
   printNotes(context, address?.notes ?? [])
+  await repairCopies(context, [cid])
   if (!flags.wait) return
   const minimum = asInteger(
     (await client.allocation(cid, { signal }))['replication_factor_min'],

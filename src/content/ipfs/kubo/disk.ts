@@ -7,7 +7,7 @@
 import type { AbortOptions } from '../../../base/component.ts'
 import { kuboFolderIn } from '../../../base/foreign-errors.ts'
 import { IpfsError } from './errors.ts'
-import { decodeBlocksFolder, decodeSystem } from './responses.ts'
+import { decodeBlocksFolder, decodeSyncsBlocks, decodeSystem } from './responses.ts'
 
 /** Requests one JSON value from kubo. */
 type GetJson = (path: string) => Promise<unknown>
@@ -37,6 +37,15 @@ const isSameFolder = (folder: string, other: string): boolean =>
     ? normalize(folder).endsWith(`/${normalize(other.slice(1))}`) || normalize(folder) === normalize(other.slice(1))
     : normalize(folder) === normalize(other)
 
+const specPath = 'config?arg=Datastore.Spec'
+
+/** Rejects if kubo does not respond. A kubo that refuses the request counts as one that does not sync. */
+export const kuboSyncsBlocks = async (getJson: GetJson): Promise<boolean> =>
+  await getJson(specPath).then(decodeSyncsBlocks, (error: unknown) => {
+    if (!(error instanceof IpfsError)) throw error
+    return false
+  })
+
 const absentFile = 'pinswarm-no-such-file'
 
 /**
@@ -58,7 +67,7 @@ export async function kuboDiskFree (
   const [system, blocks, actual] = await Promise.all([
     // `diag/sys` fails if the default repository folder does not exist.
     getJson('diag/sys').then(decodeSystem).catch(() => undefined),
-    getJson('config?arg=Datastore.Spec').then(decodeBlocksFolder).catch(() => undefined),
+    getJson(specPath).then(decodeBlocksFolder).catch(() => undefined),
     repositoryFolder(getJson)
   ])
   signal?.throwIfAborted()

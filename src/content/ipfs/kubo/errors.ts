@@ -1,4 +1,5 @@
 /** The errors of requests to kubo. */
+import type { CID } from 'multiformats/cid'
 import { CodedError, type ErrorCode } from '../../../base/error-codes.ts'
 import { codeOfText } from '../../../base/foreign-errors.ts'
 
@@ -12,6 +13,14 @@ export class IpfsError extends CodedError {
     super(`IPFS error (${path}). Code: ${code}. Message: ${reason}`, { errorCode: codeOfText(reason) })
     this.reason = reason
     this.code = code
+  }
+}
+
+/** The stored bytes of a block do not hash to its CID. */
+export class CorruptBlockError extends Error {
+  override name = 'CorruptBlockError'
+  constructor (cid: CID, options?: ErrorOptions) {
+    super(`block ${cid} is corrupt in kubo's repository: run pinswarm ipfs verify --full --repair`, options)
   }
 }
 

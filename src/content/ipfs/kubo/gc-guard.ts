@@ -21,6 +21,8 @@ export interface KuboGcGuardComponents {
   readonly isPinned: (cid: CID, options: AbortOptions) => Promise<boolean>
   /** Checks whether kubo stores every block of the DAG. */
   readonly isWhole: (cid: CID, options: AbortOptions) => Promise<boolean>
+  /** Awaited at the end of an upload, with the CIDs that may be its root. */
+  readonly onUploaded: (roots: readonly CID[], options: AbortOptions) => Promise<void>
 }
 
 /** Garbage collection did not start, because it would have deleted needed blocks. */
@@ -117,18 +119,20 @@ export class KuboGcGuard {
       if (sample.length > 0 && (await this.#components.stored(sample, { signal })).length < sample.length) {
         throw new BlocksCollectedError("kubo's own garbage collection (ipfs repo gc, --enable-gc) deleted blocks")
       }
+      const roots = upload.roots()
+      await this.#components.onUploaded(roots.map((key) => CID.parse(key)), { signal })
       failIfCollected()
-      this.#finished(upload)
+      this.#finished(upload, roots)
     } finally {
       this.#open.delete(upload)
     }
   }
 
-  #finished (upload: Upload): void {
+  #finished (upload: Upload, roots: readonly string[]): void {
     this.#expire()
     if (upload.blocks === 0) return
     this.#unpinned.set(upload, this.#components.clock.now())
-    for (const key of upload.roots()) {
+    for (const key of roots) {
       this.#roots.set(key, [...this.#roots.get(key)?.filter((other) => this.#unpinned.has(other)) ?? [], upload])
     }
   }

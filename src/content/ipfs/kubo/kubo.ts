@@ -7,12 +7,14 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { batches } from '../../../base/async/batches.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
+import { toArray } from '../../../base/async/to-array.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../../base/component.ts'
 import { systemClock } from '../../../base/component.ts'
 import { InvalidConfigError } from '../../../base/errors.ts'
 import { kuboSays } from '../../../base/foreign-errors.ts'
 import type { Measures } from '../../../base/observations/measures.ts'
 import { newMeasures } from '../../../base/observations/measures.ts'
+import { MemoryStore } from '../../../base/store/memory.ts'
 import type { Store } from '../../../base/store/store.ts'
 import type { ClusterPins } from '../../../model/blocks/connector.ts'
 import type { IpfsId, RepoGcKey, RepoStat } from '../../../model/blocks/connector.ts'
@@ -30,18 +32,21 @@ import { pinWith } from '../../../model/pin/pin.ts'
 import { kuboProperties, statedProperties } from '../connector-properties.ts'
 import { checkDag, hashingReader } from '../dag/check-dag.ts'
 import { withinDisk } from '../disk-space.ts'
+import type { IncompletePinListener } from '../embedded/pins/pin-check.ts'
 import { authSecretError, kuboAuthHeader } from './auth.ts'
 import { KuboBlockWriter } from './block-writer.ts'
 import { hasWholeDag } from './dag-check.ts'
-import { DamagedPins, deleteCorruptBlocks } from './damage.ts'
+import type { Dag } from './damage/damaged-pins.ts'
+import { KuboDamage } from './damage/kubo-damage.ts'
+import type { RepairOptions } from './damage/repair.ts'
 import type { FreeAt } from './disk.ts'
-import { kuboDiskFree } from './disk.ts'
+import { kuboDiskFree, kuboSyncsBlocks } from './disk.ts'
 import { IpfsError } from './errors.ts'
-import { GcRefusedError, KuboGcGuard } from './gc-guard.ts'
+import { KuboGcGuard } from './gc-guard.ts'
 import type { KuboCall, KuboPost, KuboPostAll } from './http.ts'
 import { KuboHttp, unixProtocol } from './http.ts'
 import { KuboPins } from './pins.ts'
-import { readBlock, storedBlocks } from './read.ts'
+import { hasBlock, storedBlocks } from './read.ts'
 import {
   decodeGcLine,
   decodeId,
@@ -51,6 +56,7 @@ import {
   decodeResolved,
   decodeSwarmPeers
 } from './responses.ts'
+import { WriteProbe } from './write-probe.ts'
 
 /** All durations are in milliseconds. */
 export interface KuboOptions {
@@ -82,7 +88,7 @@ export interface KuboComponents {
   readonly clock?: Clock | undefined
   /** Counters to update. @default private counters that are not reported */
   readonly measures?: Measures | undefined
-  /** Persists the list of damaged pins. @default the list is kept only in memory */
+  /** Persists the records of damage and of recent pins. @default they are kept only in memory */
   readonly store?: Store | undefined
 }
 
@@ -126,10 +132,11 @@ export class KuboConnector implements IpfsConnector {
   readonly #pins: KuboPins
   readonly #writer: KuboBlockWriter
   readonly #guard: KuboGcGuard
-  readonly #damaged: DamagedPins
+  readonly #damage: KuboDamage
+  readonly #probe: WriteProbe
   readonly #isLoopback: boolean
   readonly #requestTimeout: number
-  readonly #tasks = new TaskGroup()
+  readonly #tasks: TaskGroup
   /** Number of pins in progress. */
   #pinning = 0
   #clusterPins: ClusterPins | undefined
@@ -153,10 +160,22 @@ export class KuboConnector implements IpfsConnector {
     this.#log = components.logger.forComponent('ipfshttp')
     this.#measures = components.measures ?? newMeasures()
     this.#requestTimeout = options.requestTimeout ?? 5 * minute
-    this.#damaged = new DamagedPins({
-      read: async (cid, abort) => await this.blockGetLocal(cid, abort),
-      store: components.store,
-      log: this.#log
+    this.#tasks = new TaskGroup({ clock, log: this.#log }, 'warn')
+    const shared = {
+      http: this.#http,
+      call: (abort?: AbortOptions) => this.#call(abort),
+      clock,
+      log: this.#log,
+      tasks: this.#tasks
+    }
+    this.#probe = new WriteProbe(shared)
+    this.#damage = new KuboDamage({
+      ...shared,
+      store: components.store ?? new MemoryStore(),
+      write: async (block, abort) => void await toArray(this.#writer.write([block], abort)),
+      isPinned: async (pin, abort) => await this.#pins.status(pin, abort) !== 'unpinned',
+      syncsBlocks: async (abort) => await this.syncsBlocks(abort),
+      clusterPins: () => this.#clusterPins
     })
     this.#pins = new KuboPins(
       {
@@ -166,7 +185,8 @@ export class KuboConnector implements IpfsConnector {
         measures: this.#measures,
         onMissing: (pin) => {
           this.#connectOrigins(pin.origins)
-        }
+        },
+        storing: async (roots, abort, request) => await this.#damage.recent.during(roots, abort, request)
       },
       {
         pinTimeout: options.pinTimeout ?? 2 * minute,
@@ -174,30 +194,26 @@ export class KuboConnector implements IpfsConnector {
         requestTimeout: this.#requestTimeout
       }
     )
-    this.#writer = new KuboBlockWriter({
-      http: this.#http,
-      log: this.#log,
-      measures: this.#measures,
-      call: (abort) => this.#call(abort),
-      isPinning: () => this.#pinning > 0
-    })
+    this.#writer = new KuboBlockWriter({ ...shared, measures: this.#measures, isPinning: () => this.#pinning > 0 })
     this.#isLoopback = /^http\+unix:|\/\/(127\.[\d.]+|\[::1\]|localhost):/.test(origin)
     this.#guard = new KuboGcGuard({
       clock,
       stored: async (cids, abort) => await storedBlocks(this.#http, cids, this.#call(abort)),
       isPinned: async (cid, abort) => await this.#pins.status(pinWith(cid), abort) !== 'unpinned',
       isWhole: async (cid, abort) =>
-        await this.isWhole(await this.#clusterPins?.get(cid, abort) ?? pinWith(cid), { ...abort, onBytes: () => {} })
+        await this.isWhole(await this.#clusterPins?.get(cid, abort) ?? pinWith(cid), { ...abort, onBytes: () => {} }),
+      onUploaded: async (roots, abort) => await this.#damage.recent.during(roots, abort)
     })
   }
 
   async start (): Promise<void> {
-    await this.#damaged.load()
+    await this.#damage.load()
   }
 
   async stop (): Promise<void> {
     this.#tasks.abort(new Error('the IPFS connector has stopped'))
-    await Promise.all([this.#tasks.idle(), this.#damaged.save()])
+    await this.#tasks.idle()
+    await this.#damage.pins.save()
   }
 
   #call ({ signal }: AbortOptions = {}, timeout = this.#requestTimeout): KuboCall {
@@ -205,22 +221,35 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async id (options?: AbortOptions): Promise<IpfsId> {
-    return decodeId(await this.#http.value('id', this.#call(options)))
+    return decodeId(await this.#damage.watch(this.#http.value('id', this.#call(options))))
+  }
+
+  async checkStorage (): Promise<void> {
+    await this.#probe.update()
+    this.#probe.requireWritable()
+  }
+
+  /** Returns true only if kubo's configuration says that it syncs each block. @internal */
+  async syncsBlocks (options?: AbortOptions): Promise<boolean> {
+    return await kuboSyncsBlocks(async (path) => await this.#http.value(path, this.#call(options)))
   }
 
   async pin (pin: Pin, options: PinProgressOptions = {}): Promise<void> {
     this.#pinning++
     try {
       await this.#pins.pin(pin, options)
+    } catch (error) {
+      await this.#probe.writeFailed(error)
+      throw await this.#damage.causeOf(error, pin, options)
     } finally {
       this.#pinning--
     }
     this.#guard.pinned(pin.cid)
-    await this.#damaged.check(pin, options)
+    await this.#damage.requireIntact(pin, options)
   }
 
   async pinLocal (cids: readonly CID[], options: AbortOptions = {}): Promise<void> {
-    if (cids.some((cid) => this.#damaged.has(cid))) throw new Error('damaged pins cannot be pinned in a batch')
+    if (this.#damage.mayAffect(cids)) throw new Error('pins that may be damaged cannot be pinned in a batch')
     await this.#pins.pinLocal(cids, options)
     for (const cid of cids) this.#guard.pinned(cid)
   }
@@ -235,7 +264,29 @@ export class KuboConnector implements IpfsConnector {
   }
 
   markDamaged (root: CID, block: CID | undefined): void {
-    this.#damaged.mark(root, block)
+    this.#damage.report(root, block)
+  }
+
+  /** @internal */
+  onIncomplete (listener: IncompletePinListener): void {
+    this.#damage.onIncomplete = listener
+  }
+
+  /** The number of pins with a known corrupt or missing block. @internal */
+  damagedPins (): number {
+    return this.#damage.pins.count
+  }
+
+  /** Returns the bytes that an upload has supplied for a corrupt block. @internal */
+  async replacementOf (cid: CID): Promise<Uint8Array | undefined> {
+    return this.#damage.blocks.has(cid) ? await this.#damage.blocks.replacementOf(cid) : undefined
+  }
+
+  /** @internal */
+  async repairCopies (dags: readonly Dag[], options: RepairOptions): Promise<readonly CID[]> {
+    const marked = this.#damage.pins.roots()
+    const hadDamage = await this.#damage.repair.repair(dags, options)
+    return hadDamage ? [...marked, ...dags.map(({ cid }) => cid)] : []
   }
 
   #connectOrigins (origins: readonly Multiaddr[]): void {
@@ -251,27 +302,28 @@ export class KuboConnector implements IpfsConnector {
   async unpin (cid: CID, options: AbortOptions = {}): Promise<void> {
     if (this.#options.unpinDisable === true) throw new UnpinDisabledError()
     await this.#pins.unpin(cid, options)
-    this.#damaged.mark(cid, undefined)
+    this.#damage.pins.mark(cid, undefined)
   }
 
   async isWhole (
     { cid, maxDepth }: Pin,
     { onBytes, ...options }: AbortOptions & { readonly onBytes: (bytes: number) => void }
   ): Promise<boolean> {
+    if (await this.#damage.pins.knownDamage({ cid, maxDepth }, options) !== undefined) return false
     if (maxDepth < 0) return await hasWholeDag(this.#http, cid, this.#call(options), onBytes)
     const onBlock = (_: number, { length }: Uint8Array): void => onBytes(length)
     return await checkDag({ cid, maxDepth }, hashingReader(this), { ...options, onBlock }) === undefined
   }
 
   async pinStatus (pin: Pin, options: AbortOptions = {}): Promise<IpfsPinStatus> {
-    return this.#damaged.statusOf(pin.cid, await this.#pins.status(pin, options))
+    return this.#damage.pins.statusOf(pin.cid, await this.#pins.status(pin, options))
   }
 
   async *pins (options?: AbortOptions): AsyncGenerator<{ readonly cid: CID, readonly status: IpfsPinStatus }> {
     for await (const { lines, status } of this.#pinLines(options)) {
       for (const line of lines) {
         const { cid } = decodePinLine(line)
-        yield { cid, status: this.#damaged.statusOf(cid, status) }
+        yield { cid, status: this.#damage.pins.statusOf(cid, status) }
       }
     }
   }
@@ -280,7 +332,7 @@ export class KuboConnector implements IpfsConnector {
     options?: AbortOptions
   ): AsyncGenerator<ReadonlyArray<readonly [key: string, status: IpfsPinStatus]>> {
     for await (const { lines, status } of this.#pinLines(options)) {
-      yield lines.map(decodePinKey).map((key) => [key, this.#damaged.statusOf(key, status)])
+      yield lines.map(decodePinKey).map((key) => [key, this.#damage.pins.statusOf(key, status)])
     }
   }
 
@@ -302,6 +354,7 @@ export class KuboConnector implements IpfsConnector {
   }
 
   async repoStat (options?: AbortOptions): Promise<RepoStat> {
+    this.#probe.requireWritable()
     const getJson = async (path: string): Promise<unknown> => await this.#http.value(path, this.#call(options))
     const [stat, free] = await Promise.all([
       getJson('repo/stat?size-only=true'),
@@ -310,22 +363,13 @@ export class KuboConnector implements IpfsConnector {
         isLoopback: this.#isLoopback
       })
     ])
-    return withinDisk(decodeRepoStat(stat), free)
+    return withinDisk(decodeRepoStat(stat), this.#probe.isFull ? 0n : free)
   }
 
   async *repoGc (options: GcOptions = {}): AsyncGenerator<RepoGcKey> {
-    const damaged: CID[] = []
-    for (const root of options.force === true ? [] : this.#damaged.withBadLinks()) {
-      // A mark outlives a pin that was removed directly in kubo.
-      if (await this.#pins.status(pinWith(root), options) !== 'unpinned' && damaged.push(root) === 10) break
-    }
-    if (damaged.length > 0) {
-      throw new GcRefusedError(
-        `it could delete intact blocks of damaged files (${damaged.join(', ')})`,
-        'Run pinswarm ipfs verify --repair, or remove these files'
-      )
-    }
+    if (options.force !== true) await this.#damage.requireLinks(options)
     yield* this.#guard.collect(() => this.#collect(options), options)
+    await this.#damage.pins.forgetAbsent(options)
   }
 
   async *#collect (options: AbortOptions): AsyncGenerator<RepoGcKey> {
@@ -362,29 +406,44 @@ export class KuboConnector implements IpfsConnector {
 
   async *blockPutStream (blocks: AsyncIterable<Block>, options: BlockPutOptions = {}): AsyncGenerator<CID> {
     const source = batches(blocks, ({ bytes }) => bytes.length, putBatch)
+    const write = this.#batchWriter(options)
     // If the blocks were fetched for a pin, write them without waiting for garbage collection to finish. Waiting would
     // deadlock, because kubo's garbage collection waits for that pin.
-    if (options.caller === undefined) { for await (const batch of source) yield* this.#writer.write(batch, options) }
-    else yield* this.#guard.upload(source, (batch) => this.#writer.write(batch, options), options)
+    if (options.caller === undefined) { for await (const batch of source) yield* write(batch) }
+    else yield* this.#guard.upload(source, write, options)
   }
 
-  async replaceBlocks (blocks: readonly Block[], options: AbortOptions = {}): Promise<void> {
-    await deleteCorruptBlocks(this.#http, this.#call(options), this.#log)
-    for (const block of blocks) {
-      // Try to read the block before writing it. kubo caches that it has a block even after the block is deleted, and
-      // then ignores writes of that block. A failed read clears this cache entry.
-      if (await this.blockGetLocal(block.cid, options) !== undefined) continue
-      for await (const _ of this.#writer.write([block], options));
-      if (await this.blockGetLocal(block.cid, options) === undefined) throw new BlockNotFoundError(block.cid)
+  /** Returns the function that writes the batches of one stream. */
+  #batchWriter (options: BlockPutOptions): (batch: readonly Block[]) => AsyncGenerator<CID> {
+    const [writer, probe, { blocks, repair }] = [this.#writer, this.#probe, this.#damage]
+    const isStored = async (block: Block | undefined): Promise<boolean> =>
+      block !== undefined && options.caller !== undefined && await hasBlock(this.#http, block.cid, this.#call(options))
+    let hasDamage = false
+    return async function* (batch) {
+      const isRepeated = await isStored(batch[0])
+      try {
+        yield* writer.write(batch, options)
+      } catch (error) {
+        await probe.writeFailed(error)
+        throw error
+      }
+      // kubo keeps a corrupt block, so read back content that it had before. While any damage is known, read back
+      // everything, because a bad block with links hides the damage below it.
+      hasDamage ||= blocks.size > 0
+      if (hasDamage || isRepeated) await repair.readBack(batch, options)
     }
   }
 
+  async replaceBlocks (blocks: readonly Block[], options: AbortOptions = {}): Promise<void> {
+    await this.#damage.repair.replace(blocks, options)
+  }
+
   async blockGetLocal (cid: CID, options?: AbortOptions): Promise<Uint8Array | undefined> {
-    return await readBlock(this.#http, cid, 'local', this.#call(options))
+    return await this.#damage.read(cid, 'local', options)
   }
 
   async blockGet (cid: CID, options?: AbortOptions): Promise<Uint8Array> {
-    const bytes = await readBlock(this.#http, cid, 'network', this.#call(options))
+    const bytes = await this.#damage.read(cid, 'network', options)
     if (bytes === undefined) throw new BlockNotFoundError(cid)
     return bytes
   }

@@ -16,6 +16,7 @@ import type { Block, IpfsConnector, PinProgressOptions, ResolveOptions } from '.
 import { BlockNotFoundError, PinTimeoutError } from '../../../model/blocks/errors.ts'
 import { type Pin, pinWith } from '../../../model/pin/pin.ts'
 import { walkDag } from '../dag/dag-walk.ts'
+import type { KuboConnector } from './kubo.ts'
 
 export interface WithMembersComponents {
   readonly connector: IpfsConnector
@@ -39,6 +40,8 @@ export interface WithMembersOptions {
   readonly retryInterval?: number | undefined
 }
 
+type FedConnector = IpfsConnector & Partial<Pick<KuboConnector, 'repairCopies' | 'replacementOf'>>
+
 /** The longest delay in ms before a DAG whose blocks were all present is walked again. */
 const longestWalkDelay = 30_000
 /**
@@ -49,9 +52,12 @@ const missInterval = 60_000
 
 /** Wraps a connector so that pins and reads also fetch blocks from cluster peers. */
 export function withMembers (components: WithMembersComponents, options: WithMembersOptions = {}): IpfsConnector {
-  const { connector } = components
+  const { members } = components
+  const connector: FedConnector = components.connector
   const feeder = new Feeder(components, options)
   return replacing(connector, {
+    repairCopies: async (dags, options) =>
+      await connector.repairCopies?.(dags, { ...options, fetch: (cid, abort) => members.fetchNow(cid, abort) }) ?? [],
     pin: (pin, progress) => feeder.pin(pin, progress),
     blockGet: (cid, abort) => feeder.blockGet(cid, abort),
     blockGetLocal: async (cid, { root, signal } = {}) => {
@@ -63,7 +69,7 @@ export function withMembers (components: WithMembersComponents, options: WithMem
 }
 
 class Feeder {
-  readonly #connector: IpfsConnector
+  readonly #connector: FedConnector
   readonly #members: MemberBlocks
   readonly #clock: Clock
   readonly #log: Logger
@@ -168,8 +174,8 @@ class Feeder {
   }
 
   /**
-   * Returns the local block, or a cluster peer's copy if the local one is corrupt or unreadable. kubo does not search
-   * its network for a block that it believes it has.
+   * Returns the local block. If that is corrupt or unreadable, returns the bytes of an upload or of a cluster peer. kubo
+   * does not search its network for a block that it believes it has.
    */
   async #read (cid: CID, options: AbortOptions): Promise<Uint8Array | undefined> {
     try {
@@ -177,7 +183,7 @@ class Feeder {
     } catch (error) {
       if (!(error instanceof Error && ['CorruptBlockError', 'IpfsError'].includes(error.name))) throw error
       this.#readErrors.warn('failed to read a block from kubo, requesting it from other peers: %s', error.message)
-      const bytes = await this.#members.fetchNow(cid, options)
+      const bytes = await this.#connector.replacementOf?.(cid) ?? await this.#members.fetchNow(cid, options)
       if (bytes === undefined) throw error
       return bytes
     }
@@ -211,7 +217,7 @@ class Feeder {
    * queried repeatedly for as long as IPFS is searching.
    */
   async blockGet (cid: CID, { signal, root, onBytes }: ResolveOptions = {}): Promise<Uint8Array> {
-    const local = await this.#read(cid, { signal })
+    const local = await this.#read(cid, { signal }) ?? await this.#connector.replacementOf?.(cid)
     if (local !== undefined) return local
     if (root !== undefined) await this.noteMissing(root, cid, { signal })
     const other = new AbortController()

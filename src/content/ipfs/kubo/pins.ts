@@ -24,6 +24,8 @@ export interface KuboPinsComponents {
   readonly measures: Measures
   /** Called with each pin that kubo lacks, before the pin request is sent. */
   readonly onMissing: (pin: Pin) => void
+  /** Runs `request`, in which kubo pins roots that it lacks. */
+  readonly storing: (roots: readonly CID[], options: AbortOptions, request: () => Promise<void>) => Promise<void>
 }
 
 /** Timeouts in milliseconds. */
@@ -58,9 +60,14 @@ export class KuboPins {
   }
 
   async pin (pin: Pin, options: PinProgressOptions): Promise<void> {
-    const { measures, onMissing } = this.#components
+    const { onMissing, storing } = this.#components
     if (await this.#isPinned(pin, options)) return
     onMissing(pin)
+    await storing([pin.cid], options, async () => await this.#pinMissing(pin, options))
+  }
+
+  async #pinMissing (pin: Pin, options: PinProgressOptions): Promise<void> {
+    const { measures } = this.#components
     if (await this.#update(pin, options)) {
       measures.ipfsPins++
       return
@@ -95,7 +102,10 @@ export class KuboPins {
     const results = await this.#components.http.batch(paths, call)
     const missing = cids.filter((cid, index) => statusIn(results[index], cid, 'recursive', paths[index]) === 'unpinned')
     this.#hadAll = missing.length === 0
-    if (this.#hadAll) return
+    if (!this.#hadAll) await this.#components.storing(missing, call, async () => await this.#pinBatch(missing, call))
+  }
+
+  async #pinBatch (missing: readonly CID[], call: KuboCall): Promise<void> {
     try {
       const path = `pin/add?${argumentsOf(missing)}&recursive=true&offline=true`
       const pinned = decodePinCount(await this.#components.http.value(path, call))

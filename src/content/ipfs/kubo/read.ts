@@ -2,9 +2,10 @@
 import type { CID } from 'multiformats/cid'
 import { kuboSays } from '../../../base/foreign-errors.ts'
 import { inlineBlock, matchesCid, maxBlockSize } from '../../../model/blocks/block.ts'
-import { CorruptBlockError } from './damage.ts'
-import { IpfsError } from './errors.ts'
+import { CorruptBlockError, IpfsError } from './errors.ts'
 import type { KuboCall, KuboHttp } from './http.ts'
+
+const statPath = (cid: CID): string => `block/stat?arg=${cid}&offline=true`
 
 /** Returns the block, or undefined if kubo does not find it. Throws CorruptBlockError. */
 export async function readBlock (
@@ -25,8 +26,14 @@ export async function readBlock (
   }
 }
 
+/** Returns true only if kubo confirms that it has the block, whether intact or not. */
+export async function hasBlock (http: KuboHttp, cid: CID, call: KuboCall): Promise<boolean> {
+  const [result] = await http.batch([statPath(cid)], call)
+  return result !== undefined && result.refused === undefined
+}
+
 /** Returns the given CIDs, except those whose block kubo reports as missing. */
 export async function storedBlocks (http: KuboHttp, cids: readonly CID[], call: KuboCall): Promise<readonly CID[]> {
-  const results = await http.batch(cids.map((cid) => `block/stat?arg=${cid}&offline=true`), call)
+  const results = await http.batch(cids.map(statPath), call)
   return cids.filter((_, index) => !kuboSays('notFound', results[index]?.refused ?? ''))
 }

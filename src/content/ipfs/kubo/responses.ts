@@ -72,21 +72,21 @@ export function decodeSystem (value: unknown): { readonly repo: string, readonly
  * undefined if the blocks are not stored in a folder.
  */
 export function decodeBlocksFolder (value: unknown): string | undefined {
-  const mounts = list(field(value, 'Value'), 'mounts')
-  const store = mounts.find((mount) => field(mount, 'mountpoint') === '/blocks')
-    ?? mounts.find((mount) => field(mount, 'mountpoint') === '/') ?? field(value, 'Value')
-  return pathIn(store)
+  const path = field(blockStoreIn(value), 'path')
+  return typeof path === 'string' ? path : undefined
 }
 
-/**
- * Returns the path in a datastore's configuration. If the datastore is a wrapper such as `measure` or `log`, returns
- * the path of the wrapped datastore.
- */
-function pathIn (store: unknown): string | undefined {
-  const path = field(store, 'path')
-  if (typeof path === 'string') return path
-  const child = field(store, 'child')
-  return child === undefined ? undefined : pathIn(child)
+/** Decodes from the same response whether kubo syncs each block when it writes it. */
+export const decodeSyncsBlocks = (value: unknown): boolean =>
+  ['sync', 'syncWrites'].some((name) => field(blockStoreIn(value), name) === true)
+
+/** Returns the configuration of the datastore that holds the blocks, without wrappers such as `measure` or `log`. */
+function blockStoreIn (value: unknown): unknown {
+  const mounts = list(field(value, 'Value'), 'mounts')
+  let store = mounts.find((mount) => field(mount, 'mountpoint') === '/blocks')
+    ?? mounts.find((mount) => field(mount, 'mountpoint') === '/') ?? field(value, 'Value')
+  while (typeof field(store, 'path') !== 'string' && field(store, 'child') !== undefined) store = field(store, 'child')
+  return store
 }
 
 /** Decodes one line of `pin/ls?stream=true`. */

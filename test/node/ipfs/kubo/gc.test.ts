@@ -191,7 +191,7 @@ describe.runIf(has('kubo'))(`garbage collection with kubo${needs('kubo')}`, () =
     await started.promise
     const added = addFile(peers.peer, randomBytes(5000))
     await expect.poll(() => peers.otherIpfs.blockCount, eventually).toBe(6)
-    expect(requests.filter((url) => url.includes('block/put'))).toEqual([])
+    expect(requests.filter((url) => url.includes('block/put?allow-big-block'))).toEqual([])
     running.resolve()
     await collecting
     expect(await isComplete(await added)).toBe(true)

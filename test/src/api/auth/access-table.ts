@@ -83,7 +83,8 @@ export const restTable: readonly Row[] = [
   row(
     [...writers('pin')],
     `
-    POST /add, POST /pins/recover, POST /pins/:cid/recover, POST /pins/:cid, POST /pins/:namespace/:path
+    POST /add, POST /pins/recover, POST /pins/:cid/recover, POST /pins/:cid, POST /pins/:namespace/:path,
+    POST /pinset/repair
   `
   ),
   // Removing.

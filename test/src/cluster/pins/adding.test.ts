@@ -29,12 +29,12 @@ it('a light peer accepts an add before it has published its first ping', async (
   expect(peer.pinCount()).toBe(1)
 })
 
-it('a server accepts an add while a slow disk delays its next ping', async () => {
+it('a server sends its pings, and accepts an add, while a slow disk delays its check', async () => {
   const cluster = await runningCluster(1, { monitorPingInterval: 1000 })
   const { peer, connector } = cluster.at(0)
   Object.assign(connector, { checkStorage: async () => await cluster.clock.sleep(5000) })
   await cluster.clock.advance(3000)
-  expect(peer.metrics('ping')).toEqual([])
+  expect(peer.metrics('ping')).toHaveLength(1)
   await collect(peer.add(files('a'), { pin: defaultPinOptions }))
   expect(peer.pinCount()).toBe(1)
 })

@@ -80,8 +80,10 @@ async function withKubo (
       post: async (url, request) => {
         const isList = url.includes('/pin/ls?')
         const cids = new URL(url).searchParams.getAll('arg')
-        if (!isList) calls.push(cids)
-        const text = await (isList ? respondToList(request) : respond(cids, request))
+        const isAdd = url.includes('/pin/add?')
+        if (isAdd) calls.push(cids)
+        const text =
+          await (isList ? respondToList(request) : isAdd ? respond(cids, request) : '{"Message":"not found"}')
         return {
           status: text.startsWith('{"Message') ? 500 : 200,
           body: (async function* () {

@@ -17,7 +17,8 @@ it.for([
     clock,
     stored: async (cids) => cids,
     isPinned: async () => false,
-    isWhole: async () => isWhole
+    isWhole: async () => isWhole,
+    onUploaded: async () => {}
   })
   if (isUploaded) await collect(guard.upload(each([[root]]), () => each([root.cid]), { caller: testPeer(1) }))
   guard.awaits(() => [root.cid])

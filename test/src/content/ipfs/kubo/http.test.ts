@@ -27,7 +27,8 @@ type MockResponse =
 const mockPost =
   (responses: Readonly<Record<string, MockResponse>>, requested: string[] = []): KuboPost => async (url, request) => {
     const path = url.replace('http://127.0.0.1:5001/api/v0/', '')
-    requested.push(path)
+    // The connector reads kubo's configuration once, before its first pin.
+    if (!path.startsWith('config?')) requested.push(path)
     const found = responses[path.split('?')[0] ?? ''] ?? '404 404 page not found'
     const response = typeof found === 'function' ? await found(request, path) : found
     if (response instanceof Error) throw response

@@ -45,12 +45,14 @@ function setup (
   const post: KuboPost = async (url, { signal }) => {
     const { pathname, searchParams } = new URL(url)
     const call = pathname.replace('/api/v0/', '')
-    requested.push(
-      `${call} ${
-        searchParams.getAll('arg').map((cid) => [one, two, three].findIndex((each) => each.toString() === cid) + 1)
-          .join(' ')
-      }`
-    )
+    if (call.startsWith('pin/')) {
+      requested.push(
+        `${call} ${
+          searchParams.getAll('arg').map((cid) => [one, two, three].findIndex((each) => each.toString() === cid) + 1)
+            .join(' ')
+        }`
+      )
+    }
     const aborted = Promise.withResolvers<never>()
     signal.addEventListener('abort', () => {
       aborted.reject(signal.reason as Error)
