@@ -75,6 +75,8 @@ function runOrThrow (program: string, args: readonly string[], env: NodeJS.Proce
 
 export interface Kubo extends DaemonProcess {
   readonly apiPort: number
+  /** The folder of its repository. */
+  readonly folder: string
   /** Sends POST /api/v0/<call> and returns the response body. Throws unless the status is 200. */
   readonly call: (call: string) => Promise<string>
   /** Reads a file without fetching from the network. Returns undefined if this kubo lacks any of its blocks. */
@@ -113,6 +115,7 @@ export async function createKubo (options: KuboSettings = {}): Promise<Kubo> {
   }
   return {
     apiPort,
+    folder,
     call,
     cat,
     ...daemon(
