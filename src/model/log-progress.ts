@@ -41,7 +41,6 @@ export interface Lag {
 /**
  * Whether a peer applies changes of the past, whose effects it holds back. A `stalled` replay lacks changes, and makes
  * no progress.
- * @internal
  */
 export type ReplayState = 'idle' | 'running' | 'stalled'
 

@@ -26,6 +26,7 @@ const connectPingDelay = 1_000
  */
 const smallCluster = 10
 
+/** @internal */
 export interface BackgroundComponents {
   readonly context: PeerContext
   readonly bootstrap: Bootstrapping | undefined
@@ -51,6 +52,7 @@ export interface AnnounceOptions extends AbortOptions {
   readonly isLeaving?: boolean | undefined
 }
 
+/** @internal */
 export class Background implements Startable {
   readonly #components: BackgroundComponents
   readonly tasks: TaskGroup
