@@ -129,6 +129,7 @@ it('repair continues across a gap in the history, and removes holders once the g
     expect(await script.problems(a)).toEqual(['offline'])
     expect((await a.peer.pinGet(file.root)).allocations).toHaveLength(2)
     await script.restart(a, () => {})
+    await script.wait(minute)
     expect(a.peer.lacking()).not.toContain('sync')
   })
 })

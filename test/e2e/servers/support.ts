@@ -1,4 +1,5 @@
 /** Helpers for the tests that follow the manual with `Machines`. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeEach, onTestFailed } from 'vitest'
 import { freePort } from '../../ports.ts'
 import { type Machine, Machines } from '../support/machines.ts'
@@ -22,7 +23,7 @@ export async function replyTo (url: string, init?: RequestInit): Promise<Reply> 
 }
 
 export interface GatewayMachine extends Machine {
-  /** Requests a path from the machine's gateway. */
+  /** Requests a path from the machine's gateway. It returns the first reply that does not ask to wait for a sync. */
   readonly visit: (path: string) => Promise<Reply>
 }
 
@@ -30,7 +31,13 @@ export interface GatewayMachine extends Machine {
 export async function createWithGateway (machines: Machines, name: string): Promise<GatewayMachine> {
   const port = await freePort()
   const machine = await machines.create(name, { CLUSTER_GATEWAY_LISTENMULTIADDRESS: `/ip4/127.0.0.1/tcp/${port}` })
-  return { ...machine, visit: async (path) => await replyTo(`http://127.0.0.1:${port}${path}`) }
+  const visit = async (path: string): Promise<Reply> => {
+    for (;; await sleep(100)) {
+      const reply = await replyTo(`http://127.0.0.1:${port}${path}`)
+      if (!reply.text.includes('still receiving the list of shared content')) return reply
+    }
+  }
+  return { ...machine, visit }
 }
 
 /** Kills the daemon, so that it cannot save anything, and starts it again. */

@@ -20,8 +20,11 @@ export type Member = SimMember<EmbeddedIpfs>
 const [minute, year] = [60_000, 365 * 86_400_000]
 
 /** Returns the pin of a file, or undefined if the peer lacks it or does not run. */
+/** Reads the peer's own pinset. `pinGet` may wait for another peer, which would stop the simulated clock. */
 export const pinOf = async (member: Member, { root }: SimFile): Promise<Pin | undefined> =>
-  member.isUp && !member.life.isPaused ? await member.peer.pinGet(root).catch(() => undefined) : undefined
+  member.isUp && !member.life.isPaused
+    ? await member.consensus.log.pinset.get(root).catch(() => undefined)
+    : undefined
 
 const hasPin = async (member: Member, file: SimFile): Promise<boolean> => await pinOf(member, file) !== undefined
 
