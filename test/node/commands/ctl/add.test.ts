@@ -30,7 +30,7 @@ beforeEach(async () => {
   host = (await serveApi({
     close: () => {},
     fetch: async (request) => {
-      onUpload()
+      if (request.url.includes('/add?')) onUpload()
       return await api.fetch(request)
     }
   })).host

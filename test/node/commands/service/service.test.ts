@@ -79,9 +79,11 @@ describe('init', () => {
     expect((await readdir(folder)).toSorted()).toEqual(['identity.json', 'peerstore', 'service.json'])
     expect((await stat(folder)).mode & 0o777).toBe(0o700)
     const written = await config()
-    expect(JSON.stringify({ ...written.cluster, peername: '', allowed_api_hosts: undefined })).toBe(
-      JSON.stringify({ ...goConfig.cluster, peername: '' })
-    )
+    expect(JSON.stringify({ ...written.cluster, peername: '', allowed_api_hosts: undefined, replication: undefined }))
+      .toBe(
+        JSON.stringify({ ...goConfig.cluster, peername: '' })
+      )
+    expect(written.cluster).toMatchObject({ replication: { scrub_interval: '720h0m0s' } })
     expect(written.consensus).toEqual(goConfig.consensus)
   })
 

@@ -98,6 +98,8 @@ export class KuboCluster {
   async add (name: string, copies: 'one' | 'all'): Promise<KuboFile> {
     const { subject, kubo, cluster: { root } } = this
     await writeFile(join(root, name), bytesOf(name))
+    // The subject is only preferred, so it must have announced its free space.
+    await untilReady(this.cluster)
     const holders = copies === 'one' ? `--copies 1 --allocations ${subject.peer.peerId.toString()}` : '--copies all'
     const add = `add -Q ${holders} ${join(root, name)}`
     const cid = CID.parse(await subject.must(`${add} --wait`))

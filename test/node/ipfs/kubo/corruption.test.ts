@@ -180,8 +180,11 @@ describe.runIf(has('kubo'))(`the list of damaged pins${needs('kubo')}`, () => {
     await expect(connector.pin(pin)).rejects.toThrow(`${leaf} is corrupt`)
     await corrupt(leaf)
     await connector.pin(pin)
-    await restart()
     expect(await connector.pinStatus(pin)).toBe('recursive')
+    // A pin that was just repaired is hashed again after a restart.
+    await restart()
+    await connector.pin(pin)
+    expect([await connector.pinStatus(pin), connector.damagedPins()]).toEqual(['recursive', 0])
 
     connector.markDamaged(root, root)
     await connect(new MemoryStore()).unpin(root)

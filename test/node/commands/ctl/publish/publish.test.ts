@@ -176,7 +176,7 @@ it('repeats a request whose response was lost, and creates one version', async (
   const posts: unknown[] = []
   const proxy = createServer((incoming, outgoing) => {
     const { method, url: path, headers } = incoming
-    const isLost = method === 'POST' && posts.push(path) === 1
+    const isLost = method === 'POST' && path?.startsWith('/names/') === true && posts.push(path) === 1
     incoming.pipe(request({ host: '127.0.0.1', port, method, path, headers }, (response) => {
       if (isLost) outgoing.destroy()
       else response.pipe(outgoing.writeHead(response.statusCode ?? 0, response.headers))
