@@ -52,7 +52,9 @@ async function contentPins (components: EditorContext, cid: CID, options: AbortO
     await components.consensus.log.pinset.get(each, options)
       ?? pinWith(each, { replicationFactorMin: -1, replicationFactorMax: -1 })
   const pin = await get(cid)
-  return pin.type === 'meta-pin' ? await Promise.all((await partsOf(components, pin, options)).map(get)) : [pin]
+  // The last result of a sharded add is the list of its shards.
+  const root: Pin = pin.type === 'clusterdag-pin' ? { ...pin, type: 'meta-pin', reference: cid } : pin
+  return root.type === 'meta-pin' ? await Promise.all((await partsOf(components, root, options)).map(get)) : [pin]
 }
 
 /** Yields the progress of one server, and its result if it had damage. A server that does not respond is skipped. */

@@ -154,7 +154,8 @@ export class InventoryService {
 
   #inputs (): string {
     const servers = this.#host.presence().filter(({ light }) => !light)
-    return JSON.stringify([this.#host.pinsetVersion(), this.#components.caveats(), servers])
+    const { pinError } = this.#components.tracker.counts()
+    return JSON.stringify([this.#host.pinsetVersion(), this.#components.caveats(), servers, pinError])
   }
 
   async #scan (table: FileTable): Promise<void> {
