@@ -115,7 +115,7 @@ function formatSummary (
       ? ''
       : wrapped('What to do:', ...tasks.slice(0, maxShown).flatMap(taskLines)) + more(tasks),
     notifications.length === 0 ? '' : wrapped('Monitoring:', ...notifications.flatMap(taskLines)),
-    lacksScrub ? 'Nothing checks the copies here. Set cluster.replication.scrub_interval to 720h.\n' : ''
+    lacksScrub ? 'Nothing checks the copies here: set cluster.replication.scrub_interval to 720h.\n' : ''
   ].filter((paragraph) => paragraph !== '').join('\n')
 }
 

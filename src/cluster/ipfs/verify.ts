@@ -308,7 +308,7 @@ class Verification {
         .catch((cause: unknown) => {
           if (!isCorrupt(cause)) throw cause
           throw new Error(
-            `block ${cid} is corrupt, and no machine supplied a copy. Retry the repair when a pinswarm server that has the block is online`,
+            `block ${cid} is corrupt, and no machine supplied a copy. Add the file again, restore it from a backup, or start a pinswarm server that has it and retry`,
             { cause }
           )
         })

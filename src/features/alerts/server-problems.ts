@@ -172,8 +172,8 @@ const sharedNode = eachServer('shared_node', 'alert', ({ name, sharesNodeWith: o
   return {
     title: `${name} and ${other} use the same IPFS node, so their copies count as one`,
     advice: sentences(
-      `Start another kubo for ${name}, set its address in ipfs_connector.ipfshttp.node_multiaddress, and restart ${name}.`,
-      'If the two kubos are clones, stop one and run "ipfs key rotate -o old" on it instead.'
+      `Start another kubo for ${name}, set its address as node_multiaddress in ipfs_connector.ipfshttp and in api.ipfsproxy, and restart ${name}.`,
+      'If the two kubos are clones, stop one instead, run "ipfs key rotate -o old" on it, and start it again.'
     )
   }
 })

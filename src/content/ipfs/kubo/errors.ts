@@ -20,7 +20,10 @@ export class IpfsError extends CodedError {
 export class CorruptBlockError extends Error {
   override name = 'CorruptBlockError'
   constructor (cid: CID, options?: ErrorOptions) {
-    super(`block ${cid} is corrupt in kubo's repository: run pinswarm ipfs verify --full --repair`, options)
+    super(
+      `block ${cid} is corrupt in kubo's repository: add the file again, or run pinswarm ipfs verify --full --repair`,
+      options
+    )
   }
 }
 

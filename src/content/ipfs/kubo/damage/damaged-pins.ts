@@ -36,7 +36,7 @@ export interface DamagedPinsComponents extends SavedCidsComponents {
 /** Returns the error of a damaged pin, with its remedy. */
 export const errorOf = ({ error }: Damage): Error =>
   error instanceof BlockNotFoundError
-    ? new Error(`${error.message} in kubo's repository: run pinswarm ipfs verify --repair`)
+    ? new Error(`${error.message} in kubo's repository: add the file again, or run pinswarm ipfs verify --repair`)
     : error
 
 export class DamagedPins {

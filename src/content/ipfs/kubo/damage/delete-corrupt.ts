@@ -31,7 +31,7 @@ export async function deleteCorruptBlocks (
           'this kubo cannot replace corrupt blocks (it lacks "ipfs repo verify --heal"): upgrade to kubo 0.39 or later, then repair again'
         )
       }
-      log.warn('kubo: %s', problem)
+      log.warn('kubo has deleted a block for a repair: %s', problem)
     }
   }
   try {

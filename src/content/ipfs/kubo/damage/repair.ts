@@ -120,9 +120,9 @@ export class KuboRepair {
     }
     if (found.length === corrupt.length) return found
     throw new Error(
-      `kubo can only delete all corrupt blocks at once, and ${
-        plural(corrupt.length - found.length, 'has', 'have')
-      } no replacement yet. Add or restore the other damaged files too, or run pinswarm ipfs verify --full --repair`
+      `kubo replaces all corrupt blocks together, and ${
+        plural(corrupt.length - found.length, 'block has', 'blocks have')
+      } no intact copy. Add or restore the other files that "pinswarm status --filter error" lists. To delete those blocks instead, run pinswarm ipfs verify --full --repair`
     )
   }
 
