@@ -2,8 +2,9 @@
 import type { PeerId } from '@libp2p/interface'
 import { ApiError } from '../src/api/errors.ts'
 import type { InventorySource } from '../src/api/routes/inventory.ts'
+import type { AbortOptions } from '../src/base/component.ts'
 import type { ClusterPeer } from '../src/cluster/peer.ts'
-import type { Inventory, InventoryFile } from '../src/features/repair/inventory/report.ts'
+import type { FileCheck, Inventory, InventoryFile } from '../src/features/repair/inventory/report.ts'
 import { timedCall } from '../src/network/rpc/timed-call.ts'
 
 export function forwardedInventory (peer: ClusterPeer): InventorySource {
@@ -13,25 +14,36 @@ export function forwardedInventory (peer: ClusterPeer): InventorySource {
   const unavailable = (): ApiError =>
     new ApiError(503, 'no reachable pinswarm server shares its inventory with this tab')
   const lags = (id: PeerId): number => Number(context.monitor.latestPing(id)?.lag !== undefined)
+  /** Sends a request to each trusted server in turn. Returns the first response, with the server that gave it. */
+  async function ask (call: (id: PeerId) => Promise<string>, { signal }: AbortOptions): Promise<[unknown, PeerId]> {
+    const servers = peer.members()
+      .filter(({ id, kind, state }) => kind !== 'tab' && state === 'present' && context.consensus.trust.isTrusted(id))
+      .sort((one, other) =>
+        lags(one.id) - lags(other.id) || Number(other.id.equals(source)) - Number(one.id.equals(source))
+      )
+    for (const { id } of servers) {
+      try {
+        return [JSON.parse(await call(id)), id]
+      } catch {
+        signal?.throwIfAborted()
+      }
+    }
+    throw unavailable()
+  }
   return {
     summary: async ({ signal }) => {
-      const servers = peer.members()
-        .filter(({ id, kind, state }) => kind !== 'tab' && state === 'present' && context.consensus.trust.isTrusted(id))
-        .sort((one, other) =>
-          lags(one.id) - lags(other.id) || Number(other.id.equals(source)) - Number(one.id.equals(source))
-        )
-      for (const { id } of servers) {
-        try {
-          const inventory = JSON.parse(
-            await timedCall(context, id, 'Replication.Inventory', {}, { signal })
-          ) as Inventory
-          source = id
-          return inventory
-        } catch {
-          signal?.throwIfAborted()
-        }
-      }
-      throw unavailable()
+      const [inventory, id] = await ask(
+        async (id) => await timedCall(context, id, 'Replication.Inventory', {}, { signal }),
+        { signal }
+      )
+      source = id
+      return inventory as Inventory
+    },
+    check: async ({ cids }, { signal }) => {
+      const [check] = await ask(async (id) => await timedCall(context, id, 'Replication.Check', cids, { signal }), {
+        signal
+      })
+      return check as FileCheck
     },
     files: async function* (since, { signal }) {
       if (source === undefined) throw unavailable()

@@ -17,20 +17,23 @@ import {
   text,
   timeText
 } from '../../base/encoding/json-codec.ts'
-import type { Inventory, InventoryFile } from '../../features/repair/inventory/report.ts'
+import type { FileCheck, Inventory, InventoryFile } from '../../features/repair/inventory/report.ts'
+import { maxCheckedFiles } from '../../features/repair/inventory/report.ts'
 import { fileKinds, fileStates, missingReasons } from '../../features/repair/reconciler/assessment.ts'
 import { pinReplicationJson, replicationJson } from '../../features/repair/reconciler/report-json.ts'
 import { replicationCaveats, replicationStates } from '../../features/repair/reconciler/report.ts'
-import { define, route, whole } from './definition.ts'
+import { define, isTrue, route, whole } from './definition.ts'
 import { pinJson } from './editing.ts'
 
 const total = { files: integer, bytes: int64.about('the sum of the known sizes') }
+
+const caveats = listOf(choice(replicationCaveats).about('a condition of the source that may make the inventory wrong'))
 
 const inventory: Codec<Inventory> = object({
   source: peerId,
   version: int64.about('increases when an entry changes; valid only for this source'),
   scanned_at: timeText,
-  caveats: listOf(choice(replicationCaveats).about('a condition of the source that may make the inventory wrong')),
+  caveats,
   ...total,
   unsized: integer.about('number of files whose size is unknown'),
   measuring: boolean.about('true while sizes are being read'),
@@ -45,9 +48,11 @@ const inventory: Codec<Inventory> = object({
     id: peerId,
     peername: text,
     problem: nullable(choice(['offline', 'unresponsive', 'unverified']).about('why none of its copies count')),
+    storage_failed: mark.about('true if it is unresponsive because its storage does not work'),
     last_seen: nullable(timeText),
     ...total,
     ...fieldsOf(['only_copy', 'unavailable', 'at_risk'], object(total)),
+    replaceable: optional(integer).about('number of the files at risk of which another server can take a copy'),
     fetching: integer.about('number of files that it is fetching'),
     failed: integer.about('number of files that it failed to pin'),
     full: optional(integer).about('number of the failed files that do not fit on it'),
@@ -63,6 +68,7 @@ const inventoryFile: Codec<InventoryFile> = object({
   copies: integer.about('number of reachable copies'),
   minimum: integer,
   missing: mapOf(choice(missingReasons)).about('the holders whose copies do not count'),
+  single_host: mark.about('true if the file is safe, but its several copies are all on one computer'),
   named: optional(object({
     name: text,
     content: cid,
@@ -71,6 +77,12 @@ const inventoryFile: Codec<InventoryFile> = object({
     degraded: integer.about('number of versions in a worse state than the current one. The worst decides the state')
   })).about('set for the current version of a name. Its other versions have the kind `part`')
 }).about({ title: 'InventoryFile' })
+
+const fileCheck: Codec<FileCheck> = object({
+  caveats,
+  files: listOf(inventoryFile).about('omits a CID that is not pinned'),
+  peernames: mapOf(text).about('the names of the holders whose copies are missing, by peer ID')
+}).about({ title: 'FileCheck' })
 
 export const replicationApi = define({
   replication: route('GET', '/health/replication', ['read'], { response: replicationJson }).about({
@@ -101,6 +113,22 @@ export const replicationApi = define({
     summary: 'List the size and reachable copies of each pin, as of the last inventory',
     returns: 'the entries',
     failures: { 400: 'invalid version', 500: 'failed to read the pinset', 503: 'this browser tab has no inventory' }
+  }),
+  checkFiles: route('GET', '/health/files', ['read'], {
+    query: {
+      cids: optional(text).about(`at most ${maxCheckedFiles} CIDs, separated by commas`),
+      sizes: isTrue.about('`true`: also read the kinds and sizes that are not known yet'),
+      settle: isTrue.about('`true`: first wait until batched changes to the pinset are written')
+    },
+    response: fileCheck
+  }).about({
+    summary: 'Ask the holders of a few files about their copies, without reading the whole pinset',
+    returns: 'the inventory entries of these files',
+    failures: {
+      400: 'an invalid CID, or too many',
+      500: 'failed to read the pinset',
+      503: 'this browser tab reaches no server'
+    }
   }),
   removeReappeared: route('DELETE', '/health/replication/reappeared/:cid', ['admin'], { response: pinJson }).about({
     summary: 'Remove a reappeared pin, even if it is a shard',

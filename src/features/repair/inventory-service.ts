@@ -1,19 +1,21 @@
 /** Provides the inventory of a server. It is built on request, and dropped when nobody has asked for a while. */
 import { CID } from 'multiformats/cid'
 import { pauseFor, withAnySignal } from '../../base/async/signals.ts'
-import { errorText } from '../../base/component.ts'
+import { type AbortOptions, errorText } from '../../base/component.ts'
 import { formatTime } from '../../base/encoding/go/json-time.ts'
 import type { ReplicationComponents } from '../../cluster/assembly/replication-service.ts'
 import { statusRequests } from '../../cluster/holders/status-requests.ts'
-import { restAfter, type Timing } from '../../cluster/holders/timing.ts'
+import type { Timing } from '../../cluster/holders/timing.ts'
 import type { RpcHandlers } from '../../network/rpc/rpc.ts'
-import type { SurveyHost } from './inventory/copy-survey.ts'
+import { checkFiles } from './inventory/check-files.ts'
 import { FileTable } from './inventory/file-table.ts'
-import type { Inventory, InventoryFile } from './inventory/report.ts'
+import type { FileCheck, FileCheckRequest, Inventory, InventoryFile } from './inventory/report.ts'
 import type { PeerHost } from './peer-host.ts'
 import type { ReplicationCaveat } from './reconciler/report.ts'
+import { maxTableAge, type Survey } from './reconciler/survey.ts'
 
 export interface InventoryComponents extends ReplicationComponents {
+  readonly survey: Survey
   /**
    * Returns the reasons why a result may be wrong. `wasLagging` is true if this peer lacked changes of the pinset when
    * the result was computed.
@@ -22,18 +24,6 @@ export interface InventoryComponents extends ReplicationComponents {
   readonly checkPinset: () => Promise<void>
 }
 
-interface Scan {
-  /** Summarizes the pinset and the peers at the start of the scan. */
-  readonly inputs: string
-  readonly wasLagging: boolean
-  readonly startedAt: number
-  readonly endedAt: number
-  /** The minimum pause between this scan and the next, in ms. */
-  readonly rest: number
-}
-
-/** The age in ms at which a scan is repeated, even if all copies were in place and nothing has changed. */
-const maxAge = 30_000
 /** How long a request waits for a scan or for sizes, in ms, before it is served from what is known. */
 const longestWait = 2_000
 /** The time in ms without requests after which the table is dropped, because it takes memory for every pin. */
@@ -45,8 +35,8 @@ export class InventoryService {
   readonly #timing: Timing
   readonly #signal: AbortSignal
   #table: FileTable | undefined
-  #last: Scan | undefined
-  #scanning: Promise<void> | undefined
+  /** The number of requests that wait for a scan, even if they have already been served from the previous one. */
+  #waiting = 0
   #measuring: Promise<void> | undefined
   #pruning: Promise<void> = Promise.resolve()
   #requestedAt = -Infinity
@@ -65,6 +55,8 @@ export class InventoryService {
     return {
       'Replication.Sizes': async (cids, { signal }) => await this.#host.sizes.describe(cids, { signal }),
       'Replication.Inventory': async () => JSON.stringify(await this.summary()),
+      'Replication.Check': async (cids, { signal }) =>
+        JSON.stringify(await this.check({ cids, sizes: true }, { signal })),
       'Replication.Files': async function* (versions) {
         for await (const since of versions) {
           for await (const file of files(Number(since))) yield JSON.stringify(file)
@@ -75,33 +67,75 @@ export class InventoryService {
   }
 
   async summary (): Promise<Inventory> {
-    await this.#components.checkPinset()
+    const { survey, checkPinset, caveats, options } = this.#components
+    await checkPinset()
     const table = await this.#current()
     const members = new Map(this.#components.members().map((member) => [member.id.toString(), member]))
-    const { peers, ...totals } = table.totals((id) => {
-      // The members follow the pings with a delay, during which a copy already counts.
-      const member = members.get(id)
-      return member && (this.#components.monitor.latestPing(member.id)?.host ?? member.host)
+    const { peers, ...totals } = table.totals({
+      // A peer may have run for a while after its last ping.
+      goneSince: new Map(
+        [...members].flatMap(([id, { state, lastSeen }]) =>
+          state === 'silent' && lastSeen !== undefined ? [[id, lastSeen + 2 * options.monitorPingInterval]] : []
+        )
+      ),
+      withSpace: () =>
+        this.#host.peers().filter(({ id, allocatable, free }) => survey.view.isUp(id) && allocatable && free > 0)
+          .map(({ id }) => id)
     })
     return {
       source: this.#host.self,
       version: table.version,
-      scanned_at: formatTime(this.#last?.startedAt ?? 0),
-      caveats: this.#components.caveats(this.#last?.wasLagging),
+      scanned_at: formatTime(survey.filledAt ?? 0),
+      caveats: caveats(table.wasLagging),
       ...totals,
       servers: [...members.values()].filter(({ kind }) => kind === 'server').length,
       measuring: this.#measuring !== undefined,
       peers: Array.from(peers, ([id, held]) => {
         const { name = '', lastSeen } = members.get(id) ?? {}
-        const seen = lastSeen === undefined ? null : formatTime(lastSeen)
-        return { id, peername: name, problem: table.survey.view.problemOf(id), last_seen: seen, ...held }
+        return {
+          id,
+          peername: name,
+          problem: survey.view.problemOf(id),
+          ...survey.view.peers.get(id)?.storageFailed === true && { storage_failed: true },
+          last_seen: lastSeen === undefined ? null : formatTime(lastSeen),
+          ...held
+        }
       })
     }
   }
 
   /** Lists the entries that have changed after a version of the summary. Scans only if there is no table. */
   async *files (since: number): AsyncGenerator<InventoryFile> {
-    yield* ((this.#last && this.#table) ?? await this.#current()).changedSince(since)
+    const table = this.#components.survey.filledAt === undefined ? undefined : this.#table
+    yield* (table ?? await this.#current()).changedSince(since)
+  }
+
+  /** Returns the current entries of a few files. Its cost does not depend on the size of the pinset. */
+  async check ({ cids, sizes, settle }: FileCheckRequest, { signal }: AbortOptions = {}): Promise<FileCheck> {
+    const { consensus: { log }, checkPinset, caveats, members } = this.#components
+    if (settle === true) await log.settled()
+    await checkPinset()
+    const table = await checkFiles(
+      {
+        host: this.#host.survey,
+        pinset: log.pinset,
+        requests: statusRequests(this.#components),
+        sizes: this.#host.sizes,
+        timing: this.#timing
+      },
+      cids,
+      { signal }
+    )
+    if (sizes === true && !table.isSettled) await this.#briefly(this.#measure(table))
+    const wanted = new Set(cids.map((cid) => CID.parse(cid).toString()))
+    const files = [...table.changedSince(0)].filter(({ cid }) => wanted.has(cid))
+    const lacking = new Set(files.flatMap(({ missing }) => Object.keys(missing)))
+    const names = lacking.size === 0 ? [] : members().map(({ id, name }) => [id.toString(), name] as const)
+    return {
+      caveats: caveats(table.wasLagging),
+      files,
+      peernames: Object.fromEntries(names.filter(([id]) => lacking.has(id)))
+    }
   }
 
   /**
@@ -109,8 +143,11 @@ export class InventoryService {
    * periodically.
    */
   expire (): void {
-    const isBusy = this.#scanning !== undefined || this.#measuring !== undefined
-    if (!isBusy && this.#host.monotonic() - this.#requestedAt >= idleTime) this.#table = this.#last = undefined
+    const isBusy = this.#waiting > 0 || this.#measuring !== undefined
+    if (!isBusy && this.#host.monotonic() - this.#requestedAt >= idleTime) {
+      this.#table = undefined
+      this.#components.survey.dropTable()
+    }
     // Even while there is no file table, the reconciler keeps storing sizes. Delete those of removed pins here, because
     // nothing else would.
     const { sizes, monotonic } = this.#host
@@ -124,57 +161,41 @@ export class InventoryService {
 
   /** Resolves when no scan or measurement is running. */
   async idle (): Promise<void> {
-    await Promise.allSettled([this.#scanning, this.#pruning])
+    await Promise.allSettled([this.#components.survey.idle(), this.#pruning])
     await this.#measuring
   }
 
   async #current (): Promise<FileTable> {
-    const table = this.#table ??= new FileTable(this.#tableHost(), this.#host.sizes, this.#timing)
-    const last = this.#last
-    const now = this.#host.monotonic()
+    const { survey } = this.#components
+    const table = this.#table ??= new FileTable(this.#host, this.#host.sizes)
     // After a pause in the requests, the last scan is too old to stand in for a slow one.
-    const isRecent = last !== undefined && now - this.#requestedAt < 2 * maxAge
-    if (this.#scanning === undefined && this.#isDue(table)) {
-      this.#scanning = this.#scan(table).finally(() => {
-        this.#scanning = undefined
-      })
-    }
+    const isRecent = survey.filledAt !== undefined && this.#host.monotonic() - this.#requestedAt < 2 * maxTableAge
     const wasMeasuring = this.#measuring !== undefined
-    await (isRecent ? this.#briefly(this.#scanning) : this.#scanning)
+    const filling = this.#fill(table)
+    await (isRecent ? this.#briefly(filling) : filling)
     if (!wasMeasuring) await this.#briefly(this.#measuring)
     this.#requestedAt = this.#host.monotonic()
     return table
   }
 
-  #isDue (table: FileTable): boolean {
-    if (this.#last === undefined) return true
-    const age = this.#host.monotonic() - this.#last.endedAt
-    return age >= this.#last.rest && (age >= maxAge || table.survey.isChanging || this.#last.inputs !== this.#inputs())
-  }
-
-  #inputs (): string {
-    const servers = this.#host.presence().filter(({ light }) => !light)
-    const { pinError } = this.#components.tracker.counts()
-    return JSON.stringify([this.#host.pinsetVersion(), this.#components.caveats(), servers, pinError])
-  }
-
-  async #scan (table: FileTable): Promise<void> {
-    const { clock, log } = this.#components
-    const options = { signal: this.#signal }
-    const [inputs, startedAt, started] = [this.#inputs(), clock.now(), this.#host.monotonic()]
-    const unmeasured = await table.scan(options).catch((error: unknown) => {
-      // Later requests must fail too, instead of being served from an old scan.
-      this.#last = undefined
-      throw error
-    })
-    const endedAt = this.#host.monotonic()
-    const wasLagging = table.survey.view.isLagging
-    this.#last = { inputs, wasLagging, startedAt, endedAt, rest: Math.min(maxAge, restAfter(endedAt - started)) }
-    this.#measuring ??= table.measure(unmeasured, options).catch((error: unknown) => {
-      log.debug('failed to read the sizes of pins: %s', errorText(error))
-    }).finally(() => {
+  async #fill (table: FileTable): Promise<void> {
+    this.#waiting++
+    await this.#components.survey.fill(table).finally(() => this.#waiting--)
+    if (!table.needsMeasuring || this.#measuring !== undefined) return
+    this.#measuring = this.#measure(table, true).finally(() => {
       this.#measuring = undefined
     })
+  }
+
+  /** Never rejects. `isComplete` is true for the table of the whole pinset. */
+  async #measure (table: FileTable, isComplete = false): Promise<void> {
+    const options = { signal: this.#signal }
+    try {
+      await table.measure(options)
+      if (isComplete) await table.prune(options)
+    } catch (error) {
+      this.#components.log.debug('failed to read the sizes of pins: %s', errorText(error))
+    }
   }
 
   async #briefly (work: Promise<void> | undefined): Promise<void> {
@@ -183,11 +204,5 @@ export class InventoryService {
     await withAnySignal([ended.signal, this.#signal], async (signal) => {
       await Promise.race([work, pauseFor(this.#components.clock, longestWait, signal)]).finally(() => ended.abort())
     })
-  }
-
-  #tableHost (): SurveyHost {
-    const { self, clock, monotonic, pins, pinsetVersion, audit, isAccepted, isStarting, partsOf, presence } = this.#host
-    const host = { self, clock, monotonic, pins, pinsetVersion, audit, isAccepted, isStarting, partsOf }
-    return { ...host, ...statusRequests(this.#components), peers: presence }
   }
 }

@@ -23,6 +23,7 @@ import type { PinElement } from '../../pinset/consensus/consensus.ts'
 import { FileSizes } from './reconciler/file-sizes.ts'
 import type { PeerFacts, PeerPresence, ReconcilerHost } from './reconciler/host.ts'
 import { activeAmong } from './reconciler/reconciler.ts'
+import type { SurveyHost } from './reconciler/survey.ts'
 import { ShardLists } from './shard-lists.ts'
 
 export interface HostComponents extends Omit<ReplicationComponents, 'membership' | 'announce' | 'onLagChange'> {
@@ -42,6 +43,31 @@ function bytesOf (metric: Metric | undefined): number {
   return Number.isFinite(bytes) && bytes > 0 ? bytes : 0
 }
 
+function surveyHost (host: PeerHost, pinErrors: () => number): SurveyHost {
+  const { self, clock, monotonic, pins, pinsetVersion, elements, contested, draining, isStarting, partsOf } = host
+  return {
+    self,
+    clock,
+    monotonic,
+    pins,
+    pinsetVersion,
+    elements,
+    contested,
+    draining,
+    isStarting,
+    partsOf,
+    pinErrors,
+    peers: host.presence,
+    // Rewards can start later than the peer.
+    get audit () {
+      return host.audit
+    },
+    get isAccepted () {
+      return host.isAccepted
+    }
+  }
+}
+
 /** Its members are bound, so that they can be spread into other objects. */
 export class PeerHost implements ReconcilerHost {
   readonly #components: HostComponents
@@ -59,6 +85,8 @@ export class PeerHost implements ReconcilerHost {
   readonly statuses: StatusRequests['statuses']
   readonly partsOf: ShardLists['partsOf']
   readonly sizes: FileSizes
+  /** The host of a survey, which needs no metrics. */
+  readonly survey: SurveyHost
 
   constructor (components: HostComponents) {
     const { self, clock, random, draining } = components
@@ -76,6 +104,7 @@ export class PeerHost implements ReconcilerHost {
       localBlock: async (cid, options) => await components.connector.blockGetLocal(cid, options),
       describe: async (peer, cids, options) => await this.#describe(peer, cids, options)
     })
+    this.survey = surveyHost(this, () => components.tracker.counts().pinError)
   }
 
   /**
@@ -117,7 +146,7 @@ export class PeerHost implements ReconcilerHost {
   /** Like `peers`, without the cost of reading the metrics. */
   presence = (): readonly PeerPresence[] => this.#components.members().map((member) => this.#presenceOf(member))
 
-  #presenceOf ({ id, state, kind }: Member): PeerPresence {
+  #presenceOf ({ id, state, kind, host }: Member): PeerPresence {
     const { self, monitor, freshness } = this.#components
     const ping = monitor.latestPing(id)
     const { partial, storageFailed, lag } = ping ?? {}
@@ -130,6 +159,8 @@ export class PeerHost implements ReconcilerHost {
       light: kind === 'tab',
       partial,
       node: ping?.ipfsId?.toString(),
+      // The members follow the pings with a delay, during which a copy already counts.
+      host: ping?.host ?? host,
       storageFailed: online && storageFailed,
       lag: id.equals(self) ? freshness.lag?.state : online ? lag : undefined,
       awaited: state === 'awaited' || hasOnlyPlaceholder
@@ -194,7 +225,6 @@ export class PeerHost implements ReconcilerHost {
           && metricNames.every((name) => name === disk || metric(name) !== undefined),
         admitted: admission && operator !== undefined,
         domain: operator ?? metric(domain)?.value ?? '',
-        host: monitor.latestPing(member.id)?.host,
         used: Math.max(0, capacity - free),
         free
       }

@@ -38,6 +38,7 @@ import type {
 } from './reconciler/report.ts'
 import { isOutdated, replicationCaveats, replicationStates } from './reconciler/report.ts'
 import { Reporter, type ReporterFindings } from './reconciler/reporter.ts'
+import { Survey } from './reconciler/survey.ts'
 import { Repair } from './repair.ts'
 import { ReplicationWarnings } from './replication-warnings.ts'
 import { caveatReason, whyNotSafe } from './safety.ts'
@@ -111,28 +112,15 @@ export class Replication implements ReplicationService {
       isGapOverdue: () => this.gaps.overdue > 0,
       isStarting: () => this.#isStarting()
     })
-    const { self, clock, monotonic, pins, pinsetVersion, elements, contested, draining, isStarting, partsOf } = host
+    const survey = new Survey(host.survey, this.#timing, this.#tasks.signal, statusRequests(components))
     this.#reporter = new Reporter(
-      {
-        self,
-        clock,
-        monotonic,
-        pins,
-        pinsetVersion,
-        elements,
-        contested,
-        draining,
-        isStarting,
-        partsOf,
-        peers: host.presence
-      },
-      this.#timing,
-      this.#tasks.signal,
-      followerMode ? undefined : statusRequests(components)
+      followerMode ? undefined : survey,
+      new Survey(host.survey, this.#timing, this.#tasks.signal)
     )
     this.inventory = new InventoryService(
       {
         ...components,
+        survey,
         caveats: (wasLagging) => this.#caveats(wasLagging),
         checkPinset: async () => await this.#checkPinset()
       },

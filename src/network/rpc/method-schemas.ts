@@ -130,6 +130,7 @@ export const methodSchemas: { readonly [M in RpcMethodName]: MethodSchema<M> } =
   'Replication.Pins': method('stream', str, str),
   'Replication.Inventory': method('unary', empty, str),
   'Replication.Files': method('stream', str, str),
+  'Replication.Check': method('unary', list(str, 100), str, { maxArgument: 128 * kib }),
   'Replication.Sizes': method('unary', list(str, 100), list(str, 100), { maxArgument: 128 * kib }),
   'Replication.Drains': method('unary', drainRecords, drainRecords, { maxArgument: 256 * kib }),
   'Replication.Gaps': method('unary', empty, list(str, maxGaps), { maxReply: 256 * kib }),

@@ -120,6 +120,8 @@ export interface RpcMethods {
   'Replication.Inventory': Unary<Empty, string>
   /** pinswarm servers only: lists the entries of the inventory that have changed after a version, as JSON. */
   'Replication.Files': Stream<string, string>
+  /** Takes CIDs, and returns the JSON of their `FileCheck`. */
+  'Replication.Check': Unary<readonly string[], string>
   /** pinswarm servers only: returns the kind and size of each CID whose root block the callee has. */
   'Replication.Sizes': Unary<readonly string[], readonly string[]>
   /** pinswarm only: merges the caller's drain records, and returns all records of the callee. */
@@ -266,6 +268,7 @@ export const rpcPolicy = {
   'Replication.Drains': 'trusted',
   'Replication.Inventory': 'trusted',
   'Replication.Files': 'trusted',
+  'Replication.Check': 'trusted',
   'Replication.Sizes': 'trusted',
   'IPFSConnector.BlockStream': 'trusted',
   'IPFSConnector.HasContent': 'trusted',

@@ -148,6 +148,7 @@ export const routes: Readonly<Record<Exclude<OperationName, Unmeasured>, Example
   sharedParents: request('POST /sharing/parents', { targets: [{ cid: '$FILE' }] }),
   inventory: request('GET /health/inventory'),
   inventoryFiles: request('GET /health/inventory/files'),
+  checkFiles: request('GET /health/files?cids=$FILE&sizes=true'),
   replication: request('GET /health/replication'),
   replicationPins: request('GET /health/replication/pins'),
   giveUpMissing: request('DELETE /sync/missing'),
@@ -231,7 +232,6 @@ export const scans: Readonly<Record<string, readonly string[]>> = {
     'pinswarm status',
     'pinswarm name ls'
   ],
-  'It takes the numbers of copies from the inventory of all files': ['pinswarm ls $TITLE', 'pinswarm ls $NAME'],
   'It checks or repairs the whole store': [
     'recoverAll',
     'verify',

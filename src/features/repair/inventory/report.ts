@@ -24,6 +24,8 @@ export interface InventoryFile {
   readonly minimum: number
   /** The holders whose copies do not count, by peer ID. A safe file can have some too. */
   readonly missing: Readonly<Record<string, MissingReason>>
+  /** True if the file is safe and has several copies, but all on one computer. Absent before 0.6.0. */
+  readonly single_host?: boolean | undefined
   /**
    * Set if the file is the current version of a published name. `kind` and `size` then describe the version's content.
    */
@@ -54,6 +56,8 @@ export interface InventoryPeer extends FileTotal {
   readonly peername: string
   /** Why none of its copies count. Null if it responds. */
   readonly problem: 'offline' | 'unresponsive' | 'unverified' | null
+  /** True if it is `unresponsive` because its disk or its IPFS node does not work. Absent before 0.6.0. */
+  readonly storage_failed?: boolean | undefined
   /** When its last ping arrived, in RFC 3339. Null if none is recorded. */
   readonly last_seen: string | null
   /** The files whose only reachable copy is on this peer. */
@@ -62,6 +66,8 @@ export interface InventoryPeer extends FileTotal {
   readonly unavailable: FileTotal
   /** The files in the state `at_risk` whose copy on this peer is missing. */
   readonly at_risk: FileTotal
+  /** The number of `at_risk` files of which another server has space to take a copy. Absent before 0.6.0. */
+  readonly replaceable?: number | undefined
   /** The number of files that it is fetching. */
   readonly fetching: number
   /** The number of files whose copy on this peer is missing with the reason `error` or `full`. */
@@ -69,8 +75,8 @@ export interface InventoryPeer extends FileTotal {
   /** The number of `failed` files that do not fit on this peer. Absent before 0.4.0. */
   readonly full?: number | undefined
   /**
-   * The files that this peer stores: the files that it should hold, minus `fetching` and `failed`. For a sharded file,
-   * only the shards on this peer count toward `bytes`. Absent before 0.4.0.
+   * The files that this peer stores: the files that it should hold, minus `fetching` and `failed`, and minus the
+   * files that were added or changed after it went offline. For a sharded file, only the shards on this peer count toward `bytes`. Absent before 0.4.0.
    */
   readonly held?: FileTotal | undefined
 }
@@ -105,4 +111,23 @@ export interface Inventory extends FileTotal {
   readonly servers?: number | undefined
   /** The peers that should hold files. `files` and `bytes` of each entry count the files that the peer should hold. */
   readonly peers: readonly InventoryPeer[]
+}
+
+/** The largest number of CIDs in one `FileCheck`. */
+export const maxCheckedFiles = 100
+
+export interface FileCheckRequest {
+  readonly cids: readonly string[]
+  /** Whether to read the kinds and sizes that are not known yet. @default false */
+  readonly sizes?: boolean | undefined
+  /** Whether to first wait until batched changes to the pinset are written. @default false */
+  readonly settle?: boolean | undefined
+}
+
+/** The inventory entries of a few files, for which the holders have just been asked. */
+export interface FileCheck extends Pick<Inventory, 'caveats'> {
+  /** A CID that is not pinned, or has expired, has no entry. */
+  readonly files: readonly InventoryFile[]
+  /** The known names of the holders whose copies are missing, by peer ID. */
+  readonly peernames: Readonly<Record<string, string>>
 }

@@ -34,8 +34,8 @@ export interface Assessment {
   readonly missing: Readonly<Record<string, MissingReason>>
   /** The holders of the only reachable copy. A sharded file can have several. */
   readonly soleHolders: readonly string[]
-  /** The holders of the reachable copies. A sharded file has one list for each shard. */
-  readonly locations: ReadonlyArray<readonly string[]>
+  /** True if there are several reachable copies, but all on one computer. For a sharded file, one such shard is enough. */
+  readonly isOnOneHost: boolean
 }
 
 /**
@@ -51,12 +51,17 @@ export function everywhereMinimum (
   return Math.max(1, Math.min(2, full.length))
 }
 
-/** `nodeOf` returns the IPFS node of a holder. The holders on one node have one copy between them. */
+/**
+ * Decides the state of a pin. Every command, alert and page shows the result of this function.
+ *
+ * `nodeOf` returns the IPFS node of a holder, and `hostOf` its computer. The holders on one node count as one copy.
+ */
 export function assess (
   minimum: number,
   holders: readonly string[],
   reasonOf: (peer: string) => MissingReason | undefined,
-  nodeOf = (peer: string): string => peer
+  nodeOf = (peer: string): string => peer,
+  hostOf = (peer: string): string => peer
 ): Assessment {
   const missing: Record<string, MissingReason> = {}
   const present: string[] = []
@@ -73,15 +78,16 @@ export function assess (
     return nodes.size - before
   }
   const copies = count(undefined)
+  const isOnOneHost = copies > 1 && new Set(present.map(hostOf)).size === 1
   return {
-    key: `${minimum} ${holders.map((peer) => peer + (missing[peer] ?? '')).join()}`,
+    key: `${minimum} ${copies} ${isOnOneHost} ${holders.map((peer) => peer + (missing[peer] ?? '')).join()}`,
     state: stateOf(Math.max(1, minimum), copies, count('fetching'), count('unverified')),
     copies,
     minimum,
     holders,
     missing,
     soleHolders: copies === 1 ? present : [],
-    locations: [present]
+    isOnOneHost
   }
 }
 
@@ -93,11 +99,20 @@ function stateOf (minimum: number, copies: number, fetching: number, unverified:
   return unverified > 0 ? 'unknown' : 'unavailable'
 }
 
+export const doubted = (assessment: Assessment): Assessment => ({
+  ...assessment,
+  key: `${assessment.key}?`,
+  state: 'unknown'
+})
+
 /** The assessment of a sharded file whose shards are not known. */
 export const unknownShards: Assessment = { ...assess(1, [], () => undefined), key: 'unknown', state: 'unknown' }
 
 /** The assessment of a shard that is not in the pinset. */
 export const missingShard: Assessment = { ...unknownShards, key: 'missing', state: 'unavailable' }
+
+export const isWorse = (one: Assessment, other: Assessment): boolean =>
+  fileStates.indexOf(one.state) < fileStates.indexOf(other.state)
 
 /** Combines the assessments of shards. A file needs all of them, so the worst one decides. */
 export function assessShards (shards: readonly Assessment[]): Assessment {
@@ -110,9 +125,24 @@ export function assessShards (shards: readonly Assessment[]): Assessment {
     holders: [...new Set(worstFirst.flatMap(({ holders }) => holders))],
     missing: Object.fromEntries(worstFirst.toReversed().flatMap(({ missing }) => Object.entries(missing))),
     soleHolders: [...new Set(worstFirst.flatMap(({ soleHolders }) => soleHolders))],
-    locations: worstFirst.flatMap(({ locations }) => locations)
+    isOnOneHost: worstFirst.some(({ isOnOneHost }) => isOnOneHost)
   }
 }
+
+/**
+ * Combines the assessment of a published name's current version with those of its other versions. The worst state wins,
+ * except that an unavailable older version only makes the name `at_risk`.
+ */
+export function assessName (current: Assessment, others: readonly Assessment[]): Assessment {
+  const worse = others.filter((other) => isWorse(other, current))
+  if (worse.length === 0) return current
+  const worst = assessShards([current, ...worse])
+  return worst.state === 'unavailable' ? { ...worst, state: 'at_risk' } : worst
+}
+
+/** Returns true if the file is safe, but one failing computer would destroy all of its several copies. */
+export const isSingleHost = ({ state, copies, isOnOneHost }: Assessment): boolean =>
+  state === 'safe' && copies > 1 && isOnOneHost
 
 /**
  * The kinds of entries in the inventory. `data` is any DAG that is not UnixFS. A `part` is a shard, a cluster DAG, or a

@@ -10,6 +10,7 @@ import type { PinJson } from '../../../model/pin/pin-json.ts'
 import {
   assess,
   type Assessment,
+  doubted,
   everywhereMinimum,
   type MissingReason,
   missingShard,
@@ -39,13 +40,17 @@ interface SizeSums {
 }
 
 /** Without a reconciler, no peer is draining and no replica is audited. */
-type Host<Peer extends PeerPresence> =
+export type ViewHost<Peer extends PeerPresence = PeerPresence> =
   & ReportHost<Peer>
   & Partial<Pick<ReconcilerHost, 'draining' | 'audit' | 'isAccepted'>>
-  & {
-    /** If true, a pin that seems safe is assessed as `unknown` while the local peer lags. @default false */
-    readonly doubtsOldPins?: boolean | undefined
-  }
+
+export interface AssessedPart {
+  /** Undefined for a part that is missing or unknown. */
+  readonly cid?: string
+  readonly assessment: Assessment
+  /** True if the assessment applies only to one root: assessing the part as a separate pin would not produce it. */
+  readonly isOwn: boolean
+}
 
 /**
  * The maximum number of assessments that are cached and shared between pins. A scan must not keep one for every pin.
@@ -53,7 +58,7 @@ type Host<Peer extends PeerPresence> =
 const maxAssessments = 10_000
 
 export class ClusterView<Peer extends PeerPresence = PeerPresence> {
-  readonly #host: Host<Peer>
+  readonly #host: ViewHost<Peer>
   readonly #timing: Timing
   readonly statuses: StatusLog
   readonly downtime: Downtime
@@ -98,7 +103,7 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   /** How long the local peer has been connected to another server, or undefined if it is not. */
   connectedFor: number | undefined
 
-  constructor (host: Host<Peer>, timing: Timing) {
+  constructor (host: ViewHost<Peer>, timing: Timing) {
     this.#host = host
     this.#timing = timing
     this.statuses = new StatusLog(host)
@@ -145,14 +150,40 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       this.statuses.clear()
     } else {
       const asked = this.polled()
-      const isPartial = (id: string): boolean => this.peers.get(id)?.partial === true
-      const isShort = this.#servers.filter((id) => !isPartial(id) && this.#isResponsive(id)).length < this.#minimumOfAll
-      const withSkipped = new Set(isShort ? this.#servers.filter(isPartial) : [])
+      const withSkipped = this.#neededPartialServers()
       await this.statuses.poll(requests, asked, options, (id) => withSkipped.has(id))
       this.#poll = { asked: new Set(asked), withSkipped }
     }
     this.refresh()
   }
+
+  /** Asks the holders about these pins alone, in place of `poll`. Afterwards, only these pins can be assessed. */
+  async ask (requests: StatusRequests, pins: readonly PinJson[], options: AbortOptions): Promise<void> {
+    this.refresh()
+    const replicas = pins.flatMap((pin) =>
+      (pin.replication_factor_min < 0 ? this.#servers : pin.allocations ?? []).filter((peer) => this.isUp(peer))
+        .map((peer) => ({ pin, peer }))
+    )
+    // A copy counts only once its holder has confirmed it.
+    for (const { pin, peer } of replicas) this.statuses.note(pin.cid, peer, 'fetching')
+    await this.statuses.check(requests, replicas, options)
+    this.#poll = { asked: new Set(replicas.map(({ peer }) => peer)), withSkipped: this.#neededPartialServers() }
+    this.refresh()
+  }
+
+  /** Returns the servers with a storage budget if too few others respond to hold the pins with factor -1. */
+  #neededPartialServers (): ReadonlySet<string> {
+    const isPartial = (id: string): boolean => this.peers.get(id)?.partial === true
+    const isShort = this.#servers.filter((id) => !isPartial(id) && this.#isResponsive(id)).length < this.#minimumOfAll
+    return new Set(isShort ? this.#servers.filter(isPartial) : [])
+  }
+
+  /** Returns true if two servers run on one computer. */
+  hasSharedHosts (): boolean {
+    return new Set(this.#servers.map(this.#hostOf)).size < this.#servers.length
+  }
+
+  readonly #hostOf = (peer: string): string => this.peers.get(peer)?.host ?? peer
 
   /** Records that the scan found a pin. Returns true if its replicas must be checked. See `StatusLog.visit`. */
   visit (pin: PinJson): boolean {
@@ -173,34 +204,28 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
       this.minimumOf(pin),
       [...new Set(this.allHoldersOf(pin))],
       (peer) => this.#reasonOf(pin.cid, peer),
-      (peer) => this.#sharing.get(peer)?.[0] ?? peer
+      (peer) => this.#sharing.get(peer)?.[0] ?? peer,
+      this.#hostOf
     )
     const mayBeOnPartialPeer = pin.replication_factor_min < 0 && found.state === 'unavailable'
       && this.#servers.some((peer) => !this.#holdersOfAll.includes(peer) && this.isUp(peer))
-    const mayHaveChanged = found.state === 'safe' && this.#host.doubtsOldPins === true && this.isLagging
-    const made: Assessment = mayBeOnPartialPeer || mayHaveChanged
-      ? { ...found, key: `${found.key}?`, state: 'unknown' }
-      : found
+    const made = mayBeOnPartialPeer ? doubted(found) : found
     const assessment = this.#assessments.get(made.key) ?? made
     if (this.#assessments.size < maxAssessments) this.#assessments.set(isOrdinary ? layout : made.key, assessment)
     return assessment
   }
 
   /**
-   * Assesses the parts of the sharded file `root`. A shard can belong to several files, and must meet both its own
-   * minimum number of copies and that of `root`. If the minimum of `root` is higher, it is recorded in `floors`. In the
-   * result, `isOwn` marks an assessment that applies only to `root`: assessing the part as a separate pin would not
-   * produce it.
+   * Assesses the parts of the sharded file `root`, as `partsOf` returns them. A shard can belong to several files, and must meet both its own
+   * minimum number of copies and that of `root`. If the minimum of `root` is higher, it is recorded in `floors`.
    */
-  async assessParts (
+  assessParts (
     root: PinJson,
-    options: AbortOptions,
+    parts: ReadonlyArray<PinJson | undefined> | undefined,
     floors = new Map<string, number>()
-  ): Promise<ReadonlyArray<{ readonly assessment: Assessment, readonly isOwn: boolean }>> {
-    if (this.#host.partsOf === undefined) return []
-    const parts = await this.#host.partsOf(root, options)
+  ): readonly AssessedPart[] {
     if (parts === undefined) return [{ assessment: unknownShards, isOwn: true }]
-    return parts.flatMap((part) => {
+    return parts.flatMap((part): AssessedPart | [] => {
       if (part === undefined) return { assessment: missingShard, isOwn: true }
       const min = this.minimumOf(root)
       if (part.type === 'clusterdag-pin') {
@@ -208,12 +233,12 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
         // otherwise every server would appear as a holder of the file.
         const assessment = this.assess(part)
         const isShort = ['unavailable', 'at_risk'].includes(assessment.state) && assessment.copies < min
-        return isShort ? { assessment, isOwn: false } : []
+        return isShort ? { cid: part.cid, assessment, isOwn: false } : []
       }
       const isWeaker = part.replication_factor_min >= 0 && part.replication_factor_min < min
       if (isWeaker) floors.set(part.cid, Math.max(min, floors.get(part.cid) ?? 0))
       const isOwn = isWeaker && this.minimumOf(part) < min
-      return { assessment: this.assess(isOwn ? { ...part, replication_factor_min: min } : part), isOwn }
+      return { cid: part.cid, assessment: this.assess(isOwn ? { ...part, replication_factor_min: min } : part), isOwn }
     })
   }
 
@@ -346,14 +371,15 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
    */
   summary (): string {
     const lagOf = (peer: string): string | undefined => this.peers.get(peer)?.lag
-    const sound = this.#holdersOfAll.filter((peer) => this.problemOf(peer) === null && lagOf(peer) === undefined).length
+    const sound = this.#holdersOfAll.filter((peer) => this.problemOf(peer) === null && lagOf(peer) === undefined)
+    const counts = [sound.length, new Set(sound.map(this.#hostOf)).size].map((count) => Math.min(2, count))
     const troubled = [...new Set([...this.loads.keys(), ...this.offline()])].filter((peer) =>
       this.problemOf(peer) !== null
     )
     const problems = troubled.map((peer) => `${peer} ${this.problemOf(peer) ?? ''}`).sort()
     const lags = [this.#host.self, ...this.loads.keys()].filter(lagOf).map((peer) => `${peer} ${lagOf(peer) ?? ''}`)
       .sort()
-    return [this.#minimumOfAll, Math.min(2, sound), ...this.draining, ...problems, ...lags, ...this.#sharing].join()
+    return [this.#minimumOfAll, ...counts, ...this.draining, ...problems, ...lags, ...this.#sharing].join()
   }
 
   /** Returns true if the peers have changed since the last call, and `summary()` no longer returns the given value. */

@@ -5,7 +5,8 @@ import type { ReplicationReport, ReplicationState } from './report.ts'
 
 /** The result of a scan. */
 export interface Findings
-  extends Pick<ReplicationReport, 'scannedAt' | 'pins' | 'counts' | 'states' | 'blocked' | 'overdue' | 'outOfSpace'>
+  extends
+    Pick<ReplicationReport, 'scannedAt' | 'pins' | 'counts' | 'states' | 'items' | 'blocked' | 'overdue' | 'outOfSpace'>
 {
   /** True if the pinset lacked changes that another server had applied. */
   readonly isOutdated?: boolean | undefined

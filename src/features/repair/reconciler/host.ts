@@ -21,6 +21,8 @@ export interface PeerPresence {
   readonly storageFailed?: boolean | undefined
   /** The ID of its IPFS node. Copies on one node count once. @default a node of its own */
   readonly node?: string | undefined
+  /** The hashed ID of its computer, if it announces one. */
+  readonly host?: string | undefined
   /** Set if it is online, and lacks changes of the pinset that another server has applied. */
   readonly lag?: LagState | undefined
   /** True if the local peer has just started, and is still waiting for the first ping from the described peer. */
@@ -38,8 +40,6 @@ export interface PeerFacts extends PeerPresence {
   readonly admitted?: boolean | undefined
   /** Its failure domain: the `tag:group` value or, with rewards, the payout address. */
   readonly domain: string
-  /** The hashed ID of its machine, if it announces one. */
-  readonly host?: string | undefined
   /** Used space, in bytes, without the part that the store can reclaim. */
   readonly used: number
   /** Free space, in bytes. */

@@ -44,6 +44,13 @@ export const replicationJson: Codec<ReplicationReport> = struct(
       reappeared: integer.about('number of pins that were probably removed while a reconciler changed them')
     }),
     states: optional(struct(fieldsOf(fileStates, integer.about('number of pins in this state')))),
+    items: optional(struct({
+      total: integer,
+      states: struct(fieldsOf(fileStates, integer.about('number of items in this state'))),
+      withoutCopy: integer.about('number of items without a reachable copy, including new ones'),
+      singleHost: integer.about('number of safe items whose copies are all on one computer'),
+      ...fieldsOf(['overdue', 'blocked', 'unverified'], integer.about('number of items with such a pin'))
+    })).about('counts a name with all its versions, or sharded content with all its parts, as one item'),
     blocked: struct(fieldsOf(blockedReasons, integer.about('number of blocked pins'))),
     overdue: integer.about('number of pins that have been under-replicated for the grace period'),
     gracePeriod: seconds,

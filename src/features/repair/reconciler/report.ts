@@ -58,6 +58,39 @@ export interface BehindPeer extends NamedPeer {
   readonly cause?: LagCause | undefined
 }
 
+/**
+ * The numbers of items, as `pinswarm ls` and the inventory count them. A folder is one item, and so is a published name
+ * with all its versions, or sharded content with all its parts.
+ */
+export interface ItemCounts {
+  readonly total: number
+  readonly states: Readonly<Record<FileState, number>>
+  /** The items without a reachable copy, including those whose first copy is being fetched. */
+  readonly withoutCopy: number
+  /** The safe items that have several copies, but all on one computer. */
+  readonly singleHost: number
+  /** The items with a pin that has been under-replicated for the grace period. */
+  readonly overdue: number
+  /** The items with a blocked pin. */
+  readonly blocked: number
+  /** The items with an unverified pin. */
+  readonly unverified: number
+}
+
+/** Returns the items of a report. A report of an earlier release has only pins, which then stand in for them. */
+export function itemsOf ({ items, pins, counts, states, overdue }: ReplicationReport): ItemCounts {
+  const { under_replicated: short, unavailable, blocked, unverified } = counts
+  return items ?? {
+    total: pins,
+    states: states ?? { unavailable, at_risk: short - unavailable, unknown: 0, pending: 0, safe: pins - short },
+    withoutCopy: unavailable,
+    singleHost: 0,
+    overdue,
+    blocked,
+    unverified
+  }
+}
+
 export interface ReplicationReport {
   /** The active reconciler, if there is one. */
   readonly reconciler: NamedPeer | undefined
@@ -78,6 +111,8 @@ export interface ReplicationReport {
   readonly counts: Readonly<Record<ReplicationState, number>>
   /** The number of pins in each state of the inventory. Undefined in the report of an earlier release. */
   readonly states?: Readonly<Record<FileState, number>> | undefined
+  /** Undefined in the report of a release before 0.6.0. */
+  readonly items?: ItemCounts | undefined
   /** The number of blocked pins, by reason. */
   readonly blocked: Readonly<Record<BlockedReason, number>>
   /** The number of pins that have been under-replicated for the grace period. */

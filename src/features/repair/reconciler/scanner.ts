@@ -6,11 +6,25 @@ import type { Timing } from '../../../cluster/holders/timing.ts'
 import type { PinJson } from '../../../model/pin/pin-json.ts'
 import { conflictedPins, type ConflictSource } from '../../../pinset/consensus/conflicts.ts'
 import { type Assessment, assessShards } from './assessment.ts'
-import type { ClusterView } from './cluster-view.ts'
+import type { AssessedPart, ClusterView, ViewHost } from './cluster-view.ts'
 import { type Findings, healthyCount, statesOf } from './health.ts'
-import type { ReconcilerHost, ReportHost } from './host.ts'
+import { healthy, ItemCounter, type Mark } from './item-counter.ts'
 import type { Decision, Replica } from './plan.ts'
 import type { PinReplication, ReplicationState } from './report.ts'
+
+export interface AssessedPin {
+  readonly pin: PinJson
+  readonly assessment: Assessment
+}
+
+/** Receives the assessment of every pin, including the healthy ones and the roots of sharded content. */
+export interface ScanObserver {
+  begin: (view: ClusterView) => void
+  /** Returns true if the peer has become a holder of the pin since the last scan. */
+  isNew: (pin: PinJson, peer: string) => boolean
+  add: (pins: readonly AssessedPin[], options: AbortOptions) => Promise<void>
+  end: (options: AbortOptions) => Promise<void>
+}
 
 /** The options of a scan. Without `requests`, it relies on pings. Without `decide`, it plans no changes. */
 export interface ScanOptions extends AbortOptions {
@@ -19,6 +33,9 @@ export interface ScanOptions extends AbortOptions {
    * unfinished pins.
    */
   readonly requests?: StatusRequests | undefined
+  /** If false, the scan skips the routine checks of recent pins, and the daily check of each pin. @default true */
+  readonly isRoutine?: boolean
+  readonly observer?: ScanObserver | undefined
   /** Called with each chunk of the pinset, before `decide` receives its pins. */
   readonly prepare?: (chunk: readonly PinJson[]) => Promise<void>
   /** Applies `plan` to a pin. */
@@ -27,7 +44,7 @@ export interface ScanOptions extends AbortOptions {
   readonly mayRebalance?: (pin: PinJson) => boolean
 }
 
-export type ScanHost = ReportHost & ConflictSource & Partial<Pick<ReconcilerHost, 'audit' | 'draining'>>
+export type ScanHost = ViewHost & ConflictSource
 
 export interface ScanResult {
   readonly findings: Findings
@@ -67,6 +84,17 @@ export const needsReplicas = (pin: PinJson, now: number): boolean =>
 /** Returns true for the root of sharded content that has not expired. */
 export const isLiveRoot = (pin: PinJson, now: number): boolean => pin.type === 'meta-pin' && isUnexpired(pin, now)
 
+/**
+ * Assesses the root of sharded content as a pin. Returns undefined unless the root has a problem that the separate
+ * assessments of its parts do not show, such as a missing shard.
+ */
+function problemOfRoot (parts: readonly AssessedPart[]): Assessment | undefined {
+  const short = parts.flatMap(({ assessment, isOwn }) => isOwn && assessment.state !== 'safe' ? assessment : [])
+  return short.length === 0 ? undefined : assessShards(short)
+}
+
+const noMarks: readonly Mark[] = []
+
 const hasFullHolder = ({ holders, missing }: Assessment): boolean => holders.some((peer) => missing[peer] === 'full')
 
 export class Scanner {
@@ -94,7 +122,9 @@ export class Scanner {
     this.#timing = timing
   }
 
-  async scan ({ requests, prepare, decide, mayRebalance, ...options }: ScanOptions): Promise<ScanResult> {
+  async scan (
+    { requests, isRoutine = true, observer, prepare, decide, mayRebalance, ...options }: ScanOptions
+  ): Promise<ScanResult> {
     const view = this.#view
     const started = this.#host.monotonic()
     const now = this.#host.clock.now()
@@ -111,10 +141,12 @@ export class Scanner {
       if ((queues[rank]?.length ?? 0) < maxBacklog) queues[rank]?.push(cid)
     }
     const states = { unavailable: 0, at_risk: 0, unknown: 0, pending: 0, safe: 0 }
-    const count = (pin: PinJson, assessment: Assessment, decision?: Decision): void => {
+    const count = (pin: PinJson, assessment: Assessment, decision?: Decision): readonly Mark[] => {
+      const marks: Mark[] = []
       states[assessment.state]++
       for (const state of this.#statesOf(assessment, decision)) {
         counts[state]++
+        if (state === 'blocked' || state === 'unverified') marks.push(state)
         if (state !== 'under_replicated') continue
         if (hasFullHolder(assessment)) outOfSpace = (outOfSpace ?? 0) + 1
         const key = view.statuses.problemsOf(pin.cid) === undefined && pin.type !== 'meta-pin'
@@ -122,13 +154,23 @@ export class Scanner {
           : pin.cid
         const since = this.#shortSince.get(key) ?? started
         shortSince.set(key, since)
-        if (started - since >= this.#timing.grace) overdue++
+        if (started - since < this.#timing.grace) continue
+        overdue++
+        marks.push('overdue')
       }
+      return marks
+    }
+    const items = new ItemCounter()
+    const observed: AssessedPin[] = []
+    const record = (pin: PinJson, assessment: Assessment, marks: readonly Mark[]): void => {
+      items.add(pin, assessment, marks)
+      if (observer !== undefined) observed.push({ pin, assessment })
     }
     const assess = (pin: PinJson): void => {
       const replicas = decide === undefined ? [] : view.replicasOf(pin)
       const decision = decide?.(pin, replicas)
-      count(pin, view.assess(pin), decision)
+      const assessment = view.assess(pin)
+      record(pin, assessment, count(pin, assessment, decision))
       for (const replica of replicas) if (replica.outOfSpace) view.downtime.failed(replica.peer)
       if (decision?.rule === 'blocked') blocked[decision.reason]++
       if (decision === undefined || decision.rule === 'blocked') return
@@ -138,26 +180,14 @@ export class Scanner {
       enqueue(isBalancing ? 5 : 1 + Math.min(3, healthyCount(replicas)), pin.cid)
     }
 
-    const isDue = this.#dueToday(now)
+    const routine = isRoutine ? this.#routineChecks(now) : undefined
     const sound = view.sound()
+    const assessesAll = observer !== undefined || view.hasSharedHosts()
     let unchecked: PinJson[] = []
     let pins = 0
     let total = 0
-    // A holder that has not received a pin does not list it as missing, so new pins are checked individually.
-    const recent = formatGoTime((this.#lastScan ?? now - this.#timing.scan) - propagationTime)
-    // Pins of the last day that reach this peer late, for example after a restart, are also checked individually.
-    const lastDay = formatGoTime(now - this.#timing.day)
-    let newest = this.#newest > lastDay ? this.#newest : lastDay
-    const scanned = newest
-    let [recentLeft, lateLeft] = [checkBatch, checkBatch]
-    const isRecent = ({ timestamp }: PinJson): boolean => {
-      if (timestamp >= recent) return recentLeft-- > 0
-      if (timestamp <= scanned) return false
-      if (timestamp > newest) newest = timestamp
-      return lateLeft-- > 0
-    }
     const roots: PinJson[] = []
-    this.#lastScan = now
+    observer?.begin(view)
     for await (const chunk of this.#host.pins(options)) {
       await prepare?.(chunk)
       for (const pin of chunk) {
@@ -168,26 +198,29 @@ export class Scanner {
         pins++
         total += Math.max(0, Math.min(pin.allocations?.length ?? 0, pin.replication_factor_max))
         for (const peer of pin.allocations ?? []) loads.set(peer, (loads.get(peer) ?? 0) + 1)
-        if (requests !== undefined && (view.visit(pin) || isDue(pin.cid) || isRecent(pin))) unchecked.push(pin)
+        if (observer !== undefined) this.#doubtNewHolders(pin, observer)
+        if (requests !== undefined && (view.visit(pin) || routine?.isDue(pin) === true)) unchecked.push(pin)
         else if (!this.#isInOrder(pin, sound) || (queues[5]?.length !== maxBacklog && mayRebalance?.(pin) === true)) {
           assess(pin)
-        }
+        } else record(pin, assessesAll ? view.assess(pin) : healthy, noMarks)
       }
+      await observer?.add(observed.splice(0), options)
       if (requests === undefined || unchecked.length < checkBatch) continue
       await this.#check(requests, unchecked, assess, options)
       unchecked = []
     }
-    // Advance `#newest` only once this peer has been connected for a scan interval. Before that, it may not know all
-    // holders, so the next scan must check the same pins again.
-    if ((view.connectedFor ?? 0) >= this.#timing.scan) this.#newest = newest
+    routine?.end()
     if (requests !== undefined) await this.#check(requests, unchecked, assess, options)
     const floors = new Map<string, number>()
     for (const root of roots) {
-      const assessment = await this.#assessRoot(root, options, floors)
-      if (assessment === undefined) continue
-      pins++
-      count(root, assessment)
+      const parts = await this.#assessParts(root, options, floors)
+      const problem = problemOfRoot(parts)
+      if (problem !== undefined) pins++
+      const assessment = items.addSharded(parts, problem === undefined ? noMarks : count(root, problem))
+      if (observer !== undefined) observed.push({ pin: root, assessment })
     }
+    await observer?.add(observed, options)
+    await observer?.end(options)
     states.safe = pins - counts.under_replicated
     for await (const { cid, kind } of conflictedPins(this.#host, options)) {
       if (kind === 'overwritten') enqueue(0, cid)
@@ -207,6 +240,7 @@ export class Scanner {
         pins,
         counts,
         states,
+        items: items.end(),
         blocked,
         overdue,
         outOfSpace,
@@ -237,7 +271,7 @@ export class Scanner {
       for (const pin of chunk) {
         const isAssessed = needsReplicas(pin, now) && !this.#isInOrder(pin, sound)
         const assessment = isLiveRoot(pin, now)
-          ? await this.#assessRoot(pin, options)
+          ? problemOfRoot(await this.#assessParts(pin, options))
           : isAssessed
           ? this.#view.assess(pin)
           : undefined
@@ -248,18 +282,23 @@ export class Scanner {
     }
   }
 
-  /**
-   * Assesses the root of sharded content. Returns undefined unless the root has a problem that the separate assessments
-   * of its parts do not show, such as a missing shard.
-   */
-  async #assessRoot (
+  /** A holder that has not received a pin does not list it as missing, so a new copy counts only after a check. */
+  #doubtNewHolders (pin: PinJson, observer: ScanObserver): void {
+    const view = this.#view
+    for (const peer of view.allHoldersOf(pin)) {
+      if (observer.isNew(pin, peer) && view.isUp(peer) && view.statuses.problemsOf(pin.cid)?.has(peer) !== true) {
+        view.statuses.note(pin.cid, peer, 'fetching')
+      }
+    }
+  }
+
+  async #assessParts (
     root: PinJson,
     options: AbortOptions,
     floors?: Map<string, number>
-  ): Promise<Assessment | undefined> {
-    const parts = await this.#view.assessParts(root, options, floors)
-    const short = parts.flatMap(({ assessment, isOwn }) => isOwn && assessment.state !== 'safe' ? assessment : [])
-    return short.length === 0 ? undefined : assessShards(short)
+  ): Promise<readonly AssessedPart[]> {
+    const { partsOf } = this.#host
+    return partsOf === undefined ? [] : this.#view.assessParts(root, await partsOf(root, options), floors)
   }
 
   #statesOf (assessment: Assessment, decision: Decision | undefined): ReplicationState[] {
@@ -288,6 +327,33 @@ export class Scanner {
       && holders.every((peer, at) =>
         sound.has(peer) && holders.indexOf(peer) === at && this.#host.audit?.(peer, pin.cid) !== 'failed'
       )
+  }
+
+  /** Selects the pins that one scan checks individually, although no holder has reported a problem with them. */
+  #routineChecks (now: number): { readonly isDue: (pin: PinJson) => boolean, readonly end: () => void } {
+    const isDueToday = this.#dueToday(now)
+    // A holder that has not received a pin does not list it as missing, so new pins are checked individually.
+    const recent = formatGoTime((this.#lastScan ?? now - this.#timing.scan) - propagationTime)
+    // Pins of the last day that reach this peer late, for example after a restart, are also checked individually.
+    const lastDay = formatGoTime(now - this.#timing.day)
+    let newest = this.#newest > lastDay ? this.#newest : lastDay
+    const scanned = newest
+    let [recentLeft, lateLeft] = [checkBatch, checkBatch]
+    this.#lastScan = now
+    return {
+      isDue: ({ cid, timestamp }) => {
+        if (isDueToday(cid)) return true
+        if (timestamp >= recent) return recentLeft-- > 0
+        if (timestamp <= scanned) return false
+        if (timestamp > newest) newest = timestamp
+        return lateLeft-- > 0
+      },
+      end: () => {
+        // Advance `#newest` only once this peer has been connected for a scan interval. Before that, it may not know
+        // all holders, so the next scan must check the same pins again.
+        if ((this.#view.connectedFor ?? 0) >= this.#timing.scan) this.#newest = newest
+      }
+    }
   }
 
   /** Selects the pins whose slot has begun since the last scan. Slots follow the wall clock, to survive restarts. */

@@ -87,11 +87,11 @@ it('a list of shards that only an offline server has is unavailable, and so is i
     contested: async function* () {}
   }
   const view = new ClusterView(host, timing)
-  const states = async (): Promise<string[]> =>
-    (await view.assessParts(pinJson('root', 1, 1, []), {})).map(({ assessment }) => assessment.state)
+  const states = (): string[] =>
+    view.assessParts(pinJson('root', 1, 1, []), [list, large]).map(({ assessment }) => assessment.state)
   view.refresh()
-  expect(await states()).toEqual(['safe'])
+  expect(states()).toEqual(['safe'])
   view.statuses.note('list', 'b', 'error')
-  expect(await states()).toEqual(['unavailable', 'safe'])
+  expect(states()).toEqual(['unavailable', 'safe'])
   expect(await collect(new Scanner(host, view, timing).list('unavailable', {}))).toMatchObject([{ offline: ['a'] }])
 })

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { systemClock } from '../../../../../src/base/component.ts'
 import { timingFor } from '../../../../../src/cluster/holders/timing.ts'
-import { Reporter } from '../../../../../src/features/repair/reconciler/reporter.ts'
+import { Survey } from '../../../../../src/features/repair/reconciler/survey.ts'
 
 it('spends a tenth of the time on scans while the pinset keeps changing, and retries a failed scan', async () => {
   let [now, scans] = [0, 0]
-  const reporter = new Reporter(
+  const survey = new Survey(
     {
       self: 'a',
       clock: systemClock,
@@ -23,7 +23,7 @@ it('spends a tenth of the time on scans while the pinset keeps changing, and ret
     timingFor(3_600_000),
     new AbortController().signal
   )
-  await expect(reporter.findings()).rejects.toThrow('the disk failed')
-  for (; now < 100_000; now += 100) await reporter.findings()
+  await expect(survey.findings(0)).rejects.toThrow('the disk failed')
+  for (; now < 100_000; now += 100) await survey.findings(0)
   expect(scans).toBe(11)
 })
