@@ -114,6 +114,8 @@ export interface PinEditor extends PinEditing, Startable {
   unpinned: (pin: Pin) => void
   /** Checks whether the local IPFS node stores each of the DAGs, pinned or not. */
   hasContent: (roots: readonly DagRoot[], options: AbortOptions) => Promise<readonly ContentState[]>
+  /** Returns the cause and the remedy if old versions could not be removed for a day. @internal */
+  readonly retentionProblem?: (() => string | undefined) | undefined
   /** Further RPC methods that the editor serves. @internal */
   readonly handlers?: RpcHandlers | undefined
 }

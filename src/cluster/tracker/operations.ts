@@ -177,6 +177,12 @@ export class Operations {
     return undefined
   }
 
+  /** Moves a queued operation to the front of the priority queue. */
+  promote (cid: CID): void {
+    const state = this.#waiting.get(cid.bytes)
+    if (state?.phase === 'queued') this.#waiting.set(cid.bytes, { ...state, priority: true }, true)
+  }
+
   /** Takes up to `count` more queued operations without waiting. */
   takeMore (type: OperationType, count: number): readonly Operation[] {
     const more: Operation[] = []

@@ -11,9 +11,11 @@ import type { PeerConnector } from '../../content/ipfs/peer-connector.ts'
 import { isStorageFull, PinTimeoutError } from '../../model/blocks/errors.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { isAllocatedTo, isEverywhere, pinWith } from '../../model/pin/pin.ts'
+import { belongsToName } from '../../model/pin/versions.ts'
 import type { PinsetReader } from '../../pinset/reader/pinset.ts'
 import type { Keeper } from './keeper.ts'
 import { Leftovers } from './leftovers.ts'
+import { NewestFirst } from './newest-first.ts'
 import type { Operation, OperationState, OperationType } from './operation.ts'
 import type { Operations } from './operations.ts'
 import { maxBatchSizes, pinAllOf, PinBatcher } from './pin-batcher.ts'
@@ -66,6 +68,7 @@ export class Workers {
   readonly #options: WorkersOptions
   readonly #stalls: Stalls
   readonly #leftovers: Leftovers
+  readonly #versions: NewestFirst
   /** Only set if the connector can pin several CIDs in one call. */
   readonly #batcher: PinBatcher | undefined
 
@@ -74,6 +77,7 @@ export class Workers {
     this.#options = options
     this.#stalls = new Stalls(components, options.concurrentPins)
     this.#leftovers = new Leftovers(components)
+    this.#versions = new NewestFirst(components)
     const pinAll = pinAllOf(components.connector, components.keeper)
     this.#batcher = pinAll && new PinBatcher({
       ...components,
@@ -105,6 +109,7 @@ export class Workers {
     const { priorityPinMaxAge, priorityPinMaxRetries } = this.#options
     if (type === 'remote') this.#leftovers.add(pin.cid)
     else this.#components.retention.forget(pin.cid)
+    if (type === 'pin') this.#versions.queued(pin)
     return this.#components.operations.enqueue(type, pin, {
       now,
       priority: (attempts) =>
@@ -247,6 +252,7 @@ export class Workers {
       if (pin === undefined) throw new TypeError('the queued pin operation does not specify what to pin')
       const { keeper, operations } = this.#components
       if (keeper.refusal !== undefined && !keeper.has(operation.key)) throw asError(keeper.refusal(pin.cid))
+      if (belongsToName(pin)) await this.#versions.turnOf(pin, { signal })
       await this.#components.reclaimer.fit(operation.key, async () => {
         await this.#components.connector.pin(pin, {
           signal,

@@ -16,7 +16,7 @@ export interface LocalSource {
 
 /** Returns the checks that every server runs. `diskProblems` lists the disk faults of a store that still works. */
 export function localSources (
-  peer: Pick<ClusterPeer, 'context' | 'ignoredChanges'>,
+  peer: Pick<ClusterPeer, 'context' | 'ignoredChanges' | 'retentionProblem'>,
   diskProblems: () => readonly string[] = () => []
 ): readonly LocalSource[] {
   const { self, options, connector, freshness } = peer.context
@@ -33,6 +33,7 @@ export function localSources (
     { name: 'disk', find: disk },
     { name: 'unclaimed', find: () => unclaimedProblem(machine(), connector.unclaimedBytes()) },
     { name: 'pinset_lost', find: () => freshness.hasLostChanges ? pinsetLoss() : undefined },
+    { name: 'retention', find: () => peer.retentionProblem },
     { name: 'untrusted', find: () => peer.ignoredChanges }
   ]
 }

@@ -36,6 +36,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `unclaimed`: this peer's store has blocks that none of its records explains.
  * - `pinset_lost`: this peer's pinset has lost changes that no other server has supplied.
  * - `shared_node`: two servers use the same IPFS node.
+ * - `retention`: this peer could not remove old versions for a day.
  */
 export const alertNames = [
   'offline',
@@ -56,7 +57,8 @@ export const alertNames = [
   'unclaimed',
   'behind',
   'pinset_lost',
-  'shared_node'
+  'shared_node',
+  'retention'
 ] as const
 export type AlertName = typeof alertNames[number]
 

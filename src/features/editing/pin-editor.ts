@@ -64,6 +64,7 @@ export const pinEditor = ({ keepsVersion, ...options }: PinEditorOptions = {}): 
       pruner.unpinned(pin.cid)
       removals.add(pin)
     },
+    retentionProblem: () => pruner.problem(),
     hasContent: async (roots, abort) => await localContent(peer, roots, abort),
     handlers: {
       ...names && nameHandlers(peer, names),

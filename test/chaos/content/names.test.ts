@@ -176,6 +176,82 @@ it.for([-1, 1])('applies keepFor although the clock of the author is %i year ahe
   })
 })
 
+/** The content of one of several versions that share no block, each of about 100 kB. */
+const night = (number: number) => ({ page: `${number}`.repeat(100_000) })
+const holds = async (member: Member, version: NameVersion | undefined): Promise<boolean> =>
+  (await member.ipfs.peer.context.tracker.status(CID.parse(version?.cid ?? ''))).status === 'pinned'
+
+it('a small holder that returns after many versions fetches the current one first', async () => {
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    await script.run(b.stop())
+    await script.wait(2 * minute)
+    for (let number = 1; number <= 8; number++) await publisher(script, a)(folder(night(number)), { keep: 2 })
+    b.ipfs.blocks.capacity = 350_000
+    await script.run(b.start())
+    await script.wait(minute)
+    const versions = await versionsOn(b)
+    expect([versions.length, await holds(b, versions[0])]).toEqual([8, true])
+    await script.wait(retention + 30 * minute)
+    expect(await versionsOn(b)).toHaveLength(2)
+    expect((await script.report(a)).counts.under_replicated).toBe(0)
+  })
+})
+
+it.for(['intact', 'corrupt'])(
+  'frees a holder that is full of old versions only if another copy is %s',
+  async (copy) => {
+    await scripted({ peers: 2 }, async (script, a, b) => {
+      b.ipfs.blocks.capacity = 350_000
+      for (let number = 1; number <= 6; number++) {
+        await publisher(script, a)(folder(night(number)), { keep: 2 }).catch((error: unknown) => {
+          expect(error).toMatchObject({ errorCode: 'fewer_copies' })
+        })
+        await script.wait(1000)
+      }
+      const [current] = await versionsOn(a)
+      expect(await holds(b, current)).toBe(false)
+      if (copy === 'corrupt') {
+        const { blocks } = await versionFile(current as NameVersion, night(6))
+        for (const key of blocks) a.ipfs.blocks.corrupt(key)
+      }
+      await script.wait(retention + 30 * minute)
+      expect([(await versionsOn(a)).length, await holds(b, current)]).toEqual(
+        copy === 'intact' ? [2, true] : [6, false]
+      )
+    })
+  }
+)
+
+it('raises an alert with the reason once retention has been blocked for a day', async () => {
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    for (const text of [1, 2]) await publisher(script, a)(page(text), { keep: 1 })
+    await script.run(b.stop())
+    await script.wait(23 * gracePeriod)
+    expect(await script.problems(a)).not.toContain('retention')
+    await script.wait(3 * gracePeriod)
+    expect(await script.problems(a)).toContain('retention')
+    expect(a.ipfs.peer.retentionProblem).toMatch(/^Old versions of "my notes\/2026" .* 1 of 2 confirmed copies/)
+    await script.run(b.start())
+    await script.wait(retention)
+    expect([(await versionsOn(a)).length, a.ipfs.peer.retentionProblem]).toEqual([1, undefined])
+  })
+})
+
+it('removes no version by its date for a day after the clocks have jumped, even across restarts', async () => {
+  await scripted({ peers: 2 }, async (script, a, b) => {
+    const day = 24 * gracePeriod
+    for (const text of [1, 2]) await publisher(script, a)(page(text), { keep: 1, keepFor: 30 * day })
+    await script.wait(retention)
+    for (const { clock } of [a, b]) clock.skew = 365 * day
+    await script.wait(day / 2)
+    for (const member of [a, b]) await script.restart(member, () => {})
+    await script.wait(day / 2 - gracePeriod)
+    expect(await versionsOn(a)).toHaveLength(2)
+    await script.wait(2 * gracePeriod)
+    expect(await versionsOn(a)).toHaveLength(1)
+  })
+})
+
 it('writes nothing for a retry, for equal content or for a shrunken folder', async () => {
   await scripted({ crdt: { batching: { maxBatchSize: 100, maxBatchAge: 5000 } } }, async (script, a) => {
     const publish = publisher(script, a)
