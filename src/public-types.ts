@@ -8,7 +8,8 @@ export type {
   Delivery,
   EntryAttributes,
   ExistingPin,
-  KeepOptions
+  KeepOptions,
+  PinCallOptions
 } from './content/adder/adder.ts'
 export type { AdderComponents, ChoosePeers } from './content/adder/components.ts'
 export type { fit, FitOf } from './model/pin/fit.ts'
@@ -147,6 +148,7 @@ export type {
   BehindPeer,
   BlockedReason,
   blockedReasons,
+  ItemCounts,
   NamedPeer,
   OfflineHolder,
   PeerPins,

@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../base/component.ts'
-import type { Added, AddEntry, AddOptions } from '../content/adder/adder.ts'
+import type { Added, AddEntry, AddOptions, PinCallOptions } from '../content/adder/adder.ts'
 import type { ContentNode } from '../content/ipfs/dag/content-reader.ts'
 import type { Names } from '../content/versions/names.ts'
 import type { ResolveOptions } from '../model/blocks/connector.ts'
@@ -69,9 +69,9 @@ export interface Cluster {
   join: (address: Multiaddr, options?: AbortOptions) => Promise<void>
 
   /** Pins a CID, or updates the options of its pin. Returns the resulting pin. */
-  pin: (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions) => Promise<Pin>
+  pin: (cid: CID, options?: Partial<PinOptions>, abort?: PinCallOptions) => Promise<Pin>
   /** Pins the CID that an /ipfs/, /ipns/ or /ipld/ path resolves to. */
-  pinPath: (path: string, options?: Partial<PinOptions>, abort?: AbortOptions) => Promise<Pin>
+  pinPath: (path: string, options?: Partial<PinOptions>, abort?: PinCallOptions) => Promise<Pin>
   /** Returns the removed pin. Rejects with PinNotFoundError if the CID is not pinned. */
   unpin: (cid: CID, options?: AbortOptions) => Promise<Pin>
   unpinPath: (path: string, options?: AbortOptions) => Promise<Pin>

@@ -7,7 +7,7 @@ import { startAll, stopAll } from '../base/component.ts'
 import { FollowerModeError, PinNotFoundError } from '../base/errors.ts'
 import { traced, tracedEach } from '../base/observations/tracer.ts'
 import { version } from '../base/version.ts'
-import type { Added, AddEntry, AddOptions } from '../content/adder/adder.ts'
+import type { Added, AddEntry, AddOptions, PinCallOptions } from '../content/adder/adder.ts'
 import type { ContentNode } from '../content/ipfs/dag/content-reader.ts'
 import { readContent } from '../content/ipfs/dag/content-reader.ts'
 import { parsePath } from '../content/ipfs/dag/resolve.ts'
@@ -156,11 +156,11 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
     this.context.log.info('joined the cluster of', member.toString())
   }
 
-  async pin (cid: CID, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
+  async pin (cid: CID, options?: Partial<PinOptions>, abort?: PinCallOptions): Promise<Pin> {
     await this.#writable(abort)
     return await this.#traced('cluster/Pin', cid, async () => await this.#parts.pipeline.pin(cid, options, abort))
   }
-  async pinPath (path: string, options?: Partial<PinOptions>, abort?: AbortOptions): Promise<Pin> {
+  async pinPath (path: string, options?: Partial<PinOptions>, abort?: PinCallOptions): Promise<Pin> {
     await this.#writable(abort)
     return await this.#traced(
       'cluster/PinPath',
@@ -332,6 +332,11 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
 
   connection (): ConnectionState {
     return this.#parts.connection.state
+  }
+
+  /** The cause and the remedy if old versions could not be removed for a day. @internal */
+  get retentionProblem (): string | undefined {
+    return this.#parts.editor?.retentionProblem?.()
   }
 
   lacking (): readonly Lacking[] {

@@ -6,6 +6,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import type { Added } from '../../content/adder/adder.ts'
 import { recordKey, versionPrefix } from '../../content/versions/syntax.ts'
 import type { EditOptions, PinEdit } from '../../model/pin/editing.ts'
+import { laterExpiry } from '../../model/pin/kept-options.ts'
 import type { PinSummary } from '../../model/pin/pin-info.ts'
 import type { Pin, PinOptions } from '../../model/pin/pin.ts'
 import { isShared, shareKey, unshared } from '../../model/pin/sharing.ts'
@@ -123,6 +124,13 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     if (metadata?.[recordKey] !== undefined) requireAdminForVersions()
     if (typeof metadata?.[shareKey] === 'string') requireSharing(grant, source)
   }
+  /** An earlier expiry removes a file, so it needs the same scope. Only the root of sharded content ever expires. */
+  const checkReplaced = (pin: Pin, before: Pin): void => {
+    const isShortened = laterExpiry(pin.expireAt, before.expireAt) !== pin.expireAt
+    if (isShortened && (pin.type === 'pin' || pin.type === 'meta-pin') && !hasScope(grant, 'unpin')) {
+      throw forbidden('this CID is already pinned, and giving it an earlier expiry needs the scope unpin')
+    }
+  }
   const mayRead = hasScope(grant, 'read')
   /**
    * Removes the name, metadata and origins that `result` inherited from the pin `source`, if that pin belongs to
@@ -215,7 +223,14 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
     }
     try {
       const onExisting = mayRead ? options.onExisting : undefined
-      yield* cluster.add(entries, { ...options, pin: owned(options.pin), beforePins, restrict, onExisting })
+      yield* cluster.add(entries, {
+        ...options,
+        pin: owned(options.pin),
+        beforePins,
+        restrict,
+        checkReplaced,
+        onExisting
+      })
     } finally {
       reservation?.release(pinned)
     }
@@ -266,7 +281,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       const keepsMark = before && isShared(before) && (before.mode === 'recursive' || options.mode === 'direct')
       checkMetadata(keepsMark ? { metadata: unshared(options.metadata ?? {}) } : options)
       const wanted = isUpdate ? await updating(options, abort) : options
-      const make = async (): Promise<Pin> => await cluster.pin(cid, owned(wanted), abort)
+      const make = async (): Promise<Pin> => await cluster.pin(cid, owned(wanted), { ...abort, checkReplaced })
       return await copying(pinUpdate ?? cid, abort, async () => await reserved(cid, make))
     },
     pinPath: async (path, options = {}, abort = {}) => {
@@ -274,7 +289,7 @@ export function scopedCluster (cluster: Cluster, grant: Grant): Cluster {
       checkNewName(options.name)
       checkMetadata(options)
       const wanted = await updating(options, abort)
-      const make = async (): Promise<Pin> => await cluster.pinPath(path, owned(wanted), abort)
+      const make = async (): Promise<Pin> => await cluster.pinPath(path, owned(wanted), { ...abort, checkReplaced })
       return await copying(options.pinUpdate, abort, async () => await reserved(undefined, make))
     },
     unpin: async (cid, options = {}) => {

@@ -172,8 +172,10 @@ const add: Handler = async ({ cluster, clock, request, query }) => {
   const options: AddOptions = flag(query, 'report-existing') === true
     ? {
       ...parsed,
-      onExisting: ({ keptExpiry, ...existing }) =>
-        void reports.push({ existing: { ...existing, kept_expiry: keptExpiry } })
+      onExisting: ({ keptExpiry, endedExpiry, wasLost, ...existing }) =>
+        void reports.push({
+          existing: { ...existing, kept_expiry: keptExpiry, ended_expiry: endedExpiry, was_lost: wasLost }
+        })
     }
     : parsed
   const errorResponse = (error: unknown): ApiResponse =>

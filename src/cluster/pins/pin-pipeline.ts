@@ -11,7 +11,7 @@ import {
   PinNotFoundError
 } from '../../base/errors.ts'
 import { limitedLog } from '../../base/observations/rate-limited-log.ts'
-import type { AddedPinOptions } from '../../content/adder/adder.ts'
+import type { AddedPinOptions, PinCallOptions } from '../../content/adder/adder.ts'
 import { recordKey } from '../../content/versions/syntax.ts'
 import { guardVersion, versionRefusal } from '../../content/versions/version-guard.ts'
 import type { ResolveOptions } from '../../model/blocks/connector.ts'
@@ -65,19 +65,19 @@ export class PinPipeline {
   }
 
   /** Pins a CID. If `pinUpdate` names an existing pin, the new pin copies that pin's settings. */
-  async pin (cid: CID, options: Partial<PinOptions> = {}, abort: AbortOptions = {}): Promise<Pin> {
+  async pin (cid: CID, options: Partial<PinOptions> = {}, abort: PinCallOptions = {}): Promise<Pin> {
     const { isExternal } = this.#components
     const pin = pinWith(cid, options)
     return await this.#pin(isExternal && await isExternal(cid, 'pin', abort) ? { ...pin, external: true } : pin, abort)
   }
 
-  async pinPath (path: string, options?: Partial<PinOptions>, abort: AbortOptions = {}): Promise<Pin> {
+  async pinPath (path: string, options?: Partial<PinOptions>, abort: PinCallOptions = {}): Promise<Pin> {
     const external = await this.#components.isExternal?.(path, 'pin', abort)
     const cid = await this.#resolve(path, { ...abort, external })
     return await (external === true ? this.pin(cid, options, abort) : this.#pin(pinWith(cid, options), abort))
   }
 
-  async #pin (pin: Pin, abort: AbortOptions): Promise<Pin> {
+  async #pin (pin: Pin, abort: PinCallOptions): Promise<Pin> {
     if (pin.pinUpdate === undefined || pin.pinUpdate.equals(pin.cid)) return await this.submit(pin, abort)
     return await this.#update(pin, pin.pinUpdate, abort)
   }
@@ -85,7 +85,7 @@ export class PinPipeline {
   /** Validates a pin of any type, allocates it to peers unless it already has allocations, and commits it. */
   async submit (
     given: Pin,
-    { delivery, onCommitted, keep: givenKeep, isPublished, ...abort }: AddedPinOptions = {}
+    { delivery, onCommitted, keep: givenKeep, isPublished, checkReplaced, ...abort }: AddedPinOptions = {}
   ): Promise<Pin> {
     this.#refuseFollower()
     const { lookup, deferred, clock } = this.#components
@@ -94,13 +94,14 @@ export class PinPipeline {
     const keep = earlier && givenKeep ? { ...givenKeep, keepName: earlier.keepName && givenKeep.keepName } : givenKeep
     // Query the holders before reading the existing pin. They may take seconds to respond, and the pin could change in
     // that time.
-    const intact = keep === undefined ? [] : await this.#repeated.intactHolders(requested, abort)
+    const { intact = [], wasLost = false } = keep === undefined ? {} : await this.#repeated.copies(requested, abort)
     const { pin: existing, isCurrent } = await lookup.forWrite(requested.cid, abort)
     const isDeferred = keep !== undefined && !isCurrent && deferred !== undefined
     const isRepeated = keep !== undefined && existing !== undefined
     const merged = isRepeated ? mergedPin(requested, existing, keep) : requested
     const marked = existing?.external === true ? { ...merged, external: true } : withoutExternalEntry(merged)
     const prepared = this.#prepare(isPublished === true ? marked : guardVersion(marked, existing), existing)
+    if (existing !== undefined) checkReplaced?.(prepared, existing)
     if (keep !== undefined && !isDeferred && prepared.type === 'meta-pin') {
       await this.#repeated.updateParts(prepared, requested.type === 'meta-pin', abort)
     }
@@ -109,7 +110,7 @@ export class PinPipeline {
       : sharing(prepared, existing)
     const pin = isDeferred ? { ...placed, timestamp: clock.now() } : await this.#commit(placed, existing, abort)
     if (isDeferred) await deferred.add({ requested, keepName: keep.keepName === true }, pin, abort)
-    onCommitted?.(pin, existing)
+    onCommitted?.(pin, existing, wasLost)
     if (delivery !== undefined && pin.type !== 'meta-pin') {
       const delivered = union(delivery.delivered, intact)
       requireCopies(prepared, { ...delivery, delivered }, (peer) => this.#nameOf(peer))
@@ -190,7 +191,7 @@ export class PinPipeline {
   }
 
   /** Creates a pin as a copy of the pin `from`, with the same allocations. The old pin stays in the pinset. */
-  async #update (requested: Pin, from: CID, abort: AbortOptions): Promise<Pin> {
+  async #update (requested: Pin, from: CID, { checkReplaced, ...abort }: PinCallOptions): Promise<Pin> {
     this.#refuseFollower()
     const { consensus: { log }, clock } = this.#components
     const existing = await this.#existing(from, abort)
@@ -207,7 +208,9 @@ export class PinPipeline {
       name: requested.name === '' ? existing.name : requested.name,
       expireAt: requested.expireAt !== undefined && requested.expireAt > now ? requested.expireAt : existing.expireAt
     }
-    const pin = guardVersion(copy, await log.pinset.get(copy.cid, abort))
+    const replaced = await log.pinset.get(copy.cid, abort)
+    const pin = guardVersion(copy, replaced)
+    if (replaced !== undefined) checkReplaced?.(pin, replaced)
     await log.put(pin, abort)
     return pin
   }

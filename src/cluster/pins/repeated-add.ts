@@ -67,15 +67,23 @@ export class RepeatedAdd {
   }
 
   /**
-   * Returns the holders that have an intact copy of the pin's content. First waits until the local pinset has all
-   * acknowledged changes to that pin.
+   * Returns the allocated holders that have an intact copy of the pin's content. `wasLost` is true if the content is
+   * pinned, but no holder has it. First waits until the local pinset has all acknowledged changes to that pin.
    */
-  async intactHolders ({ cid, maxDepth }: Pin, abort: AbortOptions): Promise<readonly PeerId[]> {
-    const { consensus: { log }, lookup } = this.#components
+  async copies (
+    { cid, maxDepth }: Pin,
+    abort: AbortOptions
+  ): Promise<{ readonly intact?: readonly PeerId[], readonly wasLost?: boolean }> {
+    const { consensus: { log }, lookup, replicas } = this.#components
     await log.confirm?.(abort)
     await log.settled(cid)
     const { pin: existing } = await lookup.forWrite(cid, abort)
-    return existing?.maxDepth === maxDepth ? await this.#check(existing, abort) : []
+    if (existing?.maxDepth !== maxDepth) return {}
+    const intact = await this.#check(existing, abort)
+    if (intact.length > 0 || existing.type !== 'pin') return { intact }
+    const holders = isEverywhere(existing) ? replicas.servers() : existing.allocations
+    for (const peer of holders) if (await replicas.mayHold(peer, cid, abort)) return {}
+    return { wasLost: holders.length > 0 }
   }
 
   /** Returns the holders of a merged pin. `pin.allocations` contains the peers that were chosen for the upload. */

@@ -26,6 +26,11 @@ export interface KeepOptions {
   readonly restrict?: ((merged: Pin, existing: Pin) => Pin) | undefined
 }
 
+export interface PinCallOptions extends AbortOptions {
+  /** Called before a pin replaces an existing one. It throws to refuse the change. @internal */
+  readonly checkReplaced?: ((pin: Pin, existing: Pin) => void) | undefined
+}
+
 /** Describes the pin that the added content already had before the add operation. */
 export interface ExistingPin {
   readonly cid: string
@@ -34,9 +39,13 @@ export interface ExistingPin {
   readonly sharded: boolean
   /** True if the given expiry was not applied, because it would have shortened the life of the pin. */
   readonly keptExpiry?: boolean | undefined
+  /** True if the pin had an expiry, and is now permanent because the add has none. */
+  readonly endedExpiry?: boolean | undefined
+  /** True if all holders reported that they lacked the content before the add. */
+  readonly wasLost?: boolean | undefined
 }
 
-export interface AddedPinOptions extends AbortOptions {
+export interface AddedPinOptions extends PinCallOptions {
   /** If set, an existing pin keeps its holders. It also keeps each option that the new pin does not set. */
   readonly keep?: KeepOptions | undefined
   /** The result of sending the blocks to the allocated peers. Undefined if no blocks were sent. */
@@ -47,7 +56,7 @@ export interface AddedPinOptions extends AbortOptions {
    */
   readonly isPublished?: boolean | undefined
   /** Called after the pin has been committed to the pinset. It is called even if too few peers received the blocks. */
-  readonly onCommitted?: ((pin: Pin, replaced?: Pin) => void) | undefined
+  readonly onCommitted?: ((pin: Pin, replaced?: Pin, wasLost?: boolean) => void) | undefined
 }
 
 /** The attributes of an entry. They are stored only with `preserveMode` and `preserveMtime`. */
@@ -87,7 +96,7 @@ export interface AddEntries extends AsyncIterable<AddEntry> {
   readonly groups?: (() => AsyncIterable<readonly AddEntry[]>) | undefined
 }
 
-export interface AddOptions extends AbortOptions, KeepOptions {
+export interface AddOptions extends PinCallOptions, KeepOptions {
   readonly pin: PinOptions
   /**
    * Controls what happens if the content is already pinned. If false, the pin is replaced, as in Go. If true:

@@ -36,3 +36,7 @@ export function keptOptions (given: Kept, existing: Kept, keepName = false): Kep
     replicationFactorMax: max
   }
 }
+
+/** Returns the note about an add that has made an expiring file permanent. */
+export const endedExpiryNote = (cid: string): string =>
+  `This content was set to expire, and is now kept permanently. To set an expiry again, run: pinswarm pin set --expire-in DURATION ${cid}`

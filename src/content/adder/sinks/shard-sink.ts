@@ -205,7 +205,13 @@ export class ShardSink implements BlockSink {
       if (part !== undefined) part.pin = committed
     }
     try {
-      await commit(pin, { signal: this.#signal, delivery, keep, onCommitted })
+      await commit(pin, {
+        signal: this.#signal,
+        delivery,
+        keep,
+        checkReplaced: this.#options.checkReplaced,
+        onCommitted
+      })
     } catch (error) {
       if (!(error instanceof Error && error.name === 'FewerCopiesError')) throw error
       this.#copiesError ??= error

@@ -80,7 +80,8 @@ export class SingleSink implements BlockSink {
             signal: this.#signal,
             delivery,
             keep: keepOf(this.#options),
-            onCommitted: (_, replaced) => reportExisting(this.#options, replaced)
+            checkReplaced: this.#options.checkReplaced,
+            onCommitted: (_, replaced, wasLost) => reportExisting(this.#options, replaced, wasLost)
           }
         )
       } catch (error) {

@@ -44,15 +44,17 @@ export const existingPin = (
   name: pin.name,
   shared: isShared(pin),
   sharded: pin.type === 'meta-pin',
-  ...keepOptions && laterExpiry(expireAt, pin.expireAt) !== expireAt && { keptExpiry: true }
+  ...keepOptions && laterExpiry(expireAt, pin.expireAt) !== expireAt && { keptExpiry: true },
+  ...pin.expireAt !== undefined && expireAt === undefined && { endedExpiry: true }
 })
 
 /** Reports the pin that a root had before the add, if any. */
 export function reportExisting (
   { onExisting, keepOptions, pin: { expireAt } }: AddOptions,
-  pin: Pin | undefined
+  pin: Pin | undefined,
+  wasLost = false
 ): void {
-  if (pin !== undefined) onExisting?.(existingPin(pin, { keepOptions, expireAt }))
+  if (pin !== undefined) onExisting?.({ ...existingPin(pin, { keepOptions, expireAt }), ...wasLost && { wasLost } })
 }
 
 /** The peers allocated to some blocks, and the streamer that sends those blocks. */

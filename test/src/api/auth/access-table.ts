@@ -62,7 +62,7 @@ export const restTable: readonly Row[] = [
     GET /monitor/metrics/:name, GET /health/retained, GET /health/connection,
     GET /sync, GET /storage, GET /openapi.json, GET /events,
     GET /ipfs/:path, HEAD /ipfs/:path, GET /pinset/blocks/:cid, GET /pinset/removed, GET /members/list,
-    GET /sharing, GET /raft, GET /raft/barrier, GET /health/inventory,
+    GET /sharing, GET /raft, GET /raft/barrier, GET /health/inventory, GET /health/files,
     GET /health/inventory/files, GET /health/replication, GET /health/replication/pins, GET /peers/:peer/drain,
     GET /rewards, GET /rewards/summary, GET /rewards/peers/:peer, GET /rewards/epochs/:epoch,
     GET /rewards/epochs/:epoch/records, GET /rewards/epochs/:epoch/file, GET /rewards/peers/:peer/balance,
@@ -195,4 +195,29 @@ export const proxyTable: readonly Row[] = [
   ),
   // The responses have no CORS headers, so a browser hides them from the page.
   row([...open, 'open: local page', 'open: page of another site'], 'POST /pin/ls, POST /repo/stat')
+]
+
+export const existingPinTokens = {
+  pin: { scopes: ['read', 'pin'] },
+  'pin with a prefix': { scopes: ['read', 'pin'], namePrefix: 'own/' },
+  'pin and unpin': { scopes: ['read', 'pin', 'unpin'] }
+} as const
+export type ExistingPinToken = keyof typeof existingPinTokens
+
+/**
+ * The callers for which a request shortens the life of another owner's pin, `:cid`. `:expiring` is the caller's own pin,
+ * which expires soon. The IPFS proxy accepts no tokens.
+ */
+export const existingPinTable: ReadonlyArray<readonly [request: string, callers: readonly ExistingPinToken[]]> = [
+  ['POST /pins/:cid?name=own/new&expire-in=1h', ['pin and unpin']],
+  ['POST /pins/ipfs/:cid?name=own/new&expire-in=1h', ['pin and unpin']],
+  ['POST /pins/:cid?pin-update=:expiring', ['pin and unpin']],
+  ['POST /pins/ipfs/:cid?pin-update=:expiring', ['pin and unpin']],
+  ['POST /add?name=own/new&expire-in=1h', ['pin and unpin']],
+  ['POST /add?name=own/new&expire-in=1h&shard=true', ['pin and unpin']],
+  ['POST /add?name=own/new&expire-in=1h&keep-options=true', []],
+  ['POST /pinset/edit', ['pin and unpin']],
+  ['DELETE /pins/:cid', ['pin and unpin']],
+  ['pinsvc POST /pins', []],
+  ['pinsvc DELETE /pins/:cid', ['pin and unpin']]
 ]
