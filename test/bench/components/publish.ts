@@ -102,7 +102,7 @@ try {
     while ((await client.metrics(metric)).length < peers.length) await sleep(200)
   }
   // The cache of `publish` distrusts files that have just changed.
-  await sleep(3000)
+  await sleep(60_000)
   await measure('first publish', publish)
   await measure('collection of one version', async () => await command('ipfs', 'gc', '--local'))
   for (let version = 1; version < 10; version++) await change(version).then(publish)

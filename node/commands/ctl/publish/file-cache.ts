@@ -17,10 +17,11 @@ import { type Found, onDisk } from '../upload/files.ts'
 import { cacheMarker } from '../upload/own-folders.ts'
 
 /**
- * A file that changed less than this many ms ago is not cached. Timestamps can be as coarse as 2 s, so a second change
- * might leave them the same.
+ * A file that changed less than this many ms ago is not cached. A second change might leave its timestamps the same: they
+ * can be as coarse as 2 s, and Linux does not update them for a write through `mmap` until it has written the earlier
+ * change to the disk, which takes up to 35 s by default.
  */
-const settleTime = 3000
+const settleTime = 60_000
 
 /** Creates the cache folder and returns its path. Returns undefined if the user has no writable place for it. */
 export async function cacheFolder (environment: Environment): Promise<string | undefined> {
@@ -73,7 +74,7 @@ export class FileCache {
   /** `source` stands for everything besides a file's content that decides its CID. */
   constructor (folder: string | undefined, name: string, source: object) {
     this.#file = folder && join(folder, sha256(name))
-    this.#header = JSON.stringify({ format: 1, ...source })
+    this.#header = JSON.stringify({ format: 2, ...source })
   }
 
   /** True if files have been looked up whose CIDs `set` has not received yet. */

@@ -10,7 +10,7 @@ import { publisher } from './publisher.ts'
 const files = { a: 'one', 'sub/b': 'two', 'sub/deep/large': randomBytes(600_000), 'new\nline': 'three' }
 
 /** Publishes as if `age` ms had passed since the files were written. */
-async function open (age = 10_000) {
+async function open (age = 70_000) {
   const opened = await publisher()
   const now = Date.now.bind(Date)
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + age)
@@ -68,8 +68,9 @@ it('notices changes that keep the size and the modification time', async () => {
   expect(await publish()).toMatchObject({ changed: true, read: ['a'] })
 })
 
-it('does not trust a file that had just changed when it was read', async () => {
-  const { publish } = await open(-60_000)
+// A write through mmap changes no timestamp for up to 35 s after the previous one.
+it.for([-60_000, 35_000])('does not trust a file that had changed %i ms before it was read', async (age) => {
+  const { publish } = await open(age)
   await publish(files)
   expect(await publish()).toMatchObject({ changed: false, read: { length: 4 } })
 })
