@@ -316,7 +316,7 @@ class ServerPeer implements NodePeer {
   }
 
   async put (input: AddInput, options?: PutOptions): Promise<CID> {
-    return await put(this, input, options)
+    return await put(this, this.#client, input, options)
   }
   async get (path: CID | string, options?: AbortOptions): Promise<ContentNode> {
     const text = path.toString()

@@ -167,7 +167,7 @@ class TabPeer implements WebPeer {
   }
 
   async put (...[file, options]: Parameters<WebPeer['put']>): ReturnType<WebPeer['put']> {
-    return await put(this, file, options)
+    return await put(this, this.client, file, options)
   }
 
   async get (...[path, options]: Parameters<WebPeer['get']>): ReturnType<WebPeer['get']> {

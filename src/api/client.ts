@@ -48,6 +48,7 @@ import type { EventsRequest, InviteRequest, SelectionRequest } from './client/qu
 import type { ClientOptions } from './client/request-sender.ts'
 import { decoded, decodedLines, requestOf } from './client/route-call.ts'
 import { type TokenClient, tokenClient } from './client/tokens.ts'
+import { untilSafe } from './client/verdict.ts'
 import type { KindOf, WaitOptions } from './client/wait.ts'
 import { waitForStatus } from './client/wait.ts'
 import { editingApi } from './definitions/editing.ts'
@@ -92,6 +93,7 @@ export type { StatusOptions } from '../cluster/types.ts'
 export type { Invite } from './client/invite.ts'
 export type { ClientRequest, ClientResponse, Transport } from './client/transport.ts'
 export type * from './client/public-types.ts'
+export { NotSafeError } from './client/verdict.ts'
 export type { WaitOptions } from './client/wait.ts'
 export type { Content, UploadEntry } from './multipart/writer.ts'
 
@@ -261,15 +263,13 @@ export class ClusterClient {
    * WaitFailedError if a peer reports a failure.
    */
   async waitFor (cid: Identifier, status: 'pinned' | 'unpinned', options: WaitOptions = {}): Promise<GlobalPinInfo> {
-    const { signal, durable } = options
-    return globalPinInfoFromJson(
-      await waitForStatus(
-        async () => await this.json.status(cid, { signal }),
-        status,
-        options,
-        durable === true ? async () => await kindsOf(this, { signal }) : undefined
-      )
-    )
+    const { signal, durable, safe } = options
+    const poll = async (): Promise<JsonObject> => await this.json.status(cid, { signal })
+    const kinds = durable === true ? async () => await kindsOf(this, { signal }) : undefined
+    const reached = globalPinInfoFromJson(await waitForStatus(poll, status, options, kinds))
+    if (safe !== true || status !== 'pinned') return reached
+    await untilSafe(this.json, reached.cid.toString(), options)
+    return globalPinInfoFromJson(await poll())
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Prints the result of pinning or unpinning: the pin or its status, optionally after waiting for completion. */
-import { waitForStatus } from '../../../src/api/client/wait.ts'
+import { WaitFailedError, waitForStatus } from '../../../src/api/client/wait.ts'
 import { backoffTime } from '../../../src/base/async/backoff.ts'
 import { anySignal } from '../../../src/base/async/signals.ts'
 import { longestTimer, systemClock } from '../../../src/base/component.ts'
@@ -8,12 +8,14 @@ import { asInteger, asObject, asText } from '../../../src/base/encoding/go/json.
 import { printable } from '../../../src/base/encoding/printable.ts'
 import { parseErrorCode } from '../../../src/base/error-codes.ts'
 import { codeOfStatus } from '../../../src/base/foreign-errors.ts'
+import { isPinswarm } from '../cli/command.ts'
 import type { CommandContext, Flags, Values } from './command.ts'
 import { integer, toggle } from './command.ts'
 import { duration } from './duration-flags.ts'
 import { formatPin, formatStatus } from './format/pin.ts'
 import { printEach } from './many.ts'
 import { isInteractive, waitBar } from './progress.ts'
+import { shortageError, type VerdictContext, verdictOf, warnIfShort } from './verdict.ts'
 
 export const waitFlags = {
   noStatus: toggle('print the options of the file instead of its status', 'ns'),
@@ -69,6 +71,25 @@ function stillSearching (status: JsonObject, report: (reason: string) => void): 
   return { ...status, peer_map: Object.fromEntries(peers) }
 }
 
+/** Runs `wait` with a signal that also aborts after `timeout` ms, unless that is 0. Throws WaitTimeoutError then. */
+async function withTimeout<T> (
+  signal: AbortSignal,
+  timeout: number,
+  goal: () => string,
+  wait: (signal: AbortSignal) => Promise<T>
+): Promise<T> {
+  const deadline = timeout === 0 ? undefined : AbortSignal.timeout(Math.min(timeout, longestTimer))
+  const both = anySignal([signal, deadline])
+  try {
+    return await wait(both)
+  } catch (cause) {
+    if (deadline?.aborted !== true || signal.aborted) throw cause
+    throw new WaitTimeoutError(`context deadline exceeded: not ${goal()} after ${timeout / 1000} seconds`, { cause })
+  } finally {
+    both.clear()
+  }
+}
+
 /**
  * Waits until the pin reaches the target status on `limit` peers (0 for all).
  *
@@ -84,8 +105,6 @@ export async function waitUntil (
   timeout: number,
   isAlone = true
 ): Promise<JsonObject> {
-  const deadline = timeout === 0 ? undefined : AbortSignal.timeout(Math.min(timeout, longestTimer))
-  const both = anySignal([signal, deadline])
   const bar = isAlone && isInteractive() ? waitBar(target, limit, err) : undefined
   const reasons = new Set<string>()
   const report = (reason: string): void => {
@@ -95,28 +114,65 @@ export async function waitUntil (
     err(`waiting: ${printable(reason)}\n`)
   }
   let status: JsonObject = {}
-  const poll = async (): Promise<JsonObject> => {
-    status = await client.status(cid, { signal: both })
-    const assessed = deadline === undefined ? status : stillSearching(status, report)
-    bar?.update(assessed)
-    return assessed
-  }
-  try {
-    await waitForStatus(poll, target, { limit, signal: both })
-    return status
-  } catch (error) {
-    if (deadline?.aborted === true && !signal.aborted) {
-      throw new WaitTimeoutError(
-        `context deadline exceeded: not ${target} after ${timeout / 1000} seconds`,
-        { cause: error }
-      )
+  await withTimeout(signal, timeout, () => target, async (limited) => {
+    const poll = async (): Promise<JsonObject> => {
+      status = await client.status(cid, { signal: limited })
+      const assessed = timeout === 0 ? status : stillSearching(status, report)
+      bar?.update(assessed)
+      return assessed
     }
-    throw error
-  } finally {
-    both.clear()
-    bar?.clear()
-  }
+    await waitForStatus(poll, target, { limit, signal: limited })
+  }).finally(() => bar?.clear())
+  return status
 }
+
+export interface SafeWait {
+  /** The number of peers that must report `pinned`, or 0 for all. Undefined for sharded content, which never does. */
+  readonly limit: number | undefined
+  readonly timeout: number
+  readonly isAlone?: boolean
+  /** True if the content was just uploaded. A holder's error may then be older than the upload. @default false */
+  readonly isUploaded?: boolean
+}
+
+/**
+ * Waits as `waitUntil` does for `pinned`, and then until the content is safe. Without a timeout, throws DamageError if
+ * no online machine can supply a missing copy. `ipfs-cluster-ctl` only warns of that, because it has Go's exit codes.
+ */
+export async function waitUntilSafe (
+  context: VerdictContext,
+  cid: string,
+  { limit, timeout, isAlone = true, isUploaded = false }: SafeWait
+): Promise<JsonObject> {
+  let goal = 'pinned'
+  return await withTimeout(context.signal, timeout, () => goal, async (signal) => {
+    const limited = { ...context, signal }
+    const untilPinned = async (): Promise<JsonObject> =>
+      limit === undefined ? {} : await waitUntil(limited, cid, 'pinned', limit, timeout, isAlone)
+    const outcome = await untilPinned().catch((error: unknown) => {
+      if (error instanceof WaitFailedError && isPinswarm(context.program)) return error
+      throw error
+    })
+    const hasFailed = outcome instanceof WaitFailedError
+    if (!hasFailed && !isPinswarm(context.program)) return await warnIfShort(context, [cid]).then(() => outcome)
+    // If no machine has a copy, the errors of the holders say more than the verdict.
+    if (hasFailed && !isUploaded && !mayHaveCopy(outcome.status)) throw outcome
+    goal = 'safe'
+    const verdict = await verdictOf(limited, [cid], { persists: timeout > 0, isAlone })
+    const [short] = verdict?.short ?? []
+    if (hasFailed && (verdict === undefined || short?.state === 'unavailable')) throw outcome
+    if (verdict !== undefined && short !== undefined) throw shortageError(verdict)
+    goal = 'pinned'
+    return hasFailed ? await untilPinned() : outcome
+  })
+}
+
+/** Returns true if some peer has the pin, or is fetching it. */
+const mayHaveCopy = (status: JsonObject): boolean =>
+  Object.values(asObject(status['peer_map'] ?? {}, 'peer_map'))
+    .some((info) =>
+      ['pinned', 'pinning', 'pin_queued'].includes(asText(asObject(info, 'peer_map')['status'], 'status'))
+    )
 
 /** Returns the number of peers that must reach the target status, or 0 for all. */
 const limitOf = (pin: JsonObject, target: 'pinned' | 'unpinned', { waitLimit }: Values<typeof waitFlags>): number =>
@@ -125,6 +181,19 @@ const limitOf = (pin: JsonObject, target: 'pinned' | 'unpinned', { waitLimit }: 
     : target === 'pinned'
     ? Math.max(0, asInteger(pin['replication_factor_min'], 'replication_factor_min'))
     : 0
+
+/** Waits as the flags ask. An explicit `--wait-limit` replaces the verdict. */
+async function waitForChange (
+  context: VerdictContext,
+  { pin, target }: Outcome,
+  flags: Values<typeof waitFlags>,
+  isAlone: boolean
+): Promise<JsonObject> {
+  const [cid, limit, timeout] = [asText(pin['cid'], 'cid'), limitOf(pin, target, flags), flags.waitTimeout]
+  return target === 'pinned' && flags.waitLimit === 0
+    ? await waitUntilSafe(context, cid, { limit, timeout, isAlone })
+    : await waitUntil(context, cid, target, limit, timeout, isAlone)
+}
 
 export interface Outcome {
   readonly target: 'pinned' | 'unpinned'
@@ -135,7 +204,7 @@ export interface Outcome {
 /** Prints the pin or its status, depending on the flags. */
 export async function printOutcome (
   { pin, target }: Outcome,
-  context: Pick<CommandContext<Flags>, 'client' | 'signal' | 'out' | 'err'>,
+  context: Pick<CommandContext<Flags>, 'client' | 'signal' | 'out' | 'err' | 'program'>,
   flags: Values<typeof waitFlags>
 ): Promise<void> {
   const { client, signal, out } = context
@@ -145,7 +214,7 @@ export async function printOutcome (
   }
   const cid = asText(pin['cid'], 'cid')
   const status = flags.wait
-    ? await waitUntil(context, cid, target, limitOf(pin, target, flags), flags.waitTimeout)
+    ? await waitForChange(context, { pin, target }, flags, true)
     : await settledStatus(async () => await client.status(cid, { signal }), target, signal)
   await (flags.noStatus ? out.value(pin, formatPin) : out.value(status, formatStatus))
 }
@@ -169,14 +238,7 @@ export async function printChanges (
   await printEach(context, targets, async (each) => {
     const pin = await change(each)
     if (!flags.wait) return pin
-    const status = await waitUntil(
-      context,
-      asText(pin['cid'], 'cid'),
-      target,
-      limitOf(pin, target, flags),
-      flags.waitTimeout,
-      false
-    )
+    const status = await waitForChange(context, { pin, target }, flags, false)
     return flags.noStatus ? pin : status
   }, flags.wait && !flags.noStatus ? formatStatus : formatPin)
 }

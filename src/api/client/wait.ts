@@ -15,6 +15,12 @@ export interface WaitOptions extends AbortOptions {
    * @default false
    */
   readonly durable?: boolean | undefined
+  /**
+   * If true, a wait for `pinned` continues until the file is `safe`: it has its minimum number of copies, and two if it
+   * is kept on all of several servers. Rejects with NotSafeError if no online machine can supply a missing copy.
+   * @default false
+   */
+  readonly safe?: boolean | undefined
   /** Polling interval, in ms. @default 1000 */
   readonly interval?: number | undefined
   /** @default systemClock */

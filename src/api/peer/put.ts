@@ -1,13 +1,16 @@
 /** Implements `peer.put`, which stores one file or folder and waits for a server's copy. */
 import type { CID } from 'multiformats/cid'
 import type { Added } from '../../content/adder/adder.ts'
+import type { ClusterClient } from '../client.ts'
 import { type AddInput, singleRootOf, sizeOf } from '../client/add-input.ts'
+import { untilSafe } from '../client/verdict.ts'
 import type { PeerApi, PutOptions } from './peer-api.ts'
 
 export async function put (
   peer: Pick<PeerApi, 'add'>,
+  client: ClusterClient,
   input: AddInput,
-  { name, onProgress, signal, ...pin }: PutOptions = {}
+  { name, onProgress, safe, signal, ...pin }: PutOptions = {}
 ): Promise<CID> {
   const content = await singleRootOf(input)
   if (Array.isArray(content.entries) && content.entries.length === 0) throw new TypeError('there are no files to store')
@@ -32,5 +35,6 @@ export async function put (
     onProgress?.({ loaded: loaded += increase, total })
   }
   if (last?.cid === undefined) throw new Error('the upload ended before a server confirmed its copy. Try again')
+  if (safe === true) await untilSafe(client.json, last.cid.toString(), { signal })
   return last.cid
 }

@@ -23,6 +23,7 @@ import { forEachFile, withStatus } from './each-file.ts'
 import { hasFileList, remoteCluster, rethrow, stillReceiving } from './remote-cluster.ts'
 import { isMuchLarger, sizeOf } from './snapshots.ts'
 import { verify } from './verify.ts'
+import { VersionCount } from './version-count.ts'
 
 const backupFlags = {
   ...filterFlags,
@@ -72,11 +73,14 @@ async function write (context: Context, folder: string, names: readonly string[]
   const scope = names.length > 0 || filterOf(flags) !== undefined ? 'selection' : 'all'
   const noun = nounOf(context)
   let listed = 0
+  const versions = new VersionCount()
   async function* files (): AsyncGenerator<BackupFile> {
     const source = connect(context.signal)
     for await (const pin of selectedPins(context, cids)) {
       listed++
-      yield await backupFileOf(pinFromJson(pin), source)
+      const decoded = pinFromJson(pin)
+      versions.add(decoded)
+      yield await backupFileOf(decoded, source)
     }
   }
   const result = await withArchive(folder, 'write', context, async (archive) => {
@@ -121,7 +125,10 @@ async function write (context: Context, folder: string, names: readonly string[]
   const news = result.new_bytes === 0 ? 'no new content' : `${humanBytes(result.new_bytes)} of new content`
   await out.value(
     result,
-    () => `Backed up ${plural(result.complete, noun)} as snapshot ${result.snapshot}, with ${news}.\n`
+    () =>
+      `Backed up ${
+        result.incomplete > 0 ? plural(result.complete, noun) : versions.describe(context, result.complete)
+      } as snapshot ${result.snapshot}, with ${news}.\n`
   )
   if (result.incomplete > 0) {
     throw new Error(

@@ -21,9 +21,11 @@ import { type CtlContext, DamageError, nounOf } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { withTag } from '../lookup/resolve.ts'
 import { repairCopies } from '../repair-copies.ts'
+import { requireSafe } from '../verdict.ts'
 import { type FileGroup, forEachFile } from './each-file.ts'
 import { remoteCluster } from './remote-cluster.ts'
 import { damagedList, labelOf } from './snapshots.ts'
+import { VersionCount } from './version-count.ts'
 
 export interface Selection {
   readonly selects: (pin: Pin) => boolean
@@ -91,6 +93,9 @@ export async function restoreFiles (
   const counts = { restored: 0, repaired: 0, exists: 0, expired: 0, too_few_copies: 0, skipped: 0 }
   const names = new Map<FileGroup, NameRestore>()
   const uploaded: string[] = []
+  /** The CIDs of the selected files that are in the cluster now. */
+  const stored = new Set<string>()
+  const restoredVersions = new VersionCount()
   let sharedFiles = 0
   const { failed, hasDamagedList } = await withArchive(
     folder,
@@ -117,10 +122,11 @@ export async function restoreFiles (
               : await (names.get(group)?.restore(file, isRequested(pin), { signal })
                 ?? restoreFile(file, archive, target, { signal })))
             counts[outcome]++
+            if (outcome !== 'expired' && outcome !== 'skipped') stored.add(pin.cid.toString())
             if (['restored', 'too_few_copies', 'repaired'].includes(outcome)) uploaded.push(pin.cid.toString())
-            if (isShared(pin) && !names.has(group) && (outcome === 'restored' || outcome === 'too_few_copies')) {
-              sharedFiles++
-            }
+            if (outcome !== 'restored' && outcome !== 'too_few_copies') return
+            restoredVersions.add(pin)
+            if (isShared(pin) && !names.has(group)) sharedFiles++
           }
           return { prepare, run }
         }
@@ -151,7 +157,7 @@ export async function restoreFiles (
   const changes = result.restored === 0 && counts.repaired > 0
     ? [`Restored the content of ${plural(counts.repaired, noun)} from snapshot ${number}.`]
     : [
-      `Restored ${plural(result.restored, noun)} from snapshot ${number}.`,
+      `Restored ${restoredVersions.describe(context, result.restored)} from snapshot ${number}.`,
       counts.repaired > 0 && `${some(counts.repaired, 'had no copy, and has', 'had no copy, and have')} been repaired.`
     ]
   const linesOf = (lines: ReadonlyArray<string | false>): string =>
@@ -168,7 +174,8 @@ export async function restoreFiles (
   ]))
   if (failed.length > 0) throw new Error(`${some(failed.length, 'was', 'were')} not restored, for the reasons above`)
   if (hasDamagedList) throw damagedList()
-  if (counts.too_few_copies > 0) {
+  for (const { version } of versions.separate) if (stored.delete(version.cid)) stored.add(version.content)
+  if (!await requireSafe(context, [...stored]) && counts.too_few_copies > 0) {
     throw new DamageError(
       `${
         some(counts.too_few_copies, 'has', 'have', 'restored ')

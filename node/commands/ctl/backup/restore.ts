@@ -119,7 +119,7 @@ export const restore = command({
 A name selects every file, whole folder or version that has it, and NAME@TAG from --list one of them. An interrupted run continues when you repeat it.
 
 Files that the cluster has keep their options, and get their content back if no copy is left. Restored files are not
-shared. With too few machines, files are restored with fewer copies, and the exit code is 4.
+shared. The command waits until the files are safe. If too few machines are online and have space, the exit code is 4.
 
 A published name that the cluster has keeps its current version and its sharing. Versions that would change it are
 skipped, unless you select one by its tag. One that would become current is then restored as a separate file.

@@ -7,10 +7,11 @@ import { plural } from '../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
+import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import type { ExistingPin } from '../../../../src/content/adder/adder.ts'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
 import { profileNames } from '../../../../src/content/adder/profiles.ts'
-import { keptExpiryNote } from '../../../../src/model/pin/kept-options.ts'
+import { endedExpiryNote, keptExpiryNote } from '../../../../src/model/pin/kept-options.ts'
 import { namesTogether } from '../../../../src/model/pin/name-matching.ts'
 import { isShared } from '../../../../src/model/pin/sharing.ts'
 import type { CommandContext, Values } from '../command.ts'
@@ -24,7 +25,8 @@ import { repairCopies } from '../repair-copies.ts'
 import { LocalWalk, walkFlags } from '../upload/local-walk.ts'
 import { olderText, releaseOf, requireAbility, storingAttributes } from '../upload/release.ts'
 import { entriesOf, isUrl, sizeOf, sourcesOf } from '../upload/upload.ts'
-import { waitUntil } from '../wait.ts'
+import { warnIfShort } from '../verdict.ts'
+import { waitUntilSafe } from '../wait.ts'
 
 const { copies, replicationMin, replicationMax, allocations, name, expireIn, metadata } = pinFlags
 const flags = {
@@ -43,7 +45,9 @@ const flags = {
   metadata,
   allocations,
   noPin: toggle('store the blocks without pinning them'),
-  wait: toggle('wait until enough machines have stored the content'),
+  wait: toggle(
+    'wait until enough machines have stored the content. pinswarm exits with 4 if no online machine can take a missing copy'
+  ),
   waitTimeout: duration('timeout for --wait, such as 30s or 5m (default: none)', 'wt'),
   wrapWithDirectory: toggle('wrap the content in a directory to preserve its name; implied with several paths', 'w'),
   format: text('unixfs|car', 'build a UnixFS DAG, or import a CAR file unchanged (default: unixfs)'),
@@ -141,11 +145,15 @@ async function forPeer (
   return await withExistingOptions(context, entries, request)
 }
 
-function alreadyStored ({ cid, name, keptExpiry }: ExistingPin, newName: string): string {
+function alreadyStored ({ cid, name, keptExpiry, endedExpiry, wasLost }: ExistingPin, newName: string): string {
   const renamed = newName === '' || newName === name ? '' : `, now named ${newName}`
-  return `${printable(`already stored${name === '' ? '' : ` as ${name}`}${renamed}`)}\n${
-    keptExpiry === true ? `${printable(keptExpiryNote(cid))}\n` : ''
-  }`
+  return [
+    wasLost === true
+      ? `${name || cid} had no complete copy, and is stored again${renamed}`
+      : `already stored${name === '' ? '' : ` as ${name}`}${renamed}`,
+    ...keptExpiry === true ? [keptExpiryNote(cid)] : [],
+    ...endedExpiry === true ? [endedExpiryNote(cid)] : []
+  ].map((line) => `${printable(line)}\n`).join('')
 }
 
 function hiddenNote ({ hidden }: LocalWalk): string {
@@ -244,6 +252,11 @@ them. It never shortens the file's life: without --expire-in, the file no longer
           await printOne(one, given, out)
         } else added.push(out.encoding === 'json' ? one : { name, cid: cid ?? null })
       }
+    } catch (error) {
+      // The content is pinned although too few machines took it, so the wait decides. Further roots may not be pinned.
+      if (!isPinswarm || !given.wait || errorCodeOf(error) !== 'fewer_copies' || roots.size > 1 || last === undefined) {
+        throw error
+      }
     } finally {
       bar?.clear()
     }
@@ -262,14 +275,11 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     const pinned = given.noPin ? [] : [...new Set([...roots.values(), asText(last['cid'], 'cid')])]
     await repairCopies(context, pinned)
     // Print the CIDs before waiting for the pin, because the content is added even if the wait times out.
-    if (given.wait) {
-      for (const cid of pinned) {
-        // Do not wait for content that is already stored in shards, because it never gets the status `pinned`. The add
-        // request has already checked the peers that hold it.
-        if (existing.get(cid)?.sharded === true) continue
-        await waitUntil(context, cid, 'pinned', Math.max(0, given.replicationMin), given.waitTimeout)
-      }
+    for (const cid of given.wait ? pinned : []) {
+      const limit = existing.get(cid)?.sharded === true ? undefined : Math.max(0, given.replicationMin)
+      await waitUntilSafe(context, cid, { limit, timeout: given.waitTimeout, isUploaded: true })
     }
+    if (!given.wait) await warnIfShort(context, pinned)
     walk.requireUnmodified('the added content')
   }
 })

@@ -1,14 +1,16 @@
 /** `pinswarm ls`. */
 import { clientOf } from '../../../../src/api/client/client-of.ts'
+import { checkFiles } from '../../../../src/api/client/verdict.ts'
 import { healthApi } from '../../../../src/api/definitions/health.ts'
 import { replicationApi } from '../../../../src/api/definitions/replication.ts'
 import { formatBytes, formatCount, plural } from '../../../../src/api/overview/format.ts'
+import { stateTexts } from '../../../../src/api/overview/phrases.ts'
 import { mapInOrder } from '../../../../src/base/async/concurrently.ts'
 import { toArray } from '../../../../src/base/async/to-array.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { readContentName } from '../../../../src/base/encoding/content-name.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
-import type { FileState, InventoryFile } from '../../../../src/features/repair/inventory/report.ts'
+import { type InventoryFile, maxCheckedFiles } from '../../../../src/features/repair/inventory/report.ts'
 import { folded } from '../../../../src/model/pin/name-matching.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, type CommandContext, isForPerson, text, toggle } from '../command.ts'
@@ -45,13 +47,6 @@ interface Item {
   readonly conflicts?: number | undefined
 }
 
-const stateTexts: Readonly<Record<FileState, string>> = {
-  unavailable: 'unavailable',
-  at_risk: 'at risk',
-  unknown: 'unknown',
-  pending: 'copying',
-  safe: 'safe'
-}
 const kinds = { file: 'file', raw: 'file', directory: 'folder', symlink: 'symlink' } as const
 /** The number of rows that are aligned and printed together. */
 const pageSize = 10_000
@@ -60,12 +55,16 @@ const progressInterval = 500
 const collator = new Intl.Collator(undefined, { numeric: true })
 
 function rowOf ({ name, kind, size, stored, time, conflicts = 0 }: Item): readonly string[] {
-  const { state = 'unknown', copies = 0, minimum = 0 } = stored ?? {}
+  const { state = 'unknown', copies = 0, minimum = 0, single_host: isSingleHost = false } = stored ?? {}
   return [
     kind === 'folder' ? `${name}/` : name,
     size === null ? '-' : formatBytes(size),
     stored === undefined ? '-' : copies < minimum ? `${copies} of ${minimum}` : String(copies),
-    (state === 'safe' && copies === 1 ? 'one copy' : stateTexts[state]) + (conflicts > 0 ? ', conflict' : ''),
+    [
+      state === 'safe' && copies === 1 ? 'one copy' : stateTexts[state],
+      ...isSingleHost ? ['one computer'] : [],
+      ...conflicts > 0 ? ['conflict'] : []
+    ].join(', '),
     formatDate(time)
   ]
 }
@@ -77,17 +76,29 @@ async function noFilesText ({ client, signal, program }: Context): Promise<strin
     : `No files yet. To add one, run: ${program} add FILE\n`
 }
 
+/** Returns the inventory entries of these pins. The whole inventory is read only for many pins. */
+async function filesOf (
+  { client, signal }: Pick<Context, 'client' | 'signal'>,
+  pins: readonly NamedPin[]
+): Promise<ReadonlyMap<string, InventoryFile>> {
+  const [api, cids] = [clientOf(replicationApi, client, { signal }), new Set(pins.map(({ cid }) => cid))]
+  const check = cids.size > maxCheckedFiles
+    ? undefined
+    : await checkFiles(client, { cids: [...cids], sizes: true }, { signal })
+  const files = new Map(check?.files.map((file) => [file.cid, file]))
+  // `inventory()` must be called first, because `inventoryFiles()` does not refresh the inventory.
+  if (check === undefined && await unlessUnsupported(api.inventory()) !== undefined) {
+    for await (const file of api.inventoryFiles()) if (cids.has(file.cid)) files.set(file.cid, file)
+  }
+  return files
+}
+
 /**
  * Converts pins to items, sorted by name and then newest first. Adds the sizes and the copy counts from the peer's
  * inventory, which Go peers do not have.
  */
 async function itemsOf ({ client, signal, backup }: Context, pins: readonly NamedPin[]): Promise<readonly Item[]> {
-  const api = clientOf(replicationApi, client, { signal })
-  const files = new Map<string, InventoryFile | undefined>(pins.map(({ cid }) => [cid, undefined]))
-  // `inventory()` must be called first, because `inventoryFiles()` does not refresh the inventory.
-  if (pins.length > 0 && backup === undefined && await unlessUnsupported(api.inventory()) !== undefined) {
-    for await (const file of api.inventoryFiles()) if (files.has(file.cid)) files.set(file.cid, file)
-  }
+  const files = backup === undefined ? await filesOf({ client, signal }, pins) : new Map<string, InventoryFile>()
   const selectorOf = selectorsOf(pins)
   const items = pins.toSorted((one, other) => collator.compare(one.name, other.name) || other.time - one.time).map(
     (pin): Item => {
@@ -256,10 +267,17 @@ async function print ({ out, backup }: Context, listing: Listing, argument: stri
       count++
       if (out.encoding === 'json') {
         const { stored, time, ...rest } = item
-        const { copies = null, minimum = null, state = 'unknown' } = stored ?? {}
+        const { copies = null, minimum = null, state = 'unknown', single_host: singleHost } = stored ?? {}
         listing.clear()
         await out.value(
-          { ...rest, copies, minimum, state, added: time > 0 ? new Date(time).toISOString() : null },
+          {
+            ...rest,
+            copies,
+            minimum,
+            state,
+            single_host: singleHost,
+            added: time > 0 ? new Date(time).toISOString() : null
+          },
           () => ''
         )
       } else if (rows.push(rowOf(item)) === pageSize) await flush()

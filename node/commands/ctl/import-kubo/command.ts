@@ -11,7 +11,7 @@ function refuse ({ flags: values }: ImportContext, flags: Flags, reason: string)
 export const importKubo = command({
   description:
     `Copies the pins of a kubo into the cluster, with their names, and its MFS as a published name. kubo must be running,
-and can be offline. It is never changed. Each block is verified, and the exit code is 0 only if every pin is complete. An
+and can be offline. It is never changed. Each block is verified, and the exit code is 0 only if every pin is complete and safe. An
 interrupted run continues when you repeat it. Imported content is private unless you pass --share.
 
 With --prepare and --switch, moves a server of a cluster from its kubo to the embedded store, and does not change the

@@ -76,12 +76,14 @@ export async function publishMfs (
   context: ImportContext,
   run: ImportRun,
   mfs: Mfs
-): Promise<Pick<Mfs, 'name' | 'isShared'> | undefined> {
+): Promise<Pick<Mfs, 'name' | 'isShared'> & { readonly version: string } | undefined> {
   const [{ client, flags, signal }, { name, isPublished, isShared }] = [context, mfs]
   if (!isPublished && !await publish(context, run, mfs, isShared)) return undefined
   for (const json of await toArray(client.allocations({ name: temporaryName(name), signal }))) {
     await client.unpin(pinFromJson(json).cid, { signal })
   }
   // Sharing is a second step, so that the MFS is imported even if it cannot be shared, as with a dotfile in it.
-  return { name, isShared: isShared || (flags.share && await publish(context, run, mfs, true)) }
+  const isSharedNow = isShared || (flags.share && await publish(context, run, mfs, true))
+  const state = await findName(context, name)
+  return state && { name, isShared: isSharedNow, version: state.current.cid }
 }

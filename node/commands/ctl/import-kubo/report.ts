@@ -10,6 +10,7 @@ import { DamageError } from '../command.ts'
 import { humanBytes } from '../format/humanize.ts'
 import { wrapped } from '../format/table.ts'
 import { PartlyFailedError } from '../many.ts'
+import { requireSafe } from '../verdict.ts'
 import { type ImportContext, storeFlags } from './context.ts'
 import type { ImportRun } from './import-run.ts'
 
@@ -19,7 +20,7 @@ const entriesNote = 'kubo also announced the files inside folders. If you have g
 
 export interface ClusterImport {
   readonly counts: Readonly<Record<'pins' | 'copied' | 'existing' | 'failed' | 'shared', number>>
-  readonly storedMfs: { readonly name: string, readonly isShared: boolean } | undefined
+  readonly storedMfs: { readonly name: string, readonly isShared: boolean, readonly version: string } | undefined
   readonly hasMfsFailed: boolean
   /** The cluster's pins for the CIDs that kubo has pinned. */
   readonly clusterPins: readonly Pin[]
@@ -103,6 +104,7 @@ function expiryNotes ({ program }: ImportContext, pins: readonly Pin[]): readonl
   return [`warning: the cluster already had ${expiring} with an expiry, which remains. See "${program} pin set".`]
 }
 
+/** Throws if pins have too few holders. A server of an earlier release can tell no more. */
 function requireCopies ({ program }: ImportContext, pins: readonly Pin[]): void {
   const count = pins.filter(({ allocations, replicationFactorMin }) => allocations.length < replicationFactorMin).length
   if (count === 0) return
@@ -132,7 +134,11 @@ export async function reportClusterImport (
     ))
   err(wrapped(...expiryNotes(context, clusterPins), ...linkNotes(context, info, result)))
   requireComplete(run, result.hasMfsFailed ? 'To leave out the MFS, pass --no-mfs' : '')
-  requireCopies(context, clusterPins)
+  const stored = [
+    ...clusterPins.map(({ cid }) => cid.toString()),
+    ...storedMfs === undefined ? [] : [storedMfs.version]
+  ]
+  if (!await requireSafe(context, stored)) requireCopies(context, clusterPins)
 }
 
 export async function reportStoreImport (

@@ -12,7 +12,7 @@ export const versionFlags = {
   keepFor: ifGiven(duration('also keep each version for this long after it is replaced, such as 90d')),
   copies: copiesFlag('copies to keep'),
   allowHidden: repeated('name', 'allow dotfiles and dot folders with this name in shared versions; can be repeated'),
-  wait: toggle('wait until the version has its minimum number of copies'),
+  wait: toggle('wait until the name is safe; exits with 4 if no online machine can take a missing copy'),
   waitTimeout: waitFlags.waitTimeout
 } as const
 export type VersionFlags = Values<typeof versionFlags>

@@ -14,7 +14,8 @@ import { addressOf } from '../lookup/address.ts'
 import type { PublishContext } from '../lookup/requests.ts'
 import { repairCopies } from '../repair-copies.ts'
 import type { Totals } from '../upload/files.ts'
-import { waitUntil } from '../wait.ts'
+import { shortageError, verdictOf, warnIfShort, warnOfShortage } from '../verdict.ts'
+import { waitUntilSafe } from '../wait.ts'
 import type { VersionFlags } from './flags.ts'
 
 export interface Outcome extends PublishResult {
@@ -58,10 +59,26 @@ export async function reportVersion (
   if (conflicts.length > 0) printNotes(context, [`${replaced}: ${conflicts.join(', ')}`])
   printNotes(context, address?.notes ?? [])
   await repairCopies(context, [cid])
-  if (!flags.wait) return
-  const minimum = asInteger(
-    (await client.allocation(cid, { signal }))['replication_factor_min'],
-    'replication_factor_min'
-  )
-  await waitUntil(context, cid, 'pinned', Math.max(0, minimum), flags.waitTimeout)
+  if (changed && !flags.wait) return await warnIfShort(context, [cid])
+  if (!flags.wait) return await requireUploaded(context, cid)
+  const limit = Math.max(0, await minimumOf(context, cid))
+  await waitUntilSafe(context, cid, { limit, timeout: flags.waitTimeout, isUploaded: true })
+}
+
+const minimumOf = async ({ client, signal }: PublishContext, cid: string): Promise<number> =>
+  asInteger((await client.allocation(cid, { signal }))['replication_factor_min'], 'replication_factor_min')
+
+/**
+ * Fails for an unchanged version if its upload would have failed, so that repeating a failed command does not report
+ * success. An upload of content that is kept everywhere only skips the machines that are down.
+ */
+async function requireUploaded (context: PublishContext, cid: string): Promise<void> {
+  const verdict = await verdictOf(context, [cid])
+  const [file] = verdict?.short ?? []
+  if (verdict === undefined || file === undefined) return
+  const onlySkips = file.state === 'at_risk'
+    && Object.values(file.missing).every((reason) => reason === 'offline' || reason === 'unresponsive')
+  const isOldVersion = file.state === 'at_risk' && (file.named?.degraded ?? 0) > 0
+  if (isOldVersion || (onlySkips && await minimumOf(context, cid) < 0)) return warnOfShortage(context, verdict)
+  throw shortageError(verdict)
 }

@@ -1,4 +1,5 @@
 /** `ipfs-cluster-ctl pin import`. */
+import { CID } from 'multiformats/cid'
 import { systemClock } from '../../../../../src/base/component.ts'
 import { formatCount, plural } from '../../../../../src/base/encoding/counts.ts'
 import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
@@ -14,6 +15,7 @@ import { remotePins } from '../../lists/remote-pins.ts'
 import { PartlyFailedError } from '../../many.ts'
 import { factorsOf, pinFlags, pinRequest } from '../../pin-options.ts'
 import { isInteractive, statusLine } from '../../progress.ts'
+import { requireSafe, warnIfShort } from '../../verdict.ts'
 
 const tokenVariable = 'PINNING_SERVICE_TOKEN'
 
@@ -21,7 +23,7 @@ export const pinImport = command({
   description:
     `Imports all files of a remote Pinning Service, with their names and metadata, and waits until the machines have fetched
 the content. The exit code is 1 if the service lists fewer files than it counts, an entry is invalid, or content cannot
-be fetched. Existing files are not changed, so you can interrupt the command and run it again.`,
+be fetched. pinswarm exits with 4 if no online machine can take a missing copy. Existing files are not changed, so you can interrupt the command and run it again.`,
   examples: [
     ['pin import --service https://api.pinata.cloud/psa --token eyJ… --dry-run', "count the service's files"],
     [
@@ -92,6 +94,8 @@ be fetched. Existing files are not changed, so you can interrupt the command and
       })
     }
     if (failure !== undefined) throw failure
+    const cids = pins.map(({ cid }) => CID.parse(cid).toString())
+    await (flags.noWait ? warnIfShort : requireSafe)(context, cids)
   }
 })
 

@@ -1,0 +1,77 @@
+/** Ends a command that stores content with the verdict that `pinswarm ls` would give about that content. */
+import { awaitVerdict, checkFiles, isShort, shortageText, type Verdict } from '../../../src/api/client/verdict.ts'
+import { within } from '../../../src/base/async/signals.ts'
+import { systemClock } from '../../../src/base/component.ts'
+import { plural } from '../../../src/base/encoding/counts.ts'
+import { printable } from '../../../src/base/encoding/printable.ts'
+import { maxCheckedFiles } from '../../../src/features/repair/inventory/report.ts'
+import { isPinswarm } from '../cli/command.ts'
+import { type CtlContext, DamageError } from './command.ts'
+import { isInteractive, statusLine } from './progress.ts'
+
+export type VerdictContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program'>
+type Shortage = Pick<Verdict, 'short' | 'peernames'>
+
+/** How long a command that does not wait may take for each check of its files, in ms. A holder may be hanging. */
+const checkTimeout = 3000
+
+/** Describes the missing copies, and what happens next. */
+function describe (shortage: Shortage): string {
+  const { short } = shortage
+  const isStored = short.every(({ state }) => state !== 'unavailable')
+  const lacksHolders = short.some(({ copies, minimum, missing }) => copies + Object.keys(missing).length < minimum)
+  return [
+    shortageText(shortage),
+    ...isStored ? ['It is stored, and will be copied when a machine can take it'] : [],
+    ...lacksHolders
+      ? ['Add machines with "pinswarm invite". Repair then adds the copies, which can take 20 minutes to start']
+      : [],
+    'Keep the original until "pinswarm ls" shows it as safe'
+  ].join('. ')
+}
+
+export function warnOfShortage ({ err }: VerdictContext, shortage: Shortage): void {
+  if (shortage.short.length > 0) err(`warning: ${printable(describe(shortage))}.\n`)
+}
+
+/** Warns if the copies of these pins cannot be reached now. A failed check is ignored, because the pins are stored. */
+export async function warnIfShort (context: VerdictContext, cids: readonly string[]): Promise<void> {
+  const { client, signal } = context
+  const timeout = checkTimeout * Math.ceil(cids.length / maxCheckedFiles)
+  const check = cids.length === 0
+    ? undefined
+    : await within(systemClock, timeout, { signal }, async (abort) => await checkFiles(client, { cids }, abort))
+      .catch(() => signal.throwIfAborted())
+  if (check !== undefined) warnOfShortage(context, { ...check, short: check.files.filter(isShort) })
+}
+
+/** Like `awaitVerdict`, with a status line on a terminal, and a note if the server cannot tell. */
+export async function verdictOf (
+  { client, signal, err }: VerdictContext,
+  cids: readonly string[],
+  { persists = false, isAlone = true } = {}
+): Promise<Verdict | undefined> {
+  const line = isAlone && isInteractive() ? statusLine(err) : undefined
+  const onWait = (count: number): void => line?.update(`Waiting for the copies of ${plural(count, 'item')}`)
+  const verdict = await awaitVerdict(client, cids, { signal, persists, onWait }).finally(line?.clear)
+  if (verdict !== undefined && verdict.unknown > 0) {
+    err(
+      `warning: this machine cannot tell whether the content has enough copies. For the reason, run: pinswarm status\n`
+    )
+  }
+  return verdict
+}
+
+/** Returns the error, with exit code 4, for content that lacks copies. */
+export const shortageError = (shortage: Shortage): Error => new DamageError(describe(shortage))
+
+/**
+ * Waits until these pins are safe. Throws DamageError if no online machine can supply a missing copy. Returns false if
+ * the server or the token cannot give a verdict. `ipfs-cluster-ctl` only warns, because it has Go's exit codes.
+ */
+export async function requireSafe (context: VerdictContext, cids: readonly string[]): Promise<boolean> {
+  if (!isPinswarm(context.program)) return await warnIfShort(context, cids).then(() => false)
+  const verdict = await verdictOf(context, cids)
+  if (verdict !== undefined && verdict.short.length > 0) throw shortageError(verdict)
+  return verdict !== undefined
+}

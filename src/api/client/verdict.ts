@@ -1,0 +1,150 @@
+/** Asks a server whether some files are safe, as `pinswarm ls` would show them, and waits until they are. */
+import { type AbortOptions, type Clock, monotonicTime, systemClock } from '../../base/component.ts'
+import { plural } from '../../base/encoding/counts.ts'
+import { machineName } from '../../cluster/members/machine-name.ts'
+import type { FileCheck, FileCheckRequest, InventoryFile } from '../../features/repair/inventory/report.ts'
+import { maxCheckedFiles, type MissingReason } from '../../features/repair/inventory/report.ts'
+import { replicationApi } from '../definitions/replication.ts'
+import { hasStatus } from '../errors.ts'
+import { clientOf } from './client-of.ts'
+import type { JsonClient } from './json-client.ts'
+
+export interface Verdict extends Pick<FileCheck, 'peernames'> {
+  /** The files that lack copies, even if all online holders finish fetching them. */
+  readonly short: readonly InventoryFile[]
+  /** The number of files whose state the server cannot tell. */
+  readonly unknown: number
+}
+
+export interface VerdictOptions extends AbortOptions {
+  /** Whether to keep waiting for a copy that no online machine can supply. @default false */
+  readonly persists?: boolean | undefined
+  /** Called with the number of files that are still awaited. */
+  readonly onWait?: ((count: number) => void) | undefined
+  /** Polling interval, in ms. @default 1000 */
+  readonly interval?: number | undefined
+  readonly clock?: Clock | undefined
+}
+
+/** How long a holder may take to retry a failed pin, or a server to receive a new one, in ms. */
+const patience = 10_000
+
+/**
+ * Returns the current inventory entries of any number of CIDs. Returns undefined if the server is a Go peer or an
+ * earlier release, or if the token or a proxy does not allow the request.
+ */
+export async function checkFiles (
+  client: JsonClient,
+  { cids, ...flags }: FileCheckRequest,
+  options: AbortOptions
+): Promise<FileCheck | undefined> {
+  const api = clientOf(replicationApi, client, options)
+  const checks: FileCheck[] = []
+  try {
+    for (let at = 0; at < cids.length; at += maxCheckedFiles) {
+      checks.push(await api.checkFiles({ ...flags, cids: cids.slice(at, at + maxCheckedFiles).join() }))
+    }
+  } catch (error) {
+    if (hasStatus(error, 401, 403, 404, 405, 501)) return undefined
+    throw error
+  }
+  return {
+    caveats: [...new Set(checks.flatMap(({ caveats }) => caveats))],
+    files: checks.flatMap(({ files }) => files),
+    peernames: Object.fromEntries(checks.flatMap(({ peernames }) => Object.entries(peernames)))
+  }
+}
+
+export const isShort = ({ state }: InventoryFile): boolean => state === 'at_risk' || state === 'unavailable'
+
+const hasReason = ({ missing }: InventoryFile, reason: MissingReason): boolean =>
+  Object.values(missing).includes(reason)
+
+/**
+ * Waits until each file is safe, or until no online machine can supply its missing copies. The CIDs must be in their
+ * canonical form, as the API returns them. Returns undefined if `checkFiles` does.
+ */
+export async function awaitVerdict (
+  client: JsonClient,
+  cids: readonly string[],
+  { persists = false, onWait, interval = 1000, clock = systemClock, signal }: VerdictOptions
+): Promise<Verdict | undefined> {
+  const verdict = { short: [] as InventoryFile[], unknown: 0, peernames: {} }
+  const failedAt = new Map<string, number>()
+  for (let open = [...new Set(cids)];;) {
+    const started = monotonicTime(clock)
+    const check = await checkFiles(client, { cids: open, settle: true }, { signal })
+    if (check === undefined) return undefined
+    const files = new Map(check.files.map((file) => [file.cid, file]))
+    const willKnow = check.caveats.includes('starting') || check.caveats.includes('catching_up')
+    const mayRecover = (cid: string): boolean => {
+      if (!failedAt.has(cid)) failedAt.set(cid, started)
+      return started - (failedAt.get(cid) ?? 0) < patience
+    }
+    Object.assign(verdict.peernames, check.peernames)
+    open = open.filter((cid) => {
+      const file = files.get(cid)
+      if (file?.state === 'safe') return false
+      if (file?.state === 'pending') return true
+      if (file === undefined || !isShort(file)) {
+        if (file === undefined ? mayRecover(cid) : willKnow) return true
+        verdict.unknown++
+        return false
+      }
+      if (persists || hasReason(file, 'fetching') || (hasReason(file, 'error') && mayRecover(cid))) return true
+      verdict.short.push(file)
+      return false
+    })
+    if (open.length === 0) return verdict
+    onWait?.(open.length)
+    // Rest for as long as the check took, so that a long list does not keep the holders from fetching.
+    await clock.sleep(Math.max(interval, monotonicTime(clock) - started), { signal })
+  }
+}
+
+const reasonTexts = [
+  ['offline', 'is offline', 'are offline'],
+  ['unresponsive', 'is not responding, or its storage has failed', 'are not responding, or their storage has failed'],
+  ['full', 'has no space', 'have no space'],
+  ['error', 'has failed to store a copy', 'have failed to store a copy']
+] as const
+
+/** Returns a clause such as `the content has 1 of 2 copies, because attic is offline`. `short` must not be empty. */
+export function shortageText ({ short, peernames }: Pick<Verdict, 'short' | 'peernames'>): string {
+  const causes = reasonTexts.flatMap(([reason, one, many]) => {
+    const peers = new Set(short.flatMap(({ missing }) => Object.keys(missing).filter((id) => missing[id] === reason)))
+    const [first] = peers
+    if (first === undefined) return []
+    return peers.size === 1 ? `${machineName(first, peernames[first])} ${one}` : `${peers.size} machines ${many}`
+  })
+  const items = short.filter(({ kind }) => kind !== 'part')
+  const [only = short[0]] = items
+  const subject = items.length > 1 || only === undefined
+    ? `${plural(items.length, 'item')} have too few copies`
+    : (only.named?.degraded ?? 0) > 0 || only.kind === 'part'
+    ? `a version has ${only.copies} of ${plural(only.minimum, 'copy', 'copies')}`
+    : `the content has ${only.copies} of ${plural(only.minimum, 'copy', 'copies')}`
+  return `${subject}, because ${causes.join(', and ') || 'too few machines are online and have space'}`
+}
+
+/** Thrown when a caller waits for a file to be safe, and it cannot become safe now. The file stays pinned. */
+export class NotSafeError extends Error {
+  override name = 'NotSafeError'
+  /** The state and the missing copies of the file. Undefined if the server cannot tell them. */
+  readonly file: InventoryFile | undefined
+  constructor (message: string, file?: InventoryFile) {
+    super(message)
+    this.file = file
+  }
+}
+
+/** Resolves once the file is safe. Throws NotSafeError if it cannot become safe now, or if the server cannot tell. */
+export async function untilSafe (client: JsonClient, cid: string, options: VerdictOptions): Promise<void> {
+  const verdict = await awaitVerdict(client, [cid], options)
+  if (verdict === undefined || verdict.unknown > 0) {
+    throw new NotSafeError(
+      `cannot tell whether ${cid} is safe. That needs a trusted server with pinswarm 0.6.0 or later, and the scope read`
+    )
+  }
+  if (verdict.short.length > 0) throw new NotSafeError(`${cid} is not safe: ${shortageText(verdict)}`, verdict.short[0])
+}
