@@ -48,7 +48,7 @@ export function clientCommandOf (args: readonly string[]): string | undefined {
  * The caller then uses the default API address, because the peer may be running as a system service or in a container.
  */
 async function findApi (path: string, environment: Environment): Promise<LocalApi | undefined> {
-  const [{ readConfig }, { localApi }, { exists }, { defaultFolder, folderAt, readDocument }, { invocation }] =
+  const [{ readConfig }, { localApi }, { exists }, { defaultFolder, folderAt, readDocument }, { invocation, quoted }] =
     await Promise
       .all([
         import('../../src/config/decode.ts'),
@@ -66,7 +66,9 @@ async function findApi (path: string, environment: Environment): Promise<LocalAp
     return { ...api, adminToken: await readLocalToken(folder, 'admin').catch(() => undefined) }
   }
   throw new UsageError(
-    `pinswarm is not running in ${folder.path}, or has no REST API. Start it with \`${invocation.start}\`, or select another machine with --config or --host. If it was started, its log says what it is waiting for`
+    `pinswarm is not running in ${folder.path}, or has no REST API. Start it with \`${invocation.start}${
+      path === '' ? '' : ` -c ${quoted(path)}`
+    }\`, or select another machine with --config or --host. If it was started, its log says what it is waiting for`
   )
 }
 

@@ -1,7 +1,7 @@
 /** Warnings about `gateway.site_hosts`. */
 import type { Config } from './config.ts'
+import { mayBeSite } from './host-names.ts'
 import type { Findings } from './schema/diagnostics.ts'
-import { mayBeSite } from './sections/gateway.ts'
 
 export function warnAboutSiteHosts ({ gateway, consensus }: Config, findings: Findings): void {
   if (gateway === undefined || gateway.siteHosts.length === 0) return

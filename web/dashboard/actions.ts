@@ -45,7 +45,7 @@ function reportFailures (prefix: string, { failures }: Outcome<unknown>): void {
       tone: 'error',
       text: failures.length === 1
         ? `${prefix}: ${problemText(failures[0])}`
-        : `${prefix} ${plural(failures.length, 'file')}. First error: ${problemText(failures[0])}`
+        : `${prefix} ${plural(failures.length, 'item')}. First error: ${problemText(failures[0])}`
     })
   }
 }
@@ -74,7 +74,7 @@ const countFiles = (pins: readonly Pin[]): number =>
 
 /** Returns the title of the only file among the pins, or else the number of files. */
 const filesText = (pins: readonly Pin[]): string =>
-  pins[0] !== undefined && countFiles(pins) === 1 ? titleOf(pins[0]) : plural(countFiles(pins), 'file')
+  pins[0] !== undefined && countFiles(pins) === 1 ? titleOf(pins[0]) : plural(countFiles(pins), 'item')
 
 /** Undoes the removal of pins. */
 export async function repin (session: Session, pins: readonly Pin[]): Promise<void> {
@@ -119,7 +119,7 @@ export async function restore (session: Session, pins: readonly Pin[]): Promise<
   toast(
     missing === 0 ? { text: done } : {
       tone: 'error',
-      text: `${done}, but the content of ${plural(missing, 'file')} has been deleted. Add that content again.`
+      text: `${done}, but the content of ${plural(missing, 'item')} has been deleted. Add that content again.`
     }
   )
 }
@@ -158,7 +158,7 @@ export async function recover (session: Session, cids: readonly string[]): Promi
   })
   pinListOf(session).refreshHealth()
   reportFailures('Could not retry', outcome)
-  if (outcome.done.length > 0) toast({ text: `Retrying ${plural(outcome.done.length, 'file')}` })
+  if (outcome.done.length > 0) toast({ text: `Retrying ${plural(outcome.done.length, 'item')}` })
 }
 
 /**
@@ -180,7 +180,7 @@ export async function setCopies (
     }
     const changed = cids.length - failures.length
     reportFailures('Could not change', { done: [], failures })
-    if (changed > 0) toast({ text: `Changed the copies of ${plural(changed, 'file')}` })
+    if (changed > 0) toast({ text: `Changed the copies of ${plural(changed, 'item')}` })
     return failures.length === 0
   } catch (error) {
     toastError('Could not change the copies', error)

@@ -48,7 +48,7 @@ export async function confirmRemoval (session: Session, cids: readonly string[],
   const titles = cids.map((cid) => titleOf({ cid, name: table.names[table.row(cid) ?? -1] ?? '' }))
   const folders = cids.filter((cid) => inventory.folders.has(cid)).length
   const shared = cids.filter((cid) => pinListOf(session).sharingOf(table.row(cid) ?? -1) !== '').length
-  return await ask(`Remove ${plural(cids.length, 'file')}?`, [
+  return await ask(`Remove ${plural(cids.length, 'item')}?`, [
     `This removes ${listText(titles)} from all machines.`,
     folders > 0 && `That includes everything in ${plural(folders, 'folder')}.`,
     names.size > 0 && `All versions of ${plural(names.size, 'name')} are removed.`,

@@ -13,10 +13,13 @@ import { notificationProblems } from '../../../src/api/overview/notifications.ts
 import type { Noun } from '../../../src/api/overview/phrases.ts'
 import { readmitCommand, type Situation, situationHeadline, situationOf } from '../../../src/api/overview/situation.ts'
 import { tasksOf } from '../../../src/api/overview/tasks.ts'
+import type { ActiveAlert } from '../../../src/features/alerts/types.ts'
 import type { Inventory } from '../../../src/features/repair/inventory/report.ts'
+import type { ReplicationReport } from '../../../src/features/repair/reconciler/report.ts'
 import type { Problem } from '../../../src/model/problem.ts'
 import { quoted } from '../invocation.ts'
 import { type CtlContext, isForPerson, nounOf } from './command.ts'
+import { problemLines } from './format/problem.ts'
 import { table, wrapped } from './format/table.ts'
 import { machineSelectors, stateText, withListed } from './lookup/machines.ts'
 import { loadInventory, loadMachines, unlessUnsupported } from './overview.ts'
@@ -44,12 +47,11 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
   const [machines = [], report, alerts = [], raft, list, settings] = await Promise.all([
     loadMachines(context, inventory),
     unlessUnsupported(clientOf(replicationApi, client, { signal }).replication()),
-    unlessUnsupported(clientOf(historyApi, client, { signal }).activeAlerts()),
+    loadAlerts(context),
     unlessUnsupported(client.raft({ signal })),
     loadMemberList(context),
     isForPerson(context) ? unlessUnsupported(clientOf(settingsApi, client, { signal }).settings()) : undefined
   ])
-  const selectorOf = machineSelectors(machines)
   const situation = ownSituation(machines, list, inventory)
   const headline = headlineOf({ kind: 'loaded', inventory }, machines, { noun })
   return {
@@ -60,10 +62,28 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
     notifications: settings === undefined ? [] : notificationProblems(settings),
     lacksScrub: settings?.scrubs === false && inventory.files > 0,
     tasks: tasksOf(
-      { machines, inventory, report, alerts, raft, situation, selectorOf: (machine) => quoted(selectorOf(machine)) },
+      { machines, inventory, report, alerts, raft, situation, selectorOf: quotedSelectors(machines) },
       noun
     )
   }
+}
+
+/**
+ * Loads the remedies that `status` shows, for a report that the caller already has. A machine that reaches no other
+ * server gives advice about them here too, because the report says that it may be cut off.
+ */
+export async function loadTasks (context: CtlContext, report: ReplicationReport): Promise<readonly Problem[]> {
+  const inventory = await loadInventory(context)
+  const [machines = [], alerts = []] = await Promise.all([loadMachines(context, inventory), loadAlerts(context)])
+  return tasksOf({ machines, inventory, report, alerts, selectorOf: quotedSelectors(machines) })
+}
+
+const loadAlerts = async ({ client, signal }: CtlContext): Promise<readonly ActiveAlert[] | undefined> =>
+  await unlessUnsupported(clientOf(historyApi, client, { signal }).activeAlerts())
+
+function quotedSelectors (machines: readonly Machine[]): (machine: Machine) => string {
+  const selectorOf = machineSelectors(machines)
+  return (machine) => quoted(selectorOf(machine))
 }
 
 function formatMachines (machines: readonly Machine[], noun: Noun, limit = Infinity, list?: MemberListStatus): string {
@@ -103,18 +123,14 @@ function formatSummary (
   { headline: { sentence, cause, notes }, machines, activities, tasks, notifications, lacksScrub }: Summary,
   noun: Noun
 ): string {
-  const taskLines = ({ title, advice, commands = [] }: Problem): readonly string[] => [
-    `  - ${title}. ${advice}`,
-    ...commands.map(([purpose, command]) => `    ${purpose}: ${command}`)
-  ]
   return [
     wrapped(`${sentence}${cause === undefined ? '' : `: ${cause}`}${sentence.endsWith('…') ? '' : '.'}`, ...notes),
     formatMachines(machines, noun, maxShown) + more(machines),
     wrapped(...activities.slice(0, maxShown)) + more(activities),
     tasks.length === 0
       ? ''
-      : wrapped('What to do:', ...tasks.slice(0, maxShown).flatMap(taskLines)) + more(tasks),
-    notifications.length === 0 ? '' : wrapped('Monitoring:', ...notifications.flatMap(taskLines)),
+      : wrapped('What to do:', ...tasks.slice(0, maxShown).flatMap(problemLines)) + more(tasks),
+    notifications.length === 0 ? '' : wrapped('Monitoring:', ...notifications.flatMap(problemLines)),
     lacksScrub ? 'Nothing checks the copies here: set cluster.replication.scrub_interval to 720h.\n' : ''
   ].filter((paragraph) => paragraph !== '').join('\n')
 }

@@ -8,6 +8,7 @@ import { namesIn } from '../../store/level-folder.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { diskSpace } from '../../system/disk-free.ts'
 import { markAdopted } from '../disks/counter.ts'
+import { DirectReads } from '../disks/direct-reads.ts'
 import { nodeFileSystem } from '../disks/file-system.ts'
 import { isDiskLocked } from '../disks/lock.ts'
 import { packIdOf } from '../packs/records.ts'
@@ -91,6 +92,8 @@ export class DiskEditor {
     const folder = pathOfDisk(this.#store, disk)
     try {
       const error = await this.#requireUsable(folder)
+      // The page cache would answer for a disk that has died but is still mounted.
+      await requireDisk(this.#folders, disk, this.#id, new DirectReads())
       const packs = await this.#packsOf(disk)
       let size = 0
       await forEachConcurrently(packs, 8, async (path) => {

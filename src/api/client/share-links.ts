@@ -1,6 +1,8 @@
 /** Share links, and the notes about them that the command line and the dashboard show. */
 import { plural } from '../../base/encoding/counts.ts'
 import { percentEncode } from '../../base/encoding/file-names.ts'
+import { isSiteHost, mayBeSite } from '../../config/host-names.ts'
+import { sitePrefix } from '../../content/versions/syntax.ts'
 import { fileNameQuery, innerPath, publishedName, type Shareable, titleOf } from '../../features/sharing/titles.ts'
 import type { GatewayState } from '../definitions/gateway.ts'
 import type { LinkInfo, NewLink } from '../definitions/links.ts'
@@ -23,6 +25,38 @@ export function shareLink ({ url }: SharingInfo, item: Shareable): string {
   return `${url}/${name === undefined ? `ipfs/${item.cid}` : `name/${percentEncode(name)}`}${
     path || fileNameQuery(item)
   }`
+}
+
+export interface Site {
+  readonly url: string
+  /** Whether this machine serves the host. Undefined if its settings are unknown. */
+  readonly isServed: boolean | undefined
+  /** If it does not, the cause and the remedy, without an initial capital or a final period. */
+  readonly problem: string | undefined
+}
+
+/** Returns the URL of a site. A gateway with a loopback address is assumed to be behind a proxy for HTTPS. */
+function siteUrl (host: string, gateway = ''): string {
+  const isDirect = URL.canParse(gateway) && (!isLoopbackUrl(gateway) || host.endsWith('.localhost'))
+  const { protocol, port } = isDirect ? new URL(gateway) : { protocol: 'https:', port: '' }
+  return `${protocol}//${host}${port === '' ? '' : `:${port}`}/`
+}
+
+function siteProblem (host: string, { url, site_hosts: siteHosts = [] }: SharingInfo): string | undefined {
+  if (isSiteHost(host, { url, siteHosts })) return undefined
+  return mayBeSite(host, { url, siteHosts })
+    ? `this machine does not serve ${host}. Unless another one does, add the host to gateway.site_hosts in service.json${
+      url === '' ? ', and run: pinswarm share --gateway on' : ''
+    }`
+    : `${host} cannot be a site. Use a domain name with a dot, other than that of gateway.url`
+}
+
+/** Describes the website of a published name. Returns undefined if the name is not that of a site. */
+export function siteOf (name: string, info: SharingInfo | undefined): Site | undefined {
+  if (!name.startsWith(sitePrefix)) return undefined
+  const host = name.slice(sitePrefix.length)
+  const problem = info && siteProblem(host, info)
+  return { url: siteUrl(host, info?.url), isServed: info && problem === undefined, problem }
 }
 
 /** Returns a message that describes who can reach the gateway once it is on. */

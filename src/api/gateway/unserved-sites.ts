@@ -1,8 +1,8 @@
 /** Finds the configured websites that the gateway cannot serve, for the alert `site`. */
 import type { AbortOptions } from '../../base/component.ts'
 import { plural } from '../../base/encoding/counts.ts'
+import { mayBeSite } from '../../config/host-names.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
-import { mayBeSite } from '../../config/sections/gateway.ts'
 import { parsePath } from '../../content/ipfs/dag/resolve.ts'
 import { sitePrefix } from '../../content/versions/syntax.ts'
 import type { PublicContent } from '../../features/sharing/public-content.ts'

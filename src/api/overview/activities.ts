@@ -22,40 +22,41 @@ function startText (wait: number, scan: number): string {
 }
 
 /**
- * Describes when the repair of each offline holder's copies starts. Files with only one copy left have a shorter grace
- * period.
+ * Describes when the repair of each offline holder's copies starts, by peer ID. Files with only one copy left have a
+ * shorter grace period.
  */
-function repairStarts (inventory: Inventory, report: ReplicationReport): readonly string[] {
+export function repairStarts (inventory: Inventory, report: ReplicationReport): ReadonlyMap<string, string> {
   const { peers, states, single_copy: single } = inventory
-  const needed = new Set(peers.filter((peer) => peer.at_risk.files > 0).map(({ id }) => id))
+  const needed = new Map(peers.filter((peer) => peer.at_risk.files > 0).map((peer) => [peer.id, peer]))
   for (const { id } of report.draining) needed.delete(id)
   // Only copies that are allocated to a peer, and that have a source, can be replaced.
   const awaited = report.offline.filter(({ id, pins }) => pins > 0 && needed.has(id))
-  if (awaited.length === 0 || report.counts.blocked >= report.counts.under_replicated) return []
-  if (report.caveats.includes('isolated')) return ['Repair cannot start until a second machine is online.']
+  if (report.reconciler === undefined || report.counts.blocked >= report.counts.under_replicated) return new Map()
   const { grace, shortGrace, scan } = timingFor(report.gracePeriod)
   const urgent = peers.reduce((sum, peer) => sum + peer.only_copy.files, -single)
   // Earlier releases do not report `downtime`, so it defaults to the time since the holder was last seen.
   const startOf = (
-    { id, name, lastSeen = report.scannedAt, downtime = report.scannedAt - lastSeen }: OfflineHolder
-  ) => {
-    if (downtime >= (urgent < states.at_risk.files ? grace : shortGrace) && report.transfers.length > 0) return []
+    { id, lastSeen = report.scannedAt, downtime = report.scannedAt - lastSeen }: OfflineHolder
+  ): string => {
+    if (report.caveats.includes('isolated')) return 'Repair cannot start until a second machine is online.'
+    if (downtime >= (urgent < states.at_risk.files ? grace : shortGrace) && report.transfers.length > 0) return ''
+    if (needed.get(id)?.replaceable === 0) return 'No other machine can take its copies.'
     const [soon, later] = [startText(shortGrace - downtime, scan), startText(grace - downtime, scan)]
     const when = urgent >= states.at_risk.files
       ? soon
       : urgent <= 0 || soon === later
       ? later
       : `${soon} for files with one copy left, and ${later} for the others`
-    return `Unless ${machineName(id, name)} returns, repair starts ${when}.`
+    return `Unless it returns, repair starts ${when}.`
   }
-  return awaited.flatMap(startOf)
+  return new Map(awaited.map((holder) => [holder.id, startOf(holder)]))
 }
 
 /** Returns one sentence for each thing that is in progress. */
 export function activitiesOf (
   inventory: Inventory,
   report: ReplicationReport | undefined,
-  noun: Noun = 'file'
+  noun: Noun = 'item'
 ): readonly string[] {
   const fetching = inventory.peers.filter((peer) => peer.fetching > 0)
     .map(({ id, peername, fetching }) => `${machineName(id, peername)} is fetching ${plural(fetching, noun)}.`)
@@ -65,7 +66,6 @@ export function activitiesOf (
     ...fetching,
     ...queued > 0 ? [`${files(queued, 'is', 'are', noun)} about to be assigned to another machine.`] : [],
     ...draining.filter(({ pins }) => pins > 0)
-      .map(({ id, name, pins }) => `${files(pins, 'has', 'have', noun)} yet to move off ${machineName(id, name)}.`),
-    ...repairStarts(inventory, report)
+      .map(({ id, name, pins }) => `${files(pins, 'has', 'have', noun)} yet to move off ${machineName(id, name)}.`)
   ]
 }

@@ -33,12 +33,12 @@ const unknown = (note: string): Headline => ({
   notes: [note]
 })
 
-/** Returns a phrase such as `Another file has` or `Another 2 files have`. */
+/** Returns a phrase such as `Another item has` or `Another 2 items have`. */
 const another = (count: number, one: string, many: string, noun: Noun): string =>
   `Another ${count === 1 ? `${noun} ${one}` : files(count, one, many, noun)}`
 
 /** Returns a clause such as `a has been offline since 18:49` about the peers that lack copies. */
-function causeOf (peers: readonly InventoryPeer[]): string | undefined {
+function causeOf (peers: readonly InventoryPeer[], state: 'unavailable' | 'at_risk'): string | undefined {
   const namesOf = (some: readonly InventoryPeer[]): string =>
     machinesAre(some.map(({ id, peername }) => machineName(id, peername)))
   const offline = peers.filter(({ problem }) => problem === 'offline')
@@ -49,8 +49,13 @@ function causeOf (peers: readonly InventoryPeer[]): string | undefined {
   }
   if (offline.length > 0) return `${namesOf(offline)} offline`
   const unresponsive = peers.filter(({ problem }) => problem === 'unresponsive')
-  if (unresponsive.length > 0) return `${namesOf(unresponsive)} not responding`
-  const failing = peers.filter(({ failed }) => failed > 0)
+  if (unresponsive.length > 0) {
+    return `${namesOf(unresponsive)} ${
+      unresponsive.every((peer) => peer.storage_failed) ? 'without working storage' : 'not responding'
+    }`
+  }
+  // A holder cannot fetch content that nobody has, which is not its fault.
+  const failing = peers.filter(({ failed, full = 0 }) => (state === 'at_risk' ? failed : full) > 0)
   return failing.length > 0 ? `${namesOf(failing)} failing to store files` : undefined
 }
 
@@ -61,7 +66,7 @@ function dangerOf ({ states, peers }: Inventory, noun: Noun): Headline | undefin
     return {
       tone: 'bad',
       sentence: short,
-      cause: causeOf(peers.filter((peer) => peer.unavailable.files > 0)),
+      cause: causeOf(peers.filter((peer) => peer.unavailable.files > 0), 'unavailable'),
       short,
       notes: atRisk > 0 ? [`${another(atRisk, 'has', 'have', noun)} too few copies.`] : [],
       filter: 'unavailable'
@@ -69,7 +74,7 @@ function dangerOf ({ states, peers }: Inventory, noun: Noun): Headline | undefin
   }
   if (atRisk === 0) return undefined
   const short = `${files(atRisk, 'has', 'have', noun)} too few copies`
-  const cause = causeOf(peers.filter((peer) => peer.at_risk.files > 0))
+  const cause = causeOf(peers.filter((peer) => peer.at_risk.files > 0), 'at_risk')
   return {
     tone: 'busy',
     sentence: short,
@@ -172,14 +177,14 @@ const isStale = (machines: readonly Machine[]): boolean =>
 export interface HeadlineOptions {
   /** Formats the error of a failed check. @default the message of the error */
   readonly describe?: (error: unknown) => string
-  /** The word that the headline uses for pins. @default 'file' */
+  /** The word that the headline uses for pins. @default 'item' */
   readonly noun?: Noun
 }
 
 export function headlineOf (
   knowledge: Knowledge,
   machines: readonly Machine[] = [],
-  { describe = errorText, noun = 'file' }: HeadlineOptions = {}
+  { describe = errorText, noun = 'item' }: HeadlineOptions = {}
 ): Headline {
   switch (knowledge.kind) {
     case 'loading':

@@ -1,15 +1,24 @@
 /** Phrases that several parts of the overview share. */
+import type { FileState } from '../../features/repair/inventory/report.ts'
 import { formatBytes, plural } from './format.ts'
 
-/** The noun that a message uses for pins, as in "3 files" or "3 items". */
+export const stateTexts: Readonly<Record<FileState, string>> = {
+  unavailable: 'unavailable',
+  at_risk: 'at risk',
+  unknown: 'unknown',
+  pending: 'copying',
+  safe: 'safe'
+}
+
+/** The noun for pins and names. People read "item", because one can be a whole folder. Piped output keeps "file". */
 export type Noun = 'file' | 'item'
 
-/** Returns a phrase such as `1 file has` or `2 files have`. */
-export const files = (count: number, one: string, many: string, noun: Noun = 'file'): string =>
+/** Returns a phrase such as `1 item has` or `2 items have`. */
+export const files = (count: number, one: string, many: string, noun: Noun = 'item'): string =>
   `${plural(count, noun)} ${count === 1 ? one : many}`
 
-/** Returns a phrase such as `2 files (1.2 MB)`. */
-export const filesWithSize = (total: { readonly files: number, readonly bytes: number }, noun: Noun = 'file'): string =>
+/** Returns a phrase such as `2 items (1.2 MB)`. */
+export const filesWithSize = (total: { readonly files: number, readonly bytes: number }, noun: Noun = 'item'): string =>
   `${plural(total.files, noun)}${total.bytes > 0 ? ` (${formatBytes(total.bytes)})` : ''}`
 
 /** Returns a phrase such as `a is`, `a and b are` or `a and 2 others are`. */

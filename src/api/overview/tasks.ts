@@ -6,6 +6,7 @@ import type { ReplicationReport } from '../../features/repair/reconciler/report.
 import type { Problem } from '../../model/problem.ts'
 import { raftSummary } from '../client/raft-summary.ts'
 import type { RaftJson } from '../json/raft.ts'
+import { repairStarts } from './activities.ts'
 import { plural } from './format.ts'
 import type { Machine } from './machines.ts'
 import type { Noun } from './phrases.ts'
@@ -24,12 +25,25 @@ export interface TaskSources {
   readonly selectorOf?: (machine: Machine) => string
 }
 
+/** Counts the items without a copy that no machine that is down or full explains. */
+const lostItems = ({ states, peers }: Inventory): number =>
+  peers.reduce(
+    (left, { problem, unavailable: { files }, full = 0 }) => left - (problem === null ? Math.min(files, full) : files),
+    states.unavailable.files
+  )
+
 function factsOf ({ machines, inventory, report, alerts, raft, selectorOf }: TaskSources, noun: Noun): ClusterFacts {
   const isBehind = (id: string): boolean => alerts.some(({ name, peer }) => name === 'behind' && peer === id)
-  const servers = machines.filter(({ isTab }) => !isTab)
-    .map((machine) => ({ ...machine, selector: selectorOf?.(machine), behind: isBehind(machine.id) ? {} : undefined }))
+  const starts = inventory && report && repairStarts(inventory, report)
+  const servers = machines.filter(({ isTab }) => !isTab).map((machine) => ({
+    ...machine,
+    selector: selectorOf?.(machine),
+    behind: report?.behind?.find(({ id }) => id === machine.id) ?? (isBehind(machine.id) ? {} : undefined),
+    repairStart: starts?.get(machine.id)
+  }))
   const facts = {
     servers,
+    report,
     files: (count: number) => plural(count, noun),
     withoutLeader: raft?.leader === '' ? raftSummary(raft) : undefined
   }
@@ -39,7 +53,7 @@ function factsOf ({ machines, inventory, report, alerts, raft, selectorOf }: Tas
   const hasAllocations = report?.offline.some(({ pins }) => pins > 0) === true
     || inventory.peers.some((peer) => peer.files < inventory.files)
     || inventory.peers.length < count
-  return { ...facts, report, hasOneServer: count === 1, hasAllocations }
+  return { ...facts, lost: Math.max(0, lostItems(inventory)), hasOneServer: count === 1, hasAllocations }
 }
 
 /** Converts an alert to a problem. The first sentence becomes the title, and the rest gives the cause and the remedy. */
@@ -47,6 +61,12 @@ function problemOf ({ text }: ActiveAlert): Problem {
   const [title = '', ...others] = text.split(/\. (?=[A-Z])/)
   const advice = others.length > 0 ? `${others.join('. ')}.` : 'To list all alerts, run "pinswarm health problems".'
   return { title, advice }
+}
+
+/** Only the server's alert has the error of a failed storage, so it replaces the text of the overview's own problem. */
+function withAlertText (problem: Problem, alerts: readonly ActiveAlert[]): Problem {
+  const alert = alerts.find(({ name, peer }) => name === 'storage_failed' && peer === problem.peer)
+  return alert === undefined ? problem : { ...problem, ...problemOf(alert), commands: [] }
 }
 
 /**
@@ -57,14 +77,17 @@ const isShown = ({ name }: ActiveAlert): boolean =>
   problemSources.every((source) => source.name !== name || source.shownAs === 'alert')
 
 /** Returns the problems, the urgent ones first. */
-export function tasksOf (sources: TaskSources, noun: Noun = 'file'): readonly Problem[] {
+export function tasksOf (sources: TaskSources, noun: Noun = 'item'): readonly Problem[] {
   const { alerts, situation } = sources
   if (situation?.kind === 'revoked') return []
   const facts = factsOf(sources, noun)
   const applies = (name: string, peer: string | undefined): boolean =>
     situation === undefined || peer === situation.self || name === 'no_leader'
   const found = problemSources.flatMap(({ name, shownAs, find }) =>
-    shownAs === 'task' ? find(facts).filter(({ peer }) => applies(name, peer)) : []
+    shownAs === 'task'
+      ? find(facts).filter(({ peer }) => applies(name, peer))
+        .map((problem) => name === 'storage_failed' ? withAlertText(problem, alerts) : problem)
+      : []
   )
   return [
     ...found.filter(({ peer }) => peer !== undefined),

@@ -166,18 +166,25 @@ export class MetricsPublisher {
     }))
   }
 
-  /** Publishes an informer's metrics now and every half TTL until the signal aborts. Retries sooner after a failure. */
+  /**
+   * Publishes an informer's metrics now and every half TTL until the signal aborts. Retries sooner after a failure, and
+   * logs a lasting failure once.
+   */
   async runInformer (informer: Informer, signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#components
     const ttl = informer.metricTtl > 0 ? informer.metricTtl : defaultInformerInterval
     const stopped = (): boolean => signal.aborted
+    let logged: string | undefined
     while (!stopped()) {
       let wait = ttl / 2
       try {
         await this.publishInformer(informer, { signal })
+        logged = undefined
       } catch (error) {
         if (stopped()) return
-        log.warn(`informer ${informer.name} failed:`, errorText(error))
+        const failure = errorText(error)
+        if (failure !== logged) log.warn(`informer ${informer.name} failed:`, failure)
+        logged = failure
         wait = ttl / 4
       }
       await pauseFor(clock, wait, signal)

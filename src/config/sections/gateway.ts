@@ -1,6 +1,7 @@
 /** The `gateway` section. */
 import { plainCid } from '../../base/encoding/content-name.ts'
 import { canonicalKey } from '../../base/encoding/ipns-key.ts'
+import { isDomain, isHost } from '../host-names.ts'
 import { amount, field, text } from '../schema/fields.ts'
 import { schema, type SchemaValues } from '../schema/schema.ts'
 import { oneOf, stringsOfMultiaddrs, textList, textMap } from '../schema/value-types.ts'
@@ -12,9 +13,6 @@ const checkUrl = (url: string): string | undefined =>
     ? undefined
     : 'must be an http or https address without a path, such as https://files.example.com'
 
-const isHost = (text: string): boolean => /^[a-z\d-]+(?:\.[a-z\d-]+)*$/.test(text)
-/** Returns true for a domain name. IP addresses and names without a dot, such as `localhost`, do not count. */
-const isDomain = (text: string): boolean => isHost(text) && /\.[a-z][^.]*$/.test(text)
 const hostForm = 'a lowercase host name without a scheme or port'
 
 /** Returns a check that names the first invalid entry of a list. */
@@ -92,16 +90,3 @@ export const gatewaySchema = schema({
 })
 
 export type GatewayConfig = SchemaValues<typeof gatewaySchema>
-
-type HostSettings = Pick<GatewayConfig, 'url' | 'siteHosts'> & { readonly subdomainHost?: string }
-
-/**
- * Returns true if `host` is a domain on which a website may be published. The hosts in `url` and `subdomain_host` are
- * excluded, because share links may use them. Only an entry in `sites` can put a website on those hosts.
- */
-export const mayBeSite = (host: string, { url, subdomainHost }: HostSettings): boolean =>
-  isDomain(host) && host !== subdomainHost && host !== URL.parse(url)?.hostname.replace(/\.$/, '')
-
-/** Returns true if `site_hosts` allows a website on `host`. Such a website is published under the name `site:HOST`. */
-export const isSiteHost = (host: string, settings: HostSettings): boolean =>
-  [host, host.replace(/^[^.]+/, '*')].some((entry) => settings.siteHosts.includes(entry)) && mayBeSite(host, settings)

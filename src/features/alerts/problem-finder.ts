@@ -4,7 +4,6 @@ import { raceSignal } from '../../base/async/signals.ts'
 import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText } from '../../base/component.ts'
-import { plural } from '../../base/encoding/counts.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import { isAuthorizationError } from '../../cluster/errors.ts'
 import { wrongClocks } from '../../cluster/members/clock-skew.ts'
@@ -13,7 +12,7 @@ import { machineName } from '../../cluster/members/machine-name.ts'
 import type { Member } from '../../cluster/types.ts'
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
 import type { RepoStat } from '../../model/blocks/connector.ts'
-import { problemText } from '../../model/problem.ts'
+import { items, problemText } from '../../model/problem.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import { isOutdated, type ReplicationReport } from '../repair/reconciler/report.ts'
 import type { Finding, Survey } from './alerts.ts'
@@ -55,7 +54,8 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   disk: (peer) => `The disks of ${peer} no longer need attention`,
   unclaimed: (peer) => `${peer} has no unclaimed content any longer`,
   pinset_lost: (peer) => `The lost changes of ${peer} were received again, or given up`,
-  shared_node: (peer) => `${peer} no longer shares its IPFS node with an online server`
+  shared_node: (peer) => `${peer} no longer shares its IPFS node with an online server`,
+  retention: (peer) => `${peer} is no longer kept from removing old versions`
 }
 
 /** The server problems that can leave files with too few copies. */
@@ -110,7 +110,7 @@ export class ProblemFinder {
       ...factsOf(member),
       ...await this.#storageOf(member, announced.has(member.id.toString()), options)
     })))
-    const facts = { servers: states, files: (count: number) => plural(count, 'file') }
+    const facts = { servers: states, files: items }
     const failures = findingsOf(facts).filter(({ name }) => failureNames.includes(name))
     const report = followerMode ? undefined : await raceSignal(this.#report(failures), options.signal)
     return {

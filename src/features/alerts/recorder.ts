@@ -170,7 +170,7 @@ export class Recorder implements Startable {
       names: [...new Set([...last.pins.names, ...more.names])].slice(0, maxNames)
     }
     const { count, names, cid } = pins
-    const text = `${verbs[change]} ${names.length === 0 ? plural(count, 'file') : listText(names, count)}`
+    const text = `${verbs[change]} ${names.length === 0 ? plural(count, 'item') : listText(names, count)}`
     const entry = this.history.add(
       { kind: `pins:${change}`, text, count, cid: count === 1 ? cid : undefined },
       last?.entry

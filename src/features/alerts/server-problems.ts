@@ -16,7 +16,9 @@ export interface ServerFacts extends MachineState {
   readonly selector?: string | undefined
   readonly holdings?: InventoryPeer | undefined
   /** The error message, if a request to the server's storage has failed. */
-  readonly storageError?: string
+  readonly storageError?: string | undefined
+  /** A sentence that says when repair replaces the server's copies. */
+  readonly repairStart?: string | undefined
   /** Set if the server is failing to apply the pinset changes of other servers. */
   readonly behind?: { readonly cause?: LagCause | undefined } | undefined
   readonly hasWrongClock?: boolean
@@ -27,7 +29,7 @@ export interface ServerFacts extends MachineState {
 
 export interface ServersFacts {
   readonly servers: readonly ServerFacts[]
-  /** Formats a number of files, such as `3 files`. */
+  /** Formats a number of items, such as `3 items`. */
   readonly files: (count: number) => string
 }
 
@@ -63,30 +65,38 @@ const offline = eachServer('offline', 'task', (server, files) => {
   const unavailable = server.holdings?.unavailable.files ?? 0
   return {
     title: offlineText(server),
-    advice: unavailable > 0
-      ? `Start it again, because ${files(unavailable)} ${
-        unavailable === 1 ? 'has' : 'have'
-      } no copy on any reachable machine.`
-      : server.isMember
-      ? 'Start it again, or replace it if it is gone for good.'
-      : 'It is no longer in the cluster, but some of its copies have not been replaced yet.',
+    advice: sentences(
+      unavailable > 0
+        ? `Start it again, because ${files(unavailable)} ${
+          unavailable === 1 ? 'has' : 'have'
+        } no copy on any reachable machine.`
+        : server.isMember
+        ? 'Start it again, or replace it if it is gone for good.'
+        : 'It is no longer in the cluster, but some of its copies have not been replaced yet.',
+      server.repairStart
+    ),
     action: server.isMember ? 'replace' : 'show-files',
     commands: offlineCommands(server, unavailable),
     isUrgent: unavailable > 0
   }
 })
 
-const storageFailed = eachServer('storage_failed', 'task', ({ name, state, storageError }) => {
+const storageFailed = eachServer('storage_failed', 'task', ({ name, state, storageError, holdings, repairStart }) => {
   if (state !== 'unresponsive') return undefined
+  const hasFailed = storageError !== undefined || holdings?.storage_failed === true
+  // The errors of the embedded store end with their own remedy.
+  const [cause, ...remedy] = storageError?.split(/\. (?=[A-Z])/) ?? []
   return {
-    title: storageError === undefined
-      ? `${name} is not responding`
-      : `The storage of ${name} does not work: ${storageError}`,
+    title: hasFailed
+      ? `The storage of ${name} does not work${cause === undefined ? '' : `: ${cause}`}`
+      : `${name} is not responding`,
     advice: sentences(
-      storageError === undefined
-        ? 'It does not report its copies. Check that it is still running, and that its disk works.'
-        : 'Repair or replace a failed disk.',
-      'If the server uses kubo, check that kubo is running.'
+      !hasFailed && 'It does not report its copies. Check that it is still running, and that its disk works.',
+      hasFailed && `${remedy.join('. ') || 'Check its disk'}.`,
+      hasFailed && storageError?.includes(' accept') !== true
+        && 'After you replace a disk of the embedded store, run "pinswarm service store accept" there.',
+      remedy.length === 0 && 'If the server uses kubo, check that kubo is running.',
+      repairStart
     ),
     action: 'show-files',
     commands: [listFiles],
@@ -130,8 +140,8 @@ const storageLow = eachServer('storage_low', 'task', (server) => {
 })
 
 const failedFiles = eachServer('failed_files', 'task', (server, files) => {
-  // Skip a server that lacks space or is behind: a retry would not help, and other checks report those problems.
-  const count = (server.holdings?.failed ?? 0) - tooLarge(server)
+  // A retry does not help a server that lacks space or is behind, or a file that nobody has. Other checks report those.
+  const count = (server.holdings?.failed ?? 0) - Math.max(tooLarge(server), server.holdings?.unavailable.files ?? 0)
   if (count <= 0 || !responds(server) || isFull(server) || server.behind !== undefined) return undefined
   const title = `${server.name} failed to store ${files(count)}`
   return {
@@ -142,7 +152,7 @@ const failedFiles = eachServer('failed_files', 'task', (server, files) => {
   }
 })
 
-const behind = eachServer('behind', 'alert', ({ name, behind: lag }) => {
+const behind = eachServer('behind', 'task', ({ name, behind: lag }) => {
   if (lag === undefined) return undefined
   return {
     title: `${name} is behind: it does not apply the changes of other servers`,

@@ -1,15 +1,17 @@
 /** Finds the problems to show for a replication report. Each source detects one kind of problem. */
 import { machineName } from '../../cluster/members/machine-name.ts'
 import { addMachine, type ProblemSource, sentences } from '../../model/problem.ts'
-import type { OfflineHolder, ReplicationReport } from './reconciler/report.ts'
+import { type BlockedReason, itemsOf, type OfflineHolder, type ReplicationReport } from './reconciler/report.ts'
 
 export interface RepairFacts {
   /** Undefined in a browser tab, and on a peer in follower mode. */
   readonly report?: ReplicationReport | undefined
-  /** Formats a number of files, such as `3 files`. */
+  /** Formats a number of items, such as `3 items`. */
   readonly files: (count: number) => string
   /** True if a server is offline, full, behind or without working storage. */
   readonly hasFailedServer?: boolean
+  /** The number of items without a copy that no offline, failed or full server explains. Only the overview knows it. */
+  readonly lost?: number
   /** True if the cluster has files, and only one server. */
   readonly hasOneServer?: boolean
   /** True if some files are not on every server. Only such files need repair. */
@@ -30,18 +32,18 @@ const unavailable: Source<'unavailable'> = {
   shownAs: 'headline',
   find: (facts) => {
     if (facts.report === undefined) return []
-    const { counts, states, overdue, offline } = facts.report
-    // `counts` includes new files that are still being fetched. Unless a server has failed, such files are reported
+    const [{ offline }, { states, withoutCopy, overdue }] = [facts.report, itemsOf(facts.report)]
+    // `withoutCopy` includes new files that are still being fetched. Unless a server has failed, such files are reported
     // only after the grace period.
-    const waited = facts.hasFailedServer === true ? counts.unavailable : Math.min(counts.unavailable, overdue)
-    const count = Math.max(states?.unavailable ?? 0, waited)
+    const waited = facts.hasFailedServer === true ? withoutCopy : Math.min(withoutCopy, overdue)
+    const count = Math.max(states.unavailable, waited)
     const failed = offline.filter(({ storageFailed }) => storageFailed === true)
     const stopped = offline.filter(({ storageFailed }) => storageFailed !== true)
     const remedy = failed.length > 0 && stopped.length === 0 ? 'Repair the storage' : 'Start a machine that has a copy'
     const advice = sentences(
       stopped.length > 0 && `Offline: ${namesOf(stopped)}.`,
       failed.length > 0 && `Failed storage: ${namesOf(failed)}.`,
-      `${remedy}, or add the content again.`
+      `${remedy}, add the content again, or restore it with "pinswarm restore".`
     )
     return count === 0 ? [] : [{ title: `${have(facts, count)} no reachable copy`, advice }]
   }
@@ -52,8 +54,8 @@ const underReplicated: Source<'under_replicated'> = {
   shownAs: 'headline',
   find: (facts) => {
     const { report, files } = facts
-    if (report === undefined || report.overdue === 0) return []
-    const { overdue, counts: { blocked, unverified }, reconciler, repair, caveats } = report
+    if (report === undefined || itemsOf(report).overdue === 0) return []
+    const [{ reconciler, repair, caveats }, { overdue, blocked, unverified }] = [report, itemsOf(report)]
     return [{
       title: `${have(facts, overdue)} too few copies`,
       advice: sentences(
@@ -68,9 +70,39 @@ const underReplicated: Source<'under_replicated'> = {
   }
 }
 
+const lost: Source<'lost'> = {
+  name: 'lost',
+  shownAs: 'task',
+  find: ({ lost: count = 0, files }) =>
+    count === 0 ? [] : [{
+      title: `No machine can supply ${files(count)}`,
+      advice: 'Add the content again, restore it from a backup, or start a machine that has it.',
+      action: 'show-files',
+      commands: [
+        ['To list what is missing', 'pinswarm health replication --list unavailable'],
+        ['To restore it', 'pinswarm restore FOLDER']
+      ],
+      isUrgent: true
+    }]
+}
+
+const unverified: Source<'unverified'> = {
+  name: 'unverified',
+  shownAs: 'task',
+  find: ({ report, files }) => {
+    if (report?.basis !== 'statuses' || report.caveats.includes('starting')) return []
+    const { states: { unknown }, unverified: count } = itemsOf(report)
+    return unknown === 0 || count === 0 ? [] : [{
+      title: `The holders of ${files(count)} refuse to report their copies`,
+      advice: 'Add the trusted servers to trusted_peers on these holders.',
+      commands: [['To list the affected pins', 'pinswarm health replication --list unverified']]
+    }]
+  }
+}
+
 const historyGap: Source<'history_gap'> = {
   name: 'history_gap',
-  shownAs: 'alert',
+  shownAs: 'task',
   find: ({ report }) =>
     (report?.missingChanges ?? 0) === 0 ? [] : [{
       title: 'No machine has supplied a change of the pinset for the grace period, so repair only adds copies',
@@ -104,11 +136,28 @@ export const repairOff: Source<'repair_off'> = {
       }]
 }
 
+/** Counts the items that are blocked for a reason. The report counts only pins by reason, and an item can have several. */
+const blockedBy = (report: ReplicationReport | undefined, reason: BlockedReason): number =>
+  report === undefined ? 0 : Math.min(report.blocked[reason], itemsOf(report).blocked)
+
+const tooManyFailures: Source<'too_many_failures'> = {
+  name: 'too_many_failures',
+  shownAs: 'task',
+  find: ({ report, files }) => {
+    const count = blockedBy(report, 'too many failed replicas')
+    return count === 0 ? [] : [{
+      title: `Repair has stopped for ${files(count)}, because too many copies have failed`,
+      advice: 'Fix the errors of the holders, or add the content again.',
+      commands: [['To see the errors', 'pinswarm status --filter error']]
+    }]
+  }
+}
+
 const noEligiblePeer: Source<'no_eligible_peer'> = {
   name: 'no_eligible_peer',
   shownAs: 'task',
   find: ({ report, files, hasOneServer }) => {
-    const count = report?.blocked['no eligible peer'] ?? 0
+    const count = blockedBy(report, 'no eligible peer')
     return count === 0 || hasOneServer === true ? [] : [{
       title: `${files(count)} cannot get another copy`,
       advice: 'No other machine is online with free space.',
@@ -136,4 +185,13 @@ const reappeared: Source<'reappeared'> = {
 /** The sources whose problems make up the text of the monitor's alert `replication`. */
 export const copySources = [underReplicated, unavailable, reappeared] as const
 
-export const repairSources = [...copySources, historyGap, noReconciler, repairOff, noEligiblePeer] as const
+export const repairSources = [
+  ...copySources,
+  lost,
+  unverified,
+  historyGap,
+  noReconciler,
+  repairOff,
+  tooManyFailures,
+  noEligiblePeer
+] as const

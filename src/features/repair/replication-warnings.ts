@@ -1,15 +1,12 @@
 /** Reports the problems of the periodic replication check in the log, and as the monitor's alert `replication`. */
 import { monotonicTime } from '../../base/component.ts'
-import { plural } from '../../base/encoding/counts.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import type { Timing } from '../../cluster/holders/timing.ts'
-import { problemText } from '../../model/problem.ts'
+import { items as files, problemText } from '../../model/problem.ts'
 import { copySources, repairOff } from './problems.ts'
 import type { ReplicationReport } from './reconciler/report.ts'
 
 type WarningComponents = Pick<PeerContext, 'self' | 'monitor' | 'log' | 'clock'>
-
-const files = (count: number): string => plural(count, 'file')
 
 export class ReplicationWarnings {
   readonly #components: WarningComponents

@@ -1,7 +1,7 @@
 /** Decides whether a replication report shows that the files are safe. Pure. */
 import { plural } from '../../base/encoding/counts.ts'
 import { timingFor } from '../../cluster/holders/timing.ts'
-import type { ReplicationCaveat, ReplicationReport } from './reconciler/report.ts'
+import { itemsOf, type ReplicationCaveat, type ReplicationReport } from './reconciler/report.ts'
 
 /** The most specific caveat comes first. */
 const caveatReasons: Readonly<Record<ReplicationCaveat, string>> = {
@@ -20,12 +20,13 @@ export const caveatReason = (caveats: readonly string[]): string | undefined =>
   Object.entries(caveatReasons).find(([caveat]) => caveats.includes(caveat))?.[1]
 
 /**
- * Counts the files that lack copies, without those that are just being fetched, which a busy cluster always has. Such
- * files do count after the grace period, and if they may have lost a copy with an offline holder.
+ * Counts the items that lack copies, without those that are just being fetched, which a busy cluster always has. Such
+ * items do count after the grace period, and if they may have lost a copy with an offline holder.
  */
-function shortFiles ({ counts, states, overdue, offline, transfers }: ReplicationReport): number {
+function shortItems (report: ReplicationReport): number {
+  const [{ counts, offline, transfers }, { total, states, overdue }] = [report, itemsOf(report)]
   const mayBeLoss = offline.length > 0 && (transfers.length > 0 || counts.unavailable > 0)
-  return Math.max(overdue, counts.under_replicated - (mayBeLoss ? 0 : states?.pending ?? 0))
+  return Math.max(overdue, total - states.safe - (mayBeLoss ? 0 : states.pending))
 }
 
 /** Returns why the report does not show that the files are safe at the Unix time `now`, or undefined if it does. */
@@ -39,6 +40,6 @@ export function whyNotSafe (report: ReplicationReport, now: number): string | un
   if (Math.abs(now - report.scannedAt) > 3 * timingFor(report.gracePeriod).scan + allowedSkew) {
     return 'the last count of the copies is too old, or a clock is wrong'
   }
-  const short = shortFiles(report)
-  return short === 0 ? undefined : `${plural(short, 'file has', 'files have')} too few copies`
+  const short = shortItems(report)
+  return short === 0 ? undefined : `${plural(short, 'item has', 'items have')} too few copies`
 }

@@ -39,7 +39,7 @@ async function expectViews (
     await rowOf(page, name).locator('.c-status').evaluate((cell) => cell.scrollWidth - cell.clientWidth),
     'the status text is clipped'
   ).toBeLessThanOrEqual(0)
-  await expect(page.getByRole('banner').getByRole('link', { name: /file|server/ })).toHaveText(short)
+  await expect(page.getByRole('banner').getByRole('link', { name: /item|file|server/ })).toHaveText(short)
   await goTo(page, 'Overview')
   await expect(page.getByRole('heading', { level: 1 })).toHaveText(headline)
   await expect(machineOf(page, 'other').filter({ has: page.getByRole('heading', { name: 'other' }) })).toContainText(
@@ -93,8 +93,8 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
     row: ['Safe', '2/2'],
     holders: '2 of 2 copies',
     other: 'Online',
-    headline: /^1 file .*is safe, with 2 copies$/,
-    short: /1 of 2 files safe/
+    headline: /^1 item .*is safe, with 2 copies$/,
+    short: /1 of 2 items safe/
   }
   await expectInBothPages(healthy)
 
@@ -106,7 +106,7 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
   const degraded: Expected = {
     row: ['At risk', '1/2'],
     holders: '1 of 2 copies, 1 unreachable',
-    other: /Offline.*Last seen.*1 file with no other reachable copy/,
+    other: /Offline.*Last seen.*1 item with no other reachable copy/,
     headline: /^This machine reaches no other server$/,
     short: /No other server is reachable/
   }
@@ -122,9 +122,9 @@ test('replica counts ignore guest tabs, drop when a server fails and recover whe
   await page.goto(`${node.base}/webui/#/peers`)
   await expect(page.getByRole('list', { name: 'History, newest first' })).toContainText('only.txt')
   await expect(page.locator('.network-node.silent')).toContainText('other')
-  await expect(page.getByRole('main')).toContainText('1 file has no reachable copy: other has been offline since')
+  await expect(page.getByRole('main')).toContainText('1 item has no reachable copy: other has been offline since')
   await page.getByRole('button', { name: 'Replace…' }).first().click()
-  await expect(page.getByRole('dialog')).toContainText('1 file has no copy on any reachable machine')
+  await expect(page.getByRole('dialog')).toContainText('1 item has no copy on any reachable machine')
   await expectAccessible(page)
   await page.keyboard.press('Escape')
 
@@ -156,8 +156,8 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
     row: ['Safe', '2/2'],
     holders: '2 of 2 copies',
     other: 'Online',
-    headline: /^1 file .*is safe, with 2 copies$/,
-    short: /1 file is safe/
+    headline: /^1 item .*is safe, with 2 copies$/,
+    short: /1 item is safe/
   }
   await expectViews(phone, cid, healthy)
 
@@ -167,7 +167,7 @@ test('a newly joined tab shows the same replica counts as a server', async ({ br
   await expectViews(phone, cid, healthy)
 
   await other.stop('SIGKILL')
-  const atRisk = { headline: /^1 file has too few copies: other has been offline/, short: /1 file has too few copies/ }
+  const atRisk = { headline: /^1 item has too few copies$/, short: /1 item has too few copies/ }
   await expectViews(phone, cid, {
     ...atRisk,
     row: ['At risk', '1/2'],

@@ -84,7 +84,7 @@ test('shows pins from other clients live, with search, filters and keyboard navi
   await expect(page.getByText('3 selected')).toBeVisible()
   await expectAccessible(page)
   await page.getByRole('region', { name: 'Selection' }).getByRole('button', { name: 'Remove' }).click()
-  await expect(page.getByRole('dialog', { name: 'Remove 3 files?' })).toBeVisible()
+  await expect(page.getByRole('dialog', { name: 'Remove 3 items?' })).toBeVisible()
   await expectAccessible(page)
   await page.getByRole('dialog').getByRole('button', { name: 'Remove' }).click()
   await expect(page.getByRole('heading', { name: 'No files yet' })).toBeVisible()

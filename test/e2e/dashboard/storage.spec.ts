@@ -55,7 +55,7 @@ test('a file that does not fit gets advice instead of a retry, and does not coun
   const address = (await idOf(node)).addresses.find((each) => each.includes('/tcp/') && !each.includes('/ws')) ?? ''
   await cluster.peer('shed', { env: { CLUSTER_HELIA_STORAGEMAX: '1MB' } }, ['--bootstrap', address])
   await goTo(page, 'Overview')
-  await expect(taskOf(page, 'shed lacks the space for 1 file')).toContainText('Raise its storage limit')
+  await expect(taskOf(page, 'shed lacks the space for 1 item')).toContainText('Raise its storage limit')
   await expect(page.locator('.machine', { hasText: 'shed' }).getByRole('link')).toHaveText(/^1 file.*100 kB/)
   await expect(page.getByRole('button', { name: 'Retry' })).toBeHidden()
   await page.goto(`${node.base}/webui/#/pins/${cid}`)

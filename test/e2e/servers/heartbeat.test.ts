@@ -48,10 +48,10 @@ test('a server sends its heartbeat only while the files are safe, and says why n
   await shows(a, 'status', /MACHINE(?!.*Monitoring)/)
 
   await c.stop('SIGKILL')
-  await shows(a, 'status', /cannot deliver its alerts, .* 404.*withholds its heartbeat, because 1 file has too few/)
+  await shows(a, 'status', /cannot deliver its alerts, .* 404.*withholds its heartbeat, because 1 item has too few/)
   // A new URL is due at once, so its state shows the decision about its first request.
   await a.pinswarm(`settings set heartbeat=${origin}/later/${secret}`)
-  await shows(a, 'settings show', /Withheld, because 1 file has too few copies\. Not sent yet/)
+  await shows(a, 'settings show', /Withheld, because 1 item has too few copies\. Not sent yet/)
   expect(received).not.toContain(`GET /later/${secret}`)
   await c.start()
   await receives(`/later/${secret}`)

@@ -1,7 +1,7 @@
 /** Tests what the overview concludes from an inventory: the headline, the machines, the tasks and the graph. */
 import { describe, expect, it } from 'vitest'
 import { ApiError } from '../../../src/api/client.ts'
-import { activitiesOf } from '../../../src/api/overview/activities.ts'
+import { repairStarts } from '../../../src/api/overview/activities.ts'
 import { headlineOf, type Knowledge } from '../../../src/api/overview/headline.ts'
 import { machinesOf, type Space, spaceOf } from '../../../src/api/overview/machines.ts'
 import { tasksOf } from '../../../src/api/overview/tasks.ts'
@@ -67,25 +67,25 @@ const dead = peer('b', { problem: 'offline', last_seen: '2020-03-04T12:00:00Z', 
 describe('the headline', () => {
   it.each<[string, Knowledge]>([
     [
-      '10 files (10.0 MB) are safe, with 2 copies each',
+      '10 items (10.0 MB) are safe, with 2 copies each',
       loaded({ safe: 10 }, { safe_copies: [2], peers: ['a', 'b', 'c'].map((id) => peer(id)) })
     ],
     [
-      '10 files (10.0 MB) have 2 copies each, but all on one computer',
+      '10 items (10.0 MB) have 2 copies each, but all on one computer',
       loaded({ safe: 10 }, { safe_copies: [2], single_host: total(10) })
     ],
-    ['6 files (6.0 MB) are safe', loaded({ safe: 10 }, { safe_copies: [2], single_host: total(4) })],
+    ['6 items (6.0 MB) are safe', loaded({ safe: 10 }, { safe_copies: [2], single_host: total(4) })],
     ['are safe, with 2 to 3 copies each', loaded({ safe: 10 }, { safe_copies: [2, 3] })],
     [
-      '7 files (7.0 MB) are safe:',
+      '7 items (7.0 MB) are safe:',
       loaded({ safe: 10 }, { single_copy: 3, peers: [peer('a', { only_copy: total(3) }), peer('b')] })
     ],
     [
-      '4 files have no reachable copy: b has been offline since Mar 4, 2020',
+      '4 items have no reachable copy: b has been offline since Mar 4, 2020',
       loaded({ unavailable: 4, at_risk: 1, safe: 5 }, { peers: [peer('a'), dead] })
     ],
     [
-      '1 file has too few copies: b is not responding',
+      '1 item has too few copies: b is not responding',
       loaded({ at_risk: 1, unknown: 2 }, { peers: [peer('b', { problem: 'unresponsive', at_risk: total(1) })] })
     ]
   ])('says "%s"', (text, knowledge) => {
@@ -122,10 +122,10 @@ describe('the headline', () => {
   })
 
   it('counts with the given noun, and leaves the names of machines unchanged', () => {
-    const peers = [peer('2 files', { problem: 'offline', at_risk: total(4) })]
+    const peers = [peer('2 items', { problem: 'offline', at_risk: total(4) })]
     expect(headlineOf(loaded({ at_risk: 4 }, { peers }), [], { noun: 'item' })).toMatchObject({
       sentence: '4 items have too few copies',
-      cause: '2 files is offline'
+      cause: '2 items is offline'
     })
   })
 })
@@ -164,9 +164,9 @@ describe('machines', () => {
 
   it('offer no retry for files that do not fit', () => {
     expect(tasksWith({ free: 1e9 }, { failed: 2, full: 2 }))
-      .toMatchObject([{ title: 'a lacks the space for 2 files', action: 'show-files' }])
+      .toMatchObject([{ title: 'a lacks the space for 2 items', action: 'show-files' }])
     expect(tasksWith({ free: 1e9 }, { failed: 3, full: 2 })[1])
-      .toMatchObject({ title: 'a failed to store 1 file', action: 'retry' })
+      .toMatchObject({ title: 'a failed to store 1 item', action: 'retry' })
   })
 
   it('that are behind get the remedy of the alert instead of a retry', () => {
@@ -189,7 +189,7 @@ describe('machines', () => {
     expect(machines.map(({ name, state }) => `${name} ${state}`))
       .toEqual(['a online', 'b offline', 'c online', 'phone online'])
     const remedies = (more: Partial<ReplicationReport>) => {
-      const report = { repair: 'off', offline: [], blocked: {}, counts: {}, ...more } as ReplicationReport
+      const report = { repair: 'off', offline: [], blocked: {}, counts: {}, caveats: [], ...more } as ReplicationReport
       return tasksOf({ machines, inventory, report, alerts: [] }).map(({ action }) => action)
     }
     expect(remedies({})).toEqual(['show-files', 'raise-limit', 'retry', 'enable-repair'])
@@ -247,9 +247,14 @@ it.each([
   [4, [], 'starts in 9 to 14 minutes.'],
   [0, [], 'starts in 59 to 64 minutes.'],
   [1, [], 'in 9 to 14 minutes for files with one copy left, and in 59 to 64 minutes for the others.'],
-  [4, ['isolated'], 'cannot start']
-])('says when repair starts if %i of 4 files have one copy left %j', (single, caveats, text) => {
-  const peers = [peer('a', { only_copy: total(single) }), peer('b', { problem: 'offline', at_risk: total(4) })]
+  [4, ['isolated'], 'cannot start'],
+  [4, [], 'No other machine can take its copies.']
+])('says when repair starts if %i of 4 items have one copy left %j: %s', (single, caveats, text) => {
+  const replaceable = text.startsWith('No other') ? 0 : 4
+  const peers = [
+    peer('a', { only_copy: total(single) }),
+    peer('b', { problem: 'offline', at_risk: total(4), replaceable })
+  ]
   const report = {
     reconciler: { id: 'a' },
     gracePeriod: 3_600_000,
@@ -259,7 +264,7 @@ it.each([
     transfers: [],
     caveats
   } as unknown as ReplicationReport
-  expect(activitiesOf(inventoryOf({ at_risk: 4 }, { peers }), report)).toEqual([expect.stringContaining(text)])
+  expect(repairStarts(inventoryOf({ at_risk: 4 }, { peers }), report).get('b')).toContain(text)
 })
 
 describe('the network graph', () => {

@@ -112,7 +112,7 @@ it('counts and filters all pins by the inventory, and loads only its changes', a
     for (const { cid } of since === 0 ? pins : pins.slice(60)) yield { cid: String(cid), ...since === 0 ? safe : lost }
   })
   const root = draw(<PinsView session={session} />)
-  await expect.poll(() => root.textContent).toContain('100 files, 100 kB')
+  await expect.poll(() => root.textContent).toContain('100 items, 100 kB')
   expect(root.textContent).toContain('At risk 0')
   await expect.poll(() => root.textContent).toContain('One copy')
   serveInventory(session, 2)
@@ -254,7 +254,7 @@ it('retries only the selected files that have failed', async () => {
   const root = draw(<PinsView session={session} />)
   await expect.poll(() => root.textContent).toContain('With errors 2')
   root.querySelector<HTMLElement>('.tick-all')?.click()
-  const retry = () => [...root.querySelectorAll('button')].find(({ textContent }) => textContent === 'Retry 1 file')
+  const retry = () => [...root.querySelectorAll('button')].find(({ textContent }) => textContent === 'Retry 1 item')
   await expect.poll(retry).toBeDefined()
   retry()?.click()
   await expect.poll(() => recover.mock.calls).toEqual([[String(pins[1]?.cid)]])

@@ -160,7 +160,7 @@ it('summarizes the progress and outcome of uploads', () => {
   ])
   expect([endText([done]), endText([done, done]), endText([done, failed])]).toEqual([
     { text: 'Added a', tone: 'note' },
-    { text: 'Added 2 files', tone: 'note' },
+    { text: 'Added 2 items', tone: 'note' },
     { text: '1 of 2 uploads failed. See the Add page for details.', tone: 'error' }
   ])
 })

@@ -1,4 +1,7 @@
-/** Tracks which files have private links. Links are not part of the pinset, so no pin event reports them. */
+/** Tracks the private links and the served sites. They are not part of the pinset, so no pin event reports them. */
+import { clientOf } from '../../../src/api/client/client-of.ts'
+import { type Site, siteOf } from '../../../src/api/client/share-links.ts'
+import { sharingApi, type SharingInfo } from '../../../src/api/definitions/sharing.ts'
 import { toArray } from '../../../src/base/async/to-array.ts'
 import { fileKey, type Shareable } from '../../../src/features/sharing/titles.ts'
 import type { Session } from '../session/session.ts'
@@ -10,6 +13,7 @@ export class LinkFeed {
   readonly #session: Session
   readonly #onChange: () => void
   #byFile: ReadonlyMap<string, readonly Shareable[]> = new Map()
+  #info: SharingInfo | undefined
   #loadedAt = -Infinity
 
   constructor (session: Session, onChange: () => void) {
@@ -20,6 +24,11 @@ export class LinkFeed {
   /** Returns the targets of a file's unexpired private links. A target is the file itself, or an item inside it. */
   of (file: Shareable): readonly Shareable[] {
     return this.#byFile.get(fileKey(file)) ?? []
+  }
+
+  /** Returns the site of a published name. Returns undefined for other names, and until the settings are loaded. */
+  siteOf (name: string): Site | undefined {
+    return this.#info && siteOf(name, this.#info)
   }
 
   set (links: ReadonlyArray<Shareable & { readonly expired: boolean }>): void {
@@ -36,6 +45,14 @@ export class LinkFeed {
     if (this.#session.mode === 'tab' || performance.now() - this.#loadedAt < minInterval) return
     this.#loadedAt = performance.now()
     this.#load(signal).catch(() => {})
+    this.#loadSettings(signal).catch(() => {})
+  }
+
+  async #loadSettings (signal: AbortSignal): Promise<void> {
+    const info = await clientOf(sharingApi, this.#session.client.json, { signal }).sharing()
+    if (JSON.stringify(info) === JSON.stringify(this.#info)) return
+    this.#info = info
+    this.#onChange()
   }
 
   async #load (signal: AbortSignal): Promise<void> {

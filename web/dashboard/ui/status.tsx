@@ -13,7 +13,7 @@ const labels: Readonly<Record<TrackerStatus, readonly [Tone, string]>> = {
   pinning: ['busy', 'copying'],
   unpinning: ['busy', 'removing'],
   unpinned: ['idle', 'not stored'],
-  remote: ['idle', 'on other machines'],
+  remote: ['idle', 'not assigned'],
   pin_queued: ['busy', 'queued'],
   unpin_queued: ['busy', 'removal queued'],
   sharded: ['good', 'sharded'],

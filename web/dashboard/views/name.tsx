@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import type { NameVersion } from '../../../src/content/versions/names.ts'
-import { versionPrefix } from '../../../src/content/versions/syntax.ts'
+import { sitePrefix, versionPrefix } from '../../../src/content/versions/syntax.ts'
 import type { Pin } from '../../../src/model/pin/pin.ts'
 import { recover, unpin } from '../actions.ts'
 import { hrefOfName, parsePath, type Path } from '../content/location.ts'
@@ -17,6 +17,7 @@ import { ActionButton } from './name/action-button.tsx'
 import { dateOf, makeCurrent, type NameProps, removeVersion } from './name/actions.ts'
 import { editorOf } from './name/editing.tsx'
 import { History } from './name/history.tsx'
+import { SiteNotice } from './name/site-notice.tsx'
 import { PinContent } from './pin/content.tsx'
 import { hasRetryableError, usePinDetails } from './pin/details.ts'
 import { PinHolders } from './pin/holders.tsx'
@@ -113,6 +114,7 @@ function VersionPage ({ version, path, ...props }: VersionProps & { readonly pat
         </div>
       </PageHead>
       <VersionNotice {...props} version={version} />
+      {current.shared && name.startsWith(sitePrefix) && <SiteNotice session={session} name={name} />}
       <div class="pin-columns">
         <div class="pin-column">
           <UploadList session={session} name={name} />

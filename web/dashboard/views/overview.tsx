@@ -71,7 +71,10 @@ export function OverviewView (
   const isEmpty = situation === undefined && inventory?.files === 0 && !inventory.caveats.includes('pinset_lost')
   return (
     <div class="view overview">
-      <Summary headline={headline} isEmpty={isEmpty && mayChange(session)} />
+      <Summary
+        headline={tasks.some(({ title }) => title === headline.cause) ? { ...headline, cause: undefined } : headline}
+        isEmpty={isEmpty && mayChange(session)}
+      />
       {situation?.kind === 'revoked' && (
         <Notice>
           <p>To let it back in, run this on a manager, or use Access on a manager’s dashboard:</p>

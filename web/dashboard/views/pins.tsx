@@ -17,15 +17,15 @@ import '../styles/pins.css'
 
 const FolderResults = lazy(async () => (await import('./pins/folder-results.tsx')).FolderResults)
 
-/** Returns the number and the size of the listed files, such as `40 of 5,012 files, 1.2 GB`. */
+/** Returns the number and the size of the listed files, such as `40 of 5,012 items, 1.2 GB`. */
 function totalsText (list: PinList): string {
   const { load, table, criteria, listing: { rows, files, bytes, unsized }, inventory: { watch: { state } } } = list
   if (load.kind === 'loading') return table.size === 0 ? '' : `Loading… ${formatCount(table.size)}`
   // A tab may still be receiving the pinset. Removed rows count too, because the inventory lags behind removals.
   const expected = state.kind === 'loaded' ? state.inventory.files : 0
-  if (expected > table.length) return `${formatCount(files)} of ${plural(expected, 'file')} received`
+  if (expected > table.length) return `${formatCount(files)} of ${plural(expected, 'item')} received`
   if (criteria.type === 'part') return plural(rows.length, 'part')
-  const count = isFiltered(criteria) ? `${formatCount(rows.length)} of ${plural(files, 'file')}` : plural(files, 'file')
+  const count = isFiltered(criteria) ? `${formatCount(rows.length)} of ${plural(files, 'item')}` : plural(files, 'item')
   return unsized === rows.length ? count : `${count}, ${unsized > 0 ? 'at least ' : ''}${formatBytes(bytes)}`
 }
 

@@ -1,20 +1,23 @@
 /** Formats the replication report as text, with the steps that restore missing replicas. */
+import { files, stateTexts } from '../../../../src/api/overview/phrases.ts'
 import { formatCount, plural } from '../../../../src/base/encoding/counts.ts'
 import { formatDuration } from '../../../../src/base/encoding/go/duration.ts'
 import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
-import { graceText } from '../../../../src/cluster/holders/timing.ts'
-import { lagAdvice, pinsetLossAdvice } from '../../../../src/features/repair/lag/lag-advice.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { fileStates } from '../../../../src/features/repair/inventory/report.ts'
+import { pinsetLossAdvice } from '../../../../src/features/repair/lag/lag-advice.ts'
 import { enableRepairCommand } from '../../../../src/features/repair/problems.ts'
 import { pinReplicationJson } from '../../../../src/features/repair/reconciler/report-json.ts'
 import type {
-  BlockedReason,
   NamedPeer,
   OfflineHolder,
   ReplicationCaveat,
   ReplicationReport
 } from '../../../../src/features/repair/reconciler/report.ts'
-import { blockedReasons, replicationStates } from '../../../../src/features/repair/reconciler/report.ts'
+import { blockedReasons, itemsOf, replicationStates } from '../../../../src/features/repair/reconciler/report.ts'
+import type { Problem } from '../../../../src/model/problem.ts'
 import { humanTime } from './humanize.ts'
+import { problemLines } from './problem.ts'
 
 /** The number of peers in each list of the text. The JSON lists all of them. */
 const maxListed = 20
@@ -28,19 +31,12 @@ const caveatTexts: Readonly<Record<ReplicationCaveat, string>> = {
   behind: 'It is behind the other servers, so these counts prove nothing. Run this command on one of them.',
   pinset_lost: 'The pinset of this machine or of the reporting machine has lost changes, so the report may miss files.'
 }
-const blockedRemedies: Readonly<Record<BlockedReason, string>> = {
-  'no source': 'A file without a source needs one of its holders back, or its content added again.',
-  'no eligible peer':
-    'A file for which no machine is eligible needs another server with free space. With rewards, the payer must admit it.',
-  'too many failed replicas':
-    'For a file with too many failed copies, fix the errors that "status CID" shows, or add its content again.'
-}
 const enable = `run "${enableRepairCommand}" on the trusted servers`
 
 const peerLine = ({ id, name }: NamedPeer, ...details: readonly string[]): string =>
   [id, ...name === '' ? [] : [name], ...details].join(' | ')
 
-const holderLine = (holder: OfflineHolder, now: number): string =>
+const holderLine = (holder: OfflineHolder, now: number, noun: string): string =>
   peerLine(
     holder,
     holder.storageFailed === true
@@ -48,32 +44,48 @@ const holderLine = (holder: OfflineHolder, now: number): string =>
       : holder.lastSeen === undefined
       ? 'no ping recorded'
       : `last seen ${humanTime(holder.lastSeen, now)}`,
-    ...holder.pins === 0 ? [] : [`${plural(holder.pins, 'file')} allocated`]
+    ...holder.pins === 0 ? [] : [`${plural(holder.pins, noun)} allocated`]
   )
 
 const section = <Peer extends NamedPeer>(
   title: string,
   peers: readonly Peer[],
-  line: (peer: Peer) => string
+  format: (peer: Peer) => string
 ): string[] =>
   peers.length === 0 ? [] : [
     title,
-    ...peers.slice(0, maxListed).map((peer) => `  ${line(peer)}`),
+    ...peers.slice(0, maxListed).map((peer) => `  ${format(peer)}`),
     ...peers.length > maxListed ? [`  and ${formatCount(peers.length - maxListed)} more`] : []
   ]
 
-function countLines (
-  { pins, counts, blocked, overdue, gracePeriod, basis, queued, reconciler }: ReplicationReport,
-  isPlain: boolean
+const line = (label: string, count: number, detail = ''): string =>
+  `${`${label}:`.padEnd(18)}${formatCount(count)}${count > 0 && detail !== '' ? ` (${detail})` : ''}`
+
+/** Counts items in the states that `ls` shows. */
+function itemLines (report: ReplicationReport): readonly string[] {
+  const { total, states, overdue, blocked } = itemsOf(report)
+  const counts = [
+    ...fileStates.toReversed().map((state) => [stateTexts[state], states[state]] as const),
+    ['overdue', overdue, `too few copies for longer than ${formatDuration(report.gracePeriod)}`] as const,
+    ['blocked', blocked, blockedReasons.filter((reason) => report.blocked[reason] > 0).join(', ')] as const,
+    ['reappeared', report.counts.reappeared] as const
+  ]
+  return [
+    line('Items', total),
+    ...counts.filter(([label, count]) => count > 0 || label === 'safe')
+      .map(([label, count, detail]) => line(`  ${label}`, count, detail))
+  ]
+}
+
+/** Counts pins, in IPFS Cluster's terms. Scripts parse these lines. */
+function pinLines (
+  { pins, counts, blocked, overdue, gracePeriod, basis, queued, reconciler }: ReplicationReport
 ): readonly string[] {
-  const line = (label: string, count: number, detail = ''): string =>
-    `${`${label}:`.padEnd(18)}${formatCount(count)}${count > 0 && detail !== '' ? ` (${detail})` : ''}`
   const reasons = blockedReasons.filter((reason) => blocked[reason] > 0)
   return [
-    // Piped output keeps the labels in IPFS Cluster's terms, such as "Pins", because scripts parse these lines.
-    line(isPlain ? 'Files' : 'Pins', pins),
+    line('Pins', pins),
     line(
-      isPlain ? 'Too few copies' : 'Under-replicated',
+      'Under-replicated',
       counts.under_replicated,
       `${formatCount(overdue)} for longer than the grace period of ${formatDuration(gracePeriod)}`
     ),
@@ -93,10 +105,10 @@ function countLines (
 function sourceLines ({ reconciler, basis, repair }: ReplicationReport): readonly string[] {
   const pings = 'This report uses only pings: it assumes that an online holder has the content.'
   if (reconciler !== undefined) {
-    const line = `Repair is on. Active reconciler: ${peerLine(reconciler)}`
+    const active = `Repair is on. Active reconciler: ${peerLine(reconciler)}`
     return basis === 'pings'
-      ? [line, 'It did not provide its report. Run this command on that machine for more detail.', pings]
-      : [line]
+      ? [active, 'It did not provide its report. Run this command on that machine for more detail.', pings]
+      : [active]
   }
   const why = {
     on:
@@ -111,77 +123,47 @@ function sourceLines ({ reconciler, basis, repair }: ReplicationReport): readonl
   ]
 }
 
-function shortageRemedies (report: ReplicationReport, program: string): readonly string[] {
-  const { counts, offline, draining, reconciler, repair, transfers, outOfSpace = 0 } = report
-  const steps = [
-    ...outOfSpace === 0 ? [] : [
-      `Holders have no space for ${
-        plural(outOfSpace, 'file')
-      }. Remove files, add a server, or run "${program} settings set storage-limit=SIZE" on them.`
-    ],
-    ...offline.some(({ id, storageFailed }) => storageFailed !== true && !draining.some((peer) => peer.id === id))
-      ? ['Bring the offline machines back online.']
-      : [],
-    ...offline.some(({ storageFailed }) => storageFailed === true)
-      ? ['Fix the failed storage. The log of its machine gives the cause.']
-      : []
-  ]
-  if (offline.length > 0 && offline.every(({ pins }) => pins === 0)) {
-    steps.push(`If a server is lost for good, add another one, and run "${program} peers rm ID".`)
-  } else if (reconciler === undefined) {
-    steps.push(
-      repair === 'on'
-        ? `Find out why no machine repairs files, with "${program} health problems".`
-        : 'Turn repair on, so that missing copies are added on other machines.'
-    )
-  } else if (transfers.length > 0 || Math.max(counts.blocked, outOfSpace) < counts.under_replicated) {
-    steps.push(
-      `Wait for running transfers. Offline and failed holders are replaced after ${graceText(report.gracePeriod)}.`
-    )
-  }
-  if (counts.unavailable > outOfSpace && counts.blocked === 0) {
-    steps.push('An unavailable file needs one of its holders back, or its content added again.')
-  }
-  return steps
-}
-
-function remedies (report: ReplicationReport, program: string): readonly string[] {
-  const { counts, blocked, repair } = report
-  const state = replicationStates.find((each) => counts[each] > 0)
-  if (state === undefined) return []
-  const list = `List the affected files with "${program} health replication --list ${state}".`
-  if (repair === 'follower') return ['Notify the operator of the cluster.', list]
+/** Returns the steps that follow the remedies of `problemSources`. */
+function lastSteps ({ counts, caveats, repair }: ReplicationReport, program: string): readonly string[] {
+  const state = caveats.includes('starting') ? undefined : replicationStates.find((each) => counts[each] > 0)
   return [
-    ...counts.under_replicated > 0 ? shortageRemedies(report, program) : [],
-    ...blockedReasons.filter((reason) => blocked[reason] > 0).map((reason) => blockedRemedies[reason]),
-    ...counts.unverified > 0
-      ? ['Add the trusted servers to trusted_peers on the holders of the unverified files.']
-      : [],
-    ...counts.reappeared > 0
-      ? [`Remove the reappeared files with "${program} pin rm --reappeared". To keep one, add it again first.`]
-      : [],
-    list
+    ...caveats.includes('pinset_lost') ? [`${pinsetLossAdvice(program)}.`] : [],
+    ...state !== undefined && repair === 'follower' ? ['Notify the operator of the cluster.'] : [],
+    ...state === undefined ? [] : [`List the affected pins with "${program} health replication --list ${state}".`]
   ]
 }
 
-export function formatReplication (report: ReplicationReport, program: string, now: number, isPlain = false): string {
+export interface ReportFormat {
+  readonly program: string
+  readonly now: number
+  /** True for a person at a terminal. */
+  readonly isPlain: boolean
+  readonly tasks: readonly Problem[]
+}
+
+export function formatReplication (report: ReplicationReport, { program, now, isPlain, tasks }: ReportFormat): string {
   const { offline, behind = [], transfers, draining, caveats } = report
-  const gap = (report.missingChanges ?? 0) === 0 ? [] : [
-    `A change of the pinset is missing, so repair only adds copies. Start the machine that made it, or run "${program} health sync --give-up".`
+  const { singleHost } = itemsOf(report)
+  // These lists count pins. Scripts expect the word "file" for them.
+  const noun = isPlain ? 'pin' : 'file'
+  const steps = [
+    ...tasks.slice(0, maxListed).flatMap(problemLines),
+    ...lastSteps(report, program).map((step) => `  - ${step}`)
   ]
-  const lags = behind.slice(0, maxListed).map(({ id, name, cause }) =>
-    `${name === '' ? id : name} does not apply the changes of other servers. ${lagAdvice(cause)}.`
+  const { failed = [], stopped = [] } = Object.groupBy(
+    offline,
+    (each) => each.storageFailed === true ? 'failed' : 'stopped'
   )
-  const loss = caveats.includes('pinset_lost') ? [`${pinsetLossAdvice(program)}.`] : []
-  const steps = [...lags, ...gap, ...loss, ...caveats.includes('starting') ? [] : remedies(report, program)]
   const paragraphs = [
-    countLines(report, isPlain),
-    section('Offline machines:', offline, (holder) => holderLine(holder, now)),
+    isPlain ? itemLines(report) : pinLines(report),
+    singleHost === 0 ? [] : [`${files(singleHost, 'has', 'have')} all copies on one computer.`],
+    section('Offline machines:', stopped, (holder) => holderLine(holder, now, noun)),
+    section('Machines whose storage has failed:', failed, (holder) => holderLine(holder, now, noun)),
     section('Machines that are behind:', behind, peerLine),
-    section('Fetching new copies:', transfers, (peer) => peerLine(peer, plural(peer.pins, 'file'))),
-    section('Draining machines:', draining, (peer) => peerLine(peer, `${plural(peer.pins, 'file')} allocated`)),
+    section('Fetching new copies:', transfers, (peer) => peerLine(peer, plural(peer.pins, noun))),
+    section('Draining machines:', draining, (peer) => peerLine(peer, `${plural(peer.pins, noun)} allocated`)),
     [...sourceLines(report), ...caveats.map((caveat) => caveatTexts[caveat])],
-    steps.length === 0 ? [] : ['What to do:', ...steps.map((step) => `  - ${step}`)]
+    steps.length === 0 ? [] : ['What to do:', ...steps.map(printable)]
   ]
   return `${paragraphs.filter((lines) => lines.length > 0).map((lines) => lines.join('\n')).join('\n\n')}\n`
 }

@@ -19,7 +19,7 @@ it('advises making space instead of waiting if the holders are full', async () =
   for (const member of cluster.members) {
     const { ctl } = await ctlFor(member.peer, { routes: replicationRoutes(await watched(member)) })
     const { out } = await ctl('health', 'replication')
-    expect(out).toContain('Holders have no space for 1 file.')
+    expect(out).toContain('peer-2 lacks the space for 1 item.')
     expect(out).not.toContain('Wait')
   }
 })

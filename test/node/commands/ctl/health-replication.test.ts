@@ -12,6 +12,9 @@ import { watched } from '../../../src/features/repair/watched.ts'
 import { scrape } from '../../observations/metrics-text.ts'
 import { ctlFor } from './peer.ts'
 
+const withoutTimes = (text: string): string =>
+  text.replace(/last seen [^|]+/, 'last seen … ').replace(/offline since .*?\. Start/, 'offline since …. Start')
+
 it('exits with 0 if all is well, with 1 if it cannot tell yet, and with 4 and the remedies otherwise', async () => {
   const cluster = await runningCluster(3, { replicationFactorMin: 2, replicationFactorMax: 2 })
   const [a, c] = [cluster.at(0), cluster.at(2)]
@@ -27,7 +30,7 @@ it('exits with 0 if all is well, with 1 if it cannot tell yet, and with 4 and th
   await cluster.clock.advance(60_000)
   const { code, out, error } = await ctl('health', 'replication')
   expect([code, error]).toEqual([4, '1 pin under-replicated\n'])
-  expect(out.replace(c.id.toString(), 'C').replace(/last seen [^|]+/, 'last seen … ')).toMatchInlineSnapshot(`
+  expect(withoutTimes(out).replace(c.id.toString(), 'C')).toMatchInlineSnapshot(`
     "Pins:             1
     Under-replicated: 1 (0 for longer than the grace period of 1h0m0s)
     Unavailable:      0
@@ -40,9 +43,12 @@ it('exits with 0 if all is well, with 1 if it cannot tell yet, and with 4 and th
     To turn repair on, run "pinswarm service replication enable" on the trusted servers.
 
     What to do:
-      - Bring the offline machines back online.
-      - Turn repair on, so that missing copies are added on other machines.
-      - List the affected files with "ipfs-cluster-ctl health replication --list under_replicated".
+      - peer-3 has been offline since …. Start it again, or replace it if it is gone for good.
+        To add a machine: pinswarm invite
+        To remove the lost one: pinswarm peers rm peer-3
+      - Automatic repair is off. If a machine fails, its copies are not replaced.
+        To turn it on for each trusted server: pinswarm service replication enable
+      - List the affected pins with "ipfs-cluster-ctl health replication --list under_replicated".
     "
   `)
   expect(await ctl('health', 'replication', '--list', 'under_replicated')).toMatchObject({
@@ -59,7 +65,7 @@ it("shows the reconciler's report on another peer, and falls back to pings if it
   const report = async (...flags: string[]): Promise<string> =>
     cluster.members.reduce(
       (text, { id }, index) => text.replaceAll(id.toString(), 'ABC'.charAt(index)),
-      (await ctl('health', 'replication', ...flags)).out.replace(/last seen [^|]+/, 'last seen … ')
+      withoutTimes((await ctl('health', 'replication', ...flags)).out)
     )
   await a.peer.pin(testCid(1), { userAllocations: [a.id, c.id] })
   await a.peer.pin(testCid(2), { replicationFactorMin: 1, replicationFactorMax: 1, userAllocations: [c.id] })
@@ -83,10 +89,9 @@ it("shows the reconciler's report on another peer, and falls back to pings if it
     Repair is on. Active reconciler: A | peer-1
 
     What to do:
-      - Bring the offline machines back online.
-      - Wait for running transfers. Offline and failed holders are replaced after 2m0s (20s if only one copy is left).
-      - A file without a source needs one of its holders back, or its content added again.
-      - List the affected files with "ipfs-cluster-ctl health replication --list under_replicated".
+      - peer-3 has been offline since …. Start it again, because 1 item has no copy on any reachable machine.
+        To see the state of each file: pinswarm ls
+      - List the affected pins with "ipfs-cluster-ctl health replication --list under_replicated".
     "
   `)
   expect(await report('--list', 'blocked')).toBe(
@@ -115,7 +120,7 @@ it('reports a shard that reappeared, and removes it only after a confirmation', 
   await cluster.until(async () => expect((await a.peer.pinGet(shard.cid)).allocations).toContainEqual(b.id))
   cluster.network.heal()
   await cluster.until(() => {
-    expect(a.peer.alerts().map(({ value }) => value)).toContainEqual(expect.stringContaining('1 file has reappeared'))
+    expect(a.peer.alerts().map(({ value }) => value)).toContainEqual(expect.stringContaining('1 item has reappeared'))
   }, 300_000)
   expect((await ctl('health', 'replication')).out).toMatch(/Reappeared: +1\n[^]*pin rm --reappeared/)
   expect(await (await watched(a)).removeReappeared(testCid(2))).toBeUndefined()
@@ -186,8 +191,8 @@ it('a Raft daemon reports a killed holder', { timeout: 120_000 }, async ({ onTes
   }, waitOptions)
 
   await b.stop('SIGKILL')
-  await vi.waitFor(() => expect(a.log()).toContain('1 file has too few copies'), waitOptions)
-  expect((await a.ctl('health', 'alerts')).stdout.toString()).toContain('1 file has too few copies')
+  await vi.waitFor(() => expect(a.log()).toContain('1 item has too few copies'), waitOptions)
+  expect((await a.ctl('health', 'alerts')).stdout.toString()).toContain('1 item has too few copies')
   expect((await a.ctl('health', 'replication')).code).toBe(4)
   expect([...(await scrape(port)).get('ipfscluster_replication_pins')?.samples ?? []]).toEqual([
     ['ipfscluster_replication_pins{state="under_replicated"}', 1],

@@ -107,7 +107,7 @@ it('a file that has reappeared raises an alert with the command that removes it'
     ...report,
     counts: { ...report.counts, reappeared: 1 }
   })
-  await receives(expect.stringMatching(/^firing: 1 file has reappeared.*"pinswarm pin rm --reappeared"/))
+  await receives(expect.stringMatching(/^firing: 1 item has reappeared.*"pinswarm pin rm --reappeared"/))
   mock.mockResolvedValue({ ...report, counts: { ...report.counts, under_replicated: 1 } })
   await receives('resolved: The files that had reappeared were removed or added again')
 })
@@ -125,7 +125,7 @@ it('a dead server and its unreachable pin raise alerts, which end when it return
   const { cluster, a, b, receives, active } = await watching()
   cluster.network.partition([b.id])
   await receives(
-    'firing: 1 file has no reachable copy. Offline: peer-2. Start a machine that has a copy, or add the content again',
+    'firing: 1 item has no reachable copy. Offline: peer-2. Start a machine that has a copy, add the content again, or restore it with "pinswarm restore"',
     'firing: peer-2 is offline. Start it again, or replace it if it is gone for good. For the next steps, run "pinswarm status"'
   )
   expect(active()).toEqual(['offline', 'unavailable'])
@@ -179,7 +179,7 @@ it('a full disk and a dead disk raise alerts, and a disk that dies while full do
   await receives(expect.stringMatching(/^firing: peer-2 is full\. .*ipfs gc --local/))
   repoStat.mockRejectedValue(new Error('EIO'))
   await receives(
-    'firing: The storage of peer-2 does not work: EIO. Repair or replace a failed disk. If the server uses kubo, check that kubo is running. To see the state of each file, run "pinswarm ls"'
+    'firing: The storage of peer-2 does not work: EIO. Check its disk. After you replace a disk of the embedded store, run "pinswarm service store accept" there. If the server uses kubo, check that kubo is running. To see the state of each file, run "pinswarm ls"'
   )
   expect(active()).toEqual(['storage_failed', 'storage_full'])
   repoStat.mockRestore()
@@ -190,7 +190,7 @@ it('does not call a server offline if only its storage has failed', async () => 
   const { b, receives } = await watching()
   b.connector.fail('id', new Error('EIO'))
   await receives(
-    'firing: 1 file has no reachable copy. Failed storage: peer-2. Repair the storage, or add the content again',
+    'firing: 1 item has no reachable copy. Failed storage: peer-2. Repair the storage, add the content again, or restore it with "pinswarm restore"',
     expect.stringContaining('firing: The storage of peer-2 does not work')
   )
 })

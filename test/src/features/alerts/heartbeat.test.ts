@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../../../src/base/component.ts'
 import { Heartbeat, type HeartbeatComponents } from '../../../../src/features/alerts/heartbeat.ts'
-import type { ReplicationReport } from '../../../../src/features/repair/reconciler/report.ts'
+import { itemsOf, type ReplicationReport } from '../../../../src/features/repair/reconciler/report.ts'
 import { whyNotSafe } from '../../../../src/features/repair/safety.ts'
 import { ManualClock, testCid } from '../../../contract/values.ts'
 import { type MemberOptions, TestCluster } from '../../cluster/test-cluster.ts'
@@ -102,7 +102,7 @@ async function threeServers (options: MemberOptions = {}) {
 }
 
 describe.each([true, false])('a server, with repair %s,', (replicationRepair) => {
-  it.each([['c', '1 file has too few copies'], ['a', 'cut off']] as const)(
+  it.each([['c', '1 item has too few copies'], ['a', 'cut off']] as const)(
     'is silent while %s is cut off',
     async (name, reason) => {
       const { cluster, stops, resumes, [name]: server } = await threeServers({ replicationRepair })
@@ -140,7 +140,7 @@ describe.each([true, false])('a server, with repair %s,', (replicationRepair) =>
     }
     copyTime = 60 * minute
     await pin(11)
-    await stops('1 file has too few copies', 8 * minute)
+    await stops('1 item has too few copies', 8 * minute)
   })
 
   it('scans no more often with a heartbeat than without', async () => {
@@ -185,15 +185,18 @@ it('judges the report of another server', async () => {
   const peers = [{ id: 'peer', name: '', pins: 1, lastSeen: undefined }]
   const counts = { ...report.counts, under_replicated: 1 }
   const states = { unavailable: 0, at_risk: 0, unknown: 0, pending: 1, safe: 0 }
+  const items = { ...itemsOf(report), total: 1, states }
   const cases: ReadonlyArray<readonly [Partial<ReplicationReport>, string]> = [
     [{ scannedAt: now - 11 * minute }, 'safe'],
     [{ caveats: ['starting', 'syncing'] }, 'safe'],
-    [{ counts, states, offline: peers }, 'safe'],
-    [{ counts, states, transfers: peers }, 'safe'],
-    [{ counts, states, offline: peers, transfers: peers }, 'too few'],
-    [{ counts: { ...counts, unavailable: 1 }, states, offline: peers }, 'too few'],
-    [{ counts, states: { ...states, pending: 0, unknown: 1 } }, 'too few'],
-    [{ counts, states: undefined }, 'too few'],
+    [{ counts, items, offline: peers }, 'safe'],
+    [{ counts, items, transfers: peers }, 'safe'],
+    [{ counts, items, offline: peers, transfers: peers }, 'too few'],
+    [{ counts: { ...counts, unavailable: 1 }, items, offline: peers }, 'too few'],
+    [{ counts, items: { ...items, states: { ...states, pending: 0, unknown: 1 } } }, 'too few'],
+    // Earlier releases count only pins.
+    [{ counts, pins: 1, states, items: undefined }, 'safe'],
+    [{ counts, pins: 1, states: undefined, items: undefined }, 'too few'],
     [{ scannedAt: now - 17 * minute }, 'too old'],
     [{ scannedAt: now + 17 * minute }, 'clock'],
     [{ basis: 'pings' }, 'trusted server'],

@@ -117,10 +117,10 @@ it('after a start, counts the copies of a holder only when its ping has identifi
   // A starting peer stores such a placeholder for each peer that it has dialed.
   for (const ping of pings) monitor.log({ ...ping, value: '' })
   await cluster.clock.advance(1_000)
-  expect(await headline()).toBe('1 file could not be checked')
+  expect(await headline()).toBe('1 item could not be checked')
 
   for (const ping of pings) monitor.log(ping)
-  expect(await headline()).toBe('1 file is on one computer')
+  expect(await headline()).toBe('1 item is on one computer')
 })
 
 it('does not count a holder that has not received a new pin', async () => {
@@ -241,7 +241,7 @@ it('counts a name once, and does not call it safe while an old version lacks cop
   const files = await filesOf(client)
   expect(files.get(old.cid)).toMatchObject({ state: 'unavailable' })
   expect(files.get(current.cid)).toMatchObject({ state: 'at_risk', named: { degraded: 1 } })
-  expect(headlineOf({ kind: 'loaded', inventory: await client.inventory() }).sentence).toBe('1 file has too few copies')
+  expect(headlineOf({ kind: 'loaded', inventory: await client.inventory() }).sentence).toBe('1 item has too few copies')
 
   await names.remove('notes', { version: current.cid })
   await a.peer.recover(CID.parse(old.cid))

@@ -69,13 +69,13 @@ it('reports the pins of a dead holder, and raises one alert after the grace peri
   await cluster.clock.advance(3 * grace)
   expect(alertsOf(a)).toEqual([
     expect.stringMatching(
-      /^2 files have too few copies\. No machine has automatic repair.* 1 file has no reachable copy/
+      /^2 items have too few copies\. No machine has automatic repair.* 1 item has no reachable copy/
     )
   ])
   // A second loss is reported without waiting for the daily reminder.
   await b.peer.stop()
   await cluster.clock.advance(2 * grace)
-  expect(alertsOf(a)).toEqual([expect.stringMatching(/^4 files .*may be cut off/), expect.any(String)])
+  expect(alertsOf(a)).toEqual([expect.stringMatching(/^4 items .*may be cut off/), expect.any(String)])
 })
 
 it('raises no alert for outages that each end within the grace period', async () => {

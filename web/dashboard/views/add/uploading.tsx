@@ -34,7 +34,7 @@ export function endText (
       tone: 'error'
     }
   }
-  return { text: latest.length === 1 ? `Added ${only.title}` : `Added ${plural(latest.length, 'file')}`, tone: 'note' }
+  return { text: latest.length === 1 ? `Added ${only.title}` : `Added ${plural(latest.length, 'item')}`, tone: 'note' }
 }
 
 /**

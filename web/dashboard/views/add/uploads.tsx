@@ -77,6 +77,7 @@ export function UploadList (
   const ended = all.filter((upload) => !isActive(upload)).length
   const done = all.filter(({ state }) => state.kind === 'done').length
   const kept = all.filter(({ state }) => state.kind === 'done' && state.existing?.keptExpiry === true).length
+  const permanent = all.filter(({ state }) => state.kind === 'done' && state.existing?.endedExpiry === true).length
   return (
     <section class="uploads" aria-label="Uploads">
       {name === undefined && <p class="sr-only" role="status">{done} of {all.length} added</p>}
@@ -98,6 +99,9 @@ export function UploadList (
           The expiry was not applied to {plural(kept, 'file that is', 'files that are')}{' '}
           {keptExpiryReason}. To shorten a file's life, use <code>pinswarm pin set</code>.
         </Notice>
+      )}
+      {permanent > 0 && (
+        <Notice>{plural(permanent, 'item was', 'items were')} set to expire, and will now be kept permanently.</Notice>
       )}
       <ul>
         {listed(all).map((upload) => (

@@ -58,11 +58,13 @@ function ActionButton (
   }
   switch (action) {
     case 'replace':
-      return <Button onClick={() => onOpen(peer)}>Replace…</Button>
+      return <Button onClick={() => onOpen(peer)}>Start or replace…</Button>
     case 'add-machine':
       return <Button onClick={() => onOpen()}>Add a machine…</Button>
     case 'show-files':
-      return <LinkButton href={hrefWith(['pins'], { peer })}>Show its files</LinkButton>
+      return peer === undefined
+        ? <LinkButton href={hrefWith(['pins'], { filter: 'unavailable' })}>Show these files</LinkButton>
+        : <LinkButton href={hrefWith(['pins'], { peer })}>Show its files</LinkButton>
     case 'raise-limit':
       return <LinkButton href={hrefOf('settings')}>Raise the limit</LinkButton>
     case 'enable-repair':

@@ -20,10 +20,12 @@ interface Props {
 }
 
 function State ({ machine, isDraining }: { readonly machine: Machine, readonly isDraining: boolean }): JSX.Element {
-  const { state, lastSeen } = machine
+  const { state, lastSeen, holdings } = machine
   if (state === 'offline') return <Badge tone="bad" title={formatTime(lastSeen)}>Offline</Badge>
   if (state === 'awaited') return <Badge tone="idle">Connecting</Badge>
-  if (state === 'unresponsive') return <Badge tone="bad">Not responding</Badge>
+  if (state === 'unresponsive') {
+    return <Badge tone="bad">{holdings?.storage_failed === true ? 'Storage failed' : 'Not responding'}</Badge>
+  }
   if (isDraining) return <Badge tone="busy">Draining</Badge>
   return isFull(machine) ? <Badge tone="busy">Full</Badge> : <Badge tone="good">Online</Badge>
 }
@@ -49,10 +51,10 @@ function Holdings ({ machine: { id, holdings } }: { readonly machine: Machine })
         <a href={hrefWith(['pins'], { peer: id })}>{filesWithSize(held)}</a>
       </li>
       {holdings.files > held.files && (
-        <li class="muted">{plural(holdings.files - held.files, 'file')} not stored yet</li>
+        <li class="muted">{plural(holdings.files - held.files, 'item')} not stored yet</li>
       )}
-      {unavailable.files > 0 && <li class="lost">{plural(unavailable.files, 'file')} with no other reachable copy</li>}
-      {only.files > 0 && <li class="muted">The only reachable copy of {plural(only.files, 'file')}</li>}
+      {unavailable.files > 0 && <li class="lost">{plural(unavailable.files, 'item')} with no other reachable copy</li>}
+      {only.files > 0 && <li class="muted">The only reachable copy of {plural(only.files, 'item')}</li>}
     </ul>
   )
 }
@@ -71,7 +73,7 @@ function Card ({ machine, draining, canDrain, onOpen }: Props & { readonly machi
       <div class="machine-foot">
         <Holdings machine={machine} />
         {!isTab && isMember && (canDrain || state === 'offline') && onOpen !== undefined && (
-          <Button tone={state === 'offline' ? 'plain' : 'quiet'} onClick={() => onOpen(id)}>
+          <Button tone="quiet" onClick={() => onOpen(id)}>
             {state === 'offline' ? 'Replace…' : 'Drain…'}
           </Button>
         )}

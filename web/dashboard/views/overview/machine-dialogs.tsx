@@ -48,10 +48,14 @@ interface Props {
   readonly onClose: () => void
 }
 
-function Replacing ({ machine: { holdings }, repairs }: Props): JSX.Element {
+function Replacing ({ machine: { name, holdings }, repairs }: Props): JSX.Element {
   const unavailable = holdings?.unavailable.files ?? 0
   return (
     <>
+      <p>
+        If {name} still exists, switch it on, and check that <code>pinswarm</code>{' '}
+        runs there. It then rejoins by itself. Replace it only if it is gone for good.
+      </p>
       {unavailable > 0 && (
         <Notice tone="error">
           {files(unavailable, 'has', 'have')}{' '}
@@ -59,7 +63,7 @@ function Replacing ({ machine: { holdings }, repairs }: Props): JSX.Element {
           it to another machine instead.
         </Notice>
       )}
-      <p>If the other machines lack space, add a new one first:</p>
+      <p>To replace it, first add a new machine if the others lack space:</p>
       <JoinSteps />
       <p>
         Then remove this one. {repairs === false
@@ -87,7 +91,7 @@ function Draining ({ status }: { readonly status: DrainStatus }): JSX.Element {
       <p role="status">{drainText(status)}</p>
       {draining && blocked > 0 && (
         <Notice tone="warning">
-          {plural(blocked, 'file')} cannot move now:{' '}
+          {plural(blocked, 'item')} cannot move now:{' '}
           {[...new Set(blockedPins.map(({ reason }) => reason))].join(', ')}. Add a machine, or lower the number of
           copies.
         </Notice>
@@ -144,7 +148,7 @@ export function MachineDialog (props: Props): JSX.Element {
     && (!canDrain || status.complete)
   return (
     <Dialog
-      title={`${isOffline ? 'Replace' : 'Drain'} ${name}`}
+      title={`${isOffline ? 'Start or replace' : 'Drain'} ${name}`}
       onClose={onClose}
       actions={
         <>

@@ -17,7 +17,7 @@ export function Repairs (
     <Panel title="Repair and copying">
       {safe < total && (
         <Progress
-          label="Files with enough copies"
+          label="Items with enough copies"
           value={safe / total}
           text={`${formatCount(safe)} of ${formatCount(total)} have enough copies`}
         />

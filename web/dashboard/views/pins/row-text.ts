@@ -82,7 +82,9 @@ export function rowText (list: PinList, row: number, now: number): RowText {
     name: name === '' ? shorten(cid, 12, 8) : name,
     isNamed: name !== '',
     type: list.typeOf(row),
-    sharing: list.sharingOf(row),
+    sharing: named?.current.shared === true && list.links.siteOf(name)?.isServed === false
+      ? 'Site not served here'
+      : list.sharingOf(row),
     history: named === undefined
       ? ''
       : conflicts > 0

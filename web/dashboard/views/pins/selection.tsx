@@ -30,7 +30,7 @@ function CopiesDialog (
     onEnd({ replicationFactorMin, replicationFactorMax })
   }
   return (
-    <Dialog title={`Change the copies of ${plural(count, 'file')}`} onClose={() => onEnd()}>
+    <Dialog title={`Change the copies of ${plural(count, 'item')}`} onClose={() => onEnd()}>
       <form class="form" onSubmit={submit}>
         <CopiesFields draft={draft} onChange={setDraft} error={'error' in parsed ? parsed.error : undefined} />
         {'request' in parsed && parsed.request.replicationFactorMax === 1 && (
@@ -85,7 +85,7 @@ export function SelectionBar ({ session, list }: { readonly session: Session, re
         </>
       )}
       {failed.length > 0 && (
-        <Button icon="recover" {...run(recover, failed)}>Retry {plural(failed.length, 'file')}</Button>
+        <Button icon="recover" {...run(recover, failed)}>Retry {plural(failed.length, 'item')}</Button>
       )}
       <Button tone="quiet" onClick={() => list.clearSelection()}>Clear</Button>
     </div>

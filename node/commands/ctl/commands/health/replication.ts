@@ -1,15 +1,27 @@
 /** `ipfs-cluster-ctl health replication`. */
+import { files } from '../../../../../src/api/overview/phrases.ts'
 import { plural } from '../../../../../src/base/encoding/counts.ts'
 import { replicationJson } from '../../../../../src/features/repair/reconciler/report-json.ts'
-import { isOutdated, replicationStates } from '../../../../../src/features/repair/reconciler/report.ts'
+import {
+  isOutdated,
+  itemsOf,
+  type ReplicationReport,
+  replicationStates
+} from '../../../../../src/features/repair/reconciler/report.ts'
 import { command, DamageError, optional, UsageError } from '../../command.ts'
 import { formatPinReplication, formatReplication } from '../../format/replication.ts'
+import { loadTasks } from '../../summary.ts'
 
 const states = replicationStates.join(', ')
 
+/** The remedies need the inventory, which the check of a healthy cluster should not cost. A follower cannot act on them. */
+const needsRemedies = ({ counts, behind = [], missingChanges = 0, caveats, repair }: ReplicationReport): boolean =>
+  behind.length > 0 || missingChanges > 0
+  || (repair !== 'follower' && !caveats.includes('starting') && Object.values(counts).some((count) => count > 0))
+
 export const healthReplication = command({
   description:
-    `Counts the files that have fewer healthy copies than their minimum, names the offline holders, and shows what is being repaired. A file that is kept on all machines needs two servers, unless the cluster has only one.
+    `Counts the files that have fewer healthy copies than their minimum, names the offline holders, and shows what is being repaired. A terminal gets the numbers of items, as in "ls". Other output counts pins, so each version or shard counts. A file that is kept on all machines needs two servers, unless the cluster has only one.
 
 One server asks all holders for their statuses: the active reconciler, which repairs files, or another one if repair is off. A holder whose storage has failed counts as offline. A follower may not ask, so its report uses only pings.
 
@@ -22,17 +34,24 @@ The exit code is 4 if any file has too few copies, or 1 if the machine cannot te
     ['health replication --list blocked', 'list the files that cannot be repaired, with the reason']
   ],
   flags: { list: optional('state', `list the files in this state: ${states}`) },
-  run: async ({ client, flags: { list }, out, signal, program }) => {
+  run: async (context) => {
+    const { client, flags: { list }, out, signal, program } = context
     if (list !== undefined) {
       if (!replicationStates.some((state) => state === list)) throw new UsageError(`--list must be one of ${states}`)
       return await out.values(client.replicationPins(list, { signal }), formatPinReplication)
     }
     const json = await client.replication({ signal })
+    const report = replicationJson.decode(json, 'report')
+    // The remedies are optional, so a failure to load them must not change the exit code.
+    const tasks = out.encoding === 'text' && needsRemedies(report)
+      ? await loadTasks(context, report).catch(() => [])
+      : []
     await out.value(
       json,
-      (value) => formatReplication(replicationJson.decode(value, 'report'), program, Date.now(), out.isPlain)
+      (value, isPlain) =>
+        formatReplication(replicationJson.decode(value, 'report'), { program, now: Date.now(), isPlain, tasks })
     )
-    const { counts: { under_replicated: short }, caveats } = replicationJson.decode(json, 'report')
+    const [{ counts: { under_replicated: short }, caveats }, { total, states: { safe } }] = [report, itemsOf(report)]
     if (short === 0 && isOutdated({ caveats })) {
       throw new Error(
         'the reporting machine lacks changes of the pinset. Run the command on another server, or wait'
@@ -44,7 +63,7 @@ The exit code is 4 if any file has too few copies, or 1 if the machine cannot te
     if (short === 0) return
     if (caveats.includes('starting')) throw new Error('the machine has just started. Run the command again in a minute')
     throw new DamageError(
-      out.isPlain ? `${plural(short, 'file')} with too few copies` : `${plural(short, 'pin')} under-replicated`
+      out.isPlain ? `${files(total - safe, 'is', 'are')} not safe` : `${plural(short, 'pin')} under-replicated`
     )
   }
 })

@@ -4,15 +4,20 @@ import { decoded } from '../../../../../src/api/client/route-call.ts'
 import { memberListApi } from '../../../../../src/api/definitions/member-list.ts'
 import { drainJson, peersApi } from '../../../../../src/api/definitions/peers.ts'
 import { every, systemClock } from '../../../../../src/base/component.ts'
+import { plural } from '../../../../../src/base/encoding/counts.ts'
 import { asObject, asText } from '../../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
+import { machineName } from '../../../../../src/cluster/members/machine-name.ts'
 import { profileOfPing } from '../../../../../src/cluster/members/peer-profile.ts'
 import type { DrainStatus } from '../../../../../src/features/repair/drains/status.ts'
 import { decodePingValue } from '../../../../../src/network/monitor/ping-value.ts'
 import { isPinswarm } from '../../../cli/command.ts'
-import { command, type CtlContext, toggle, UsageError } from '../../command.ts'
+import { command, type CtlContext, isForPerson, toggle, UsageError } from '../../command.ts'
 import { statusOnlyNote, verificationProgress } from '../../format/drain.ts'
+import { wrapped } from '../../format/table.ts'
+import { askToConfirm } from '../../lists/lists.ts'
 import { resolveMachine } from '../../lookup/machines.ts'
+import { loadInventory } from '../../overview.ts'
 import { isInteractive, statusLine } from '../../progress.ts'
 import { changeRole, decisionFlags } from './change-access.ts'
 
@@ -65,11 +70,32 @@ async function accessNote ({ client, signal, program }: CtlContext, peer: string
   return `${note} run${list.isManager ? '' : ' on a manager'}:\n${program} peers rm --revoke ${peer}\n`
 }
 
+/** Asks a person to confirm if the machine may have the last copy of a file. A script gets a warning instead. */
+async function confirmLoss (
+  context: CtlContext,
+  peer: string,
+  { force, revoke }: { readonly force: boolean, readonly revoke: boolean }
+): Promise<void> {
+  const { peers = [] } = await loadInventory(context).catch(() => context.signal.throwIfAborted()) ?? {}
+  const holdings = peers.find(({ id }) => id === peer)
+  // Without these flags, the server itself refuses to remove a running machine that has a last copy.
+  if (holdings === undefined || (holdings.problem === null && !force && !revoke)) return
+  const count = holdings.unavailable.files + holdings.only_copy.files
+  if (count === 0) return
+  context.err(wrapped(
+    `warning: ${machineName(peer, holdings.peername)} may have the last copy of ${
+      plural(count, 'item')
+    }. Repair cannot restore that content. If its disk is readable, move the disk to another machine instead.`
+  ))
+  const asks = !force && isForPerson(context) && process.stdin.isTTY
+  if (asks && !await askToConfirm('Remove it anyway?', context)) throw new UsageError('the machine was not removed')
+}
+
 export const peersRm = command({
   usage: '<NAME|ID>',
   notes: 'Only pinswarm accepts a NAME. `pinswarm peers ls` lists the names.',
   description:
-    `Removes a machine from the cluster. An offline machine can always be removed. With repair, its files are then replicated to other machines without waiting for the grace period.
+    `Removes a machine from the cluster. An offline machine can always be removed. If it may have the last copy of a file, pinswarm asks first on a terminal, and otherwise warns. With repair, its files are then replicated to other machines without waiting for the grace period.
 
 A running machine is not removed while it holds the last copy of a file or, with repair, until "peers drain" has moved its files. Another server first hashes each file that the machine holds, which takes as long as reading it. With Raft, a removed machine stops by itself. With CRDT, a machine is a member for as long as it runs, so stop it too: without repair, stop it first.
 
@@ -88,13 +114,19 @@ A removed machine keeps its access, unless you pass --revoke on a manager, with 
   needsAdmin: ({ revoke }) => revoke,
   run: async (context) => {
     const { client, args, flags, signal, err } = context
-    if (flags.revoke) return await changeRole(context, args[0], 'revoked', flags)
+    if (flags.revoke) {
+      // `changeRole` reports a name that is wrong. It also finds the machines that only the member list knows.
+      const member = await resolveMachine({ ...context, err: () => {} }, args[0]).catch(() => undefined)
+      if (member !== undefined) await confirmLoss(context, member, flags)
+      return await changeRole(context, args[0], 'revoked', flags)
+    }
     if ([flags.members, flags.readers, flags.unlisted].flat().length > 0) {
       throw new UsageError('--members, --readers and --unlisted need --revoke')
     }
     const peer = await resolveMachine(context, args[0])
     const status = async (abort: AbortSignal | undefined): Promise<DrainStatus> =>
       drainJson.decode(await client.peerDrainStatus(peer, { signal: abort }), 'drain')
+    await confirmLoss(context, peer, flags)
     await withProgress(context, status, client.peerRemove(peer, { signal, force: flags.force }))
     if (isPinswarm(context.program)) err(`Removed ${printable(args[0] ?? peer)}.\n`)
     // Fetching the drain status costs one request for each pin. Skip it if all servers can verify blocks, because
