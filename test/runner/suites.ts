@@ -114,7 +114,7 @@ const simulations = [
 
 /** The table of faults in everything that a server stores. */
 const damage = ['node/damage/*']
-const damageInCi = ['node/damage/{kubo,lone,pair-access}']
+const damageInCi = ['node/damage/{kubo,lone,pair-access,verdict}']
 
 /** Long tests that guard neither data nor access, or that only add seeds and cases to those of CI. */
 const slow = [

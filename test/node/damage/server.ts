@@ -92,9 +92,9 @@ export class Server {
     if (this.#peer === peer) this.#peer = undefined
   }
 
-  /** Runs a command line of `pinswarm`. */
-  async run (line: string): Promise<RunResult> {
-    const [args, options] = [line.split(' '), { env: this.environment }]
+  /** Runs a command line of `pinswarm`. With `columns`, its output is formatted for a terminal of that width. */
+  async run (line: string, columns?: number): Promise<RunResult> {
+    const [args, options] = [line.split(' '), { env: this.environment, ...columns !== undefined && { columns } }]
     const result = await (args[0] === 'service'
       ? runInProcess(runService, args.slice(1), options)
       : runInProcess(runPinswarm, args, options))
