@@ -7,6 +7,7 @@ import { type Browser, chromium, type Page } from 'playwright'
 import { ClusterClient } from '../../src/api/client.ts'
 import type { Pin } from '../../src/model/pin/pin.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../src/network/join/join-link.ts'
+import { needBrowser } from '../browser.ts'
 import { chromiumOptions } from '../launch-options.ts'
 import type { PeerProcess } from '../processes.ts'
 import { addContent, createServers, generateFiles, startServers, until } from './cluster.ts'
@@ -160,7 +161,7 @@ async function main (): Promise<void> {
   }
   const client = new ClusterClient({ url: first.base })
   const views = await selectedViews(client)
-  const browser = await chromium.launch(chromiumOptions)
+  const browser = await chromium.launch({ ...chromiumOptions, executablePath: needBrowser() })
   cleanup.defer(async () => await browser.close())
   const tab = await open(browser, first, true)
   await until('the tab', async () => (await client.members()).length > servers.length)

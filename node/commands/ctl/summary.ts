@@ -70,12 +70,14 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
 
 /**
  * Loads the remedies that `status` shows, for a report that the caller already has. A machine that reaches no other
- * server gives advice about them here too, because the report says that it may be cut off.
+ * server names those that are offline, but suggests no command, because it may itself be cut off.
  */
 export async function loadTasks (context: CtlContext, report: ReplicationReport): Promise<readonly Problem[]> {
   const inventory = await loadInventory(context)
   const [machines = [], alerts = []] = await Promise.all([loadMachines(context, inventory), loadAlerts(context)])
+  const isIsolated = report.caveats.includes('isolated')
   return tasksOf({ machines, inventory, report, alerts, selectorOf: quotedSelectors(machines) })
+    .map((task) => isIsolated && task.action === 'replace' ? { ...task, commands: [] } : task)
 }
 
 const loadAlerts = async ({ client, signal }: CtlContext): Promise<readonly ActiveAlert[] | undefined> =>

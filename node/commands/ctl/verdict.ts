@@ -10,7 +10,7 @@ import { type CtlContext, DamageError } from './command.ts'
 import { isInteractive, statusLine } from './progress.ts'
 
 export type VerdictContext = Pick<CtlContext, 'client' | 'signal' | 'err' | 'program'>
-type Shortage = Pick<Verdict, 'short' | 'peernames'>
+type Shortage = Omit<Verdict, 'unknown'>
 
 /** How long a command that does not wait may take for each check of its files, in ms. A holder may be hanging. */
 const checkTimeout = 3000
@@ -22,11 +22,11 @@ function describe (shortage: Shortage): string {
   const lacksHolders = short.some(({ copies, minimum, missing }) => copies + Object.keys(missing).length < minimum)
   return [
     shortageText(shortage),
-    ...isStored ? ['It is stored, and will be copied when a machine can take it'] : [],
+    ...isStored ? ['The content is stored, and will be copied when a machine can take it'] : [],
     ...lacksHolders
       ? ['Add machines with "pinswarm invite". Repair then adds the copies, which can take 20 minutes to start']
       : [],
-    'Keep the original until "pinswarm ls" shows it as safe'
+    'Keep your own copy until "pinswarm ls" shows the content as safe'
   ].join('. ')
 }
 
@@ -42,7 +42,7 @@ export async function warnIfShort (context: VerdictContext, cids: readonly strin
     ? undefined
     : await within(systemClock, timeout, { signal }, async (abort) => await checkFiles(client, { cids }, abort))
       .catch(() => signal.throwIfAborted())
-  if (check !== undefined) warnOfShortage(context, { ...check, short: check.files.filter(isShort) })
+  if (check !== undefined) warnOfShortage(context, { ...check, total: cids.length, short: check.files.filter(isShort) })
 }
 
 /** Like `awaitVerdict`, with a status line on a terminal, and a note if the server cannot tell. */
@@ -52,7 +52,15 @@ export async function verdictOf (
   { persists = false, isAlone = true } = {}
 ): Promise<Verdict | undefined> {
   const line = isAlone && isInteractive() ? statusLine(err) : undefined
-  const onWait = (count: number): void => line?.update(`Waiting for the copies of ${plural(count, 'item')}`)
+  let reported = ''
+  const onWait = (count: number, verdict: Verdict): void => {
+    const reason = persists && verdict.short.length > 0 ? shortageText(verdict) : reported
+    if (reason !== reported) {
+      line?.clear()
+      err(`waiting: ${printable(reported = reason)}\n`)
+    }
+    line?.update(`Waiting for the copies of ${plural(count, 'item')}`)
+  }
   const verdict = await awaitVerdict(client, cids, { signal, persists, onWait }).finally(line?.clear)
   if (verdict !== undefined && verdict.unknown > 0) {
     err(

@@ -91,9 +91,9 @@ export class DiskEditor {
   async #inspect (disk: ListedDisk): Promise<DiskInfo> {
     const folder = pathOfDisk(this.#store, disk)
     try {
-      const error = await this.#requireUsable(folder)
       // The page cache would answer for a disk that has died but is still mounted.
       await requireDisk(this.#folders, disk, this.#id, new DirectReads())
+      const error = await this.#requireUsable(folder)
       const packs = await this.#packsOf(disk)
       let size = 0
       await forEachConcurrently(packs, 8, async (path) => {

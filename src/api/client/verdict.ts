@@ -12,6 +12,8 @@ import type { JsonClient } from './json-client.ts'
 export interface Verdict extends Pick<FileCheck, 'peernames'> {
   /** The files that lack copies, even if all online holders finish fetching them. */
   readonly short: readonly InventoryFile[]
+  /** The number of files that were checked. */
+  readonly total: number
   /** The number of files whose state the server cannot tell. */
   readonly unknown: number
 }
@@ -19,8 +21,8 @@ export interface Verdict extends Pick<FileCheck, 'peernames'> {
 export interface VerdictOptions extends AbortOptions {
   /** Whether to keep waiting for a copy that no online machine can supply. @default false */
   readonly persists?: boolean | undefined
-  /** Called with the number of files that are still awaited. */
-  readonly onWait?: ((count: number) => void) | undefined
+  /** Called with the number of files that are still awaited, and the verdict so far. */
+  readonly onWait?: ((count: number, verdict: Verdict) => void) | undefined
   /** Polling interval, in ms. @default 1000 */
   readonly interval?: number | undefined
   readonly clock?: Clock | undefined
@@ -69,7 +71,7 @@ export async function awaitVerdict (
   cids: readonly string[],
   { persists = false, onWait, interval = 1000, clock = systemClock, signal }: VerdictOptions
 ): Promise<Verdict | undefined> {
-  const verdict = { short: [] as InventoryFile[], unknown: 0, peernames: {} }
+  let unknown = 0
   const failedAt = new Map<string, number>()
   for (let open = [...new Set(cids)];;) {
     const started = monotonicTime(clock)
@@ -81,22 +83,23 @@ export async function awaitVerdict (
       if (!failedAt.has(cid)) failedAt.set(cid, started)
       return started - (failedAt.get(cid) ?? 0) < patience
     }
-    Object.assign(verdict.peernames, check.peernames)
-    open = open.filter((cid) => {
+    const awaited: string[] = []
+    const short: InventoryFile[] = []
+    for (const cid of open) {
       const file = files.get(cid)
-      if (file?.state === 'safe') return false
-      if (file?.state === 'pending') return true
-      if (file === undefined || !isShort(file)) {
-        if (file === undefined ? mayRecover(cid) : willKnow) return true
-        verdict.unknown++
-        return false
-      }
-      if (persists || hasReason(file, 'fetching') || (hasReason(file, 'error') && mayRecover(cid))) return true
-      verdict.short.push(file)
-      return false
-    })
-    if (open.length === 0) return verdict
-    onWait?.(open.length)
+      if (file === undefined || file.state === 'unknown') {
+        if (file === undefined ? mayRecover(cid) : willKnow) awaited.push(cid)
+        else unknown++
+      } else if (file.state === 'pending') awaited.push(cid)
+      else if (file.state === 'safe') continue
+      else if (hasReason(file, 'fetching') || (hasReason(file, 'error') && mayRecover(cid))) awaited.push(cid)
+      else short.push(file)
+    }
+    const verdict = { short, total: cids.length, unknown, peernames: check.peernames }
+    if (awaited.length === 0 && (short.length === 0 || !persists)) return verdict
+    // The files that lack copies are checked again too, so that the final verdict is current.
+    open = [...awaited, ...short.map(({ cid }) => cid)]
+    onWait?.(open.length, verdict)
     // Rest for as long as the check took, so that a long list does not keep the holders from fetching.
     await clock.sleep(Math.max(interval, monotonicTime(clock) - started), { signal })
   }
@@ -109,8 +112,21 @@ const reasonTexts = [
   ['error', 'has failed to store a copy', 'have failed to store a copy']
 ] as const
 
+function copiesText ({ kind, named, copies, minimum, missing }: InventoryFile, total: number): string {
+  const subject = kind === 'part' || (named?.degraded ?? 0) > 0
+    ? 'an older version'
+    : total === 1
+    ? 'the content'
+    : '1 item'
+  // Just after an upload, even the contacted server may still be pinning the content.
+  const fetching = Object.values(missing).filter((reason) => reason === 'fetching').length
+  return `${subject} ${fetching === 0 ? 'has' : 'can get only'} ${copies + fetching} of ${
+    plural(minimum, 'copy', 'copies')
+  }`
+}
+
 /** Returns a clause such as `the content has 1 of 2 copies, because attic is offline`. `short` must not be empty. */
-export function shortageText ({ short, peernames }: Pick<Verdict, 'short' | 'peernames'>): string {
+export function shortageText ({ short, total, peernames }: Omit<Verdict, 'unknown'>): string {
   const causes = reasonTexts.flatMap(([reason, one, many]) => {
     const peers = new Set(short.flatMap(({ missing }) => Object.keys(missing).filter((id) => missing[id] === reason)))
     const [first] = peers
@@ -120,10 +136,8 @@ export function shortageText ({ short, peernames }: Pick<Verdict, 'short' | 'pee
   const items = short.filter(({ kind }) => kind !== 'part')
   const [only = short[0]] = items
   const subject = items.length > 1 || only === undefined
-    ? `${plural(items.length, 'item')} have too few copies`
-    : (only.named?.degraded ?? 0) > 0 || only.kind === 'part'
-    ? `a version has ${only.copies} of ${plural(only.minimum, 'copy', 'copies')}`
-    : `the content has ${only.copies} of ${plural(only.minimum, 'copy', 'copies')}`
+    ? `${items.length} items have too few copies`
+    : copiesText(only, total)
   return `${subject}, because ${causes.join(', and ') || 'too few machines are online and have space'}`
 }
 

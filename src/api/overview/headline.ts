@@ -56,7 +56,10 @@ function causeOf (peers: readonly InventoryPeer[], state: 'unavailable' | 'at_ri
   }
   // A holder cannot fetch content that nobody has, which is not its fault.
   const failing = peers.filter(({ failed, full = 0 }) => (state === 'at_risk' ? failed : full) > 0)
-  return failing.length > 0 ? `${namesOf(failing)} failing to store files` : undefined
+  if (failing.length === 0) return undefined
+  return `${namesOf(failing)} ${
+    failing.every(({ failed, full }) => failed === full) ? 'out of space' : 'failing to store files'
+  }`
 }
 
 function dangerOf ({ states, peers }: Inventory, noun: Noun): Headline | undefined {

@@ -53,7 +53,10 @@ export function situationHeadline ({ kind, isTab }: Situation, files?: Headline)
       'Check its network connection, and whether the servers are running.',
       'A machine that was revoked while it was offline shows this too.',
       ...isAffected
-        ? [`As seen from here, ${files.sentence}${files.cause === undefined ? '' : `: ${files.cause}`}.`]
+        ? [
+          `As seen from here, ${files.sentence}${files.cause === undefined ? '' : `: ${files.cause}`}.`,
+          ...files.filter === 'unavailable' ? files.notes : []
+        ]
         : []
     ],
     filter: isAffected ? files.filter : undefined

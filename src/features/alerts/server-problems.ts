@@ -69,7 +69,7 @@ const offline = eachServer('offline', 'task', (server, files) => {
       unavailable > 0
         ? `Start it again, because ${files(unavailable)} ${
           unavailable === 1 ? 'has' : 'have'
-        } no copy on any reachable machine.`
+        } no copy on any reachable machine. If it is gone for good, add that content again, or restore it from a backup.`
         : server.isMember
         ? 'Start it again, or replace it if it is gone for good.'
         : 'It is no longer in the cluster, but some of its copies have not been replaced yet.',
@@ -111,7 +111,7 @@ function spaceProblem ({ name, isSelf = false, space }: ServerFacts, predicate: 
   return {
     title: `${name} ${predicate}`,
     advice: sentences(
-      space && (space.free === 0 ? 'It has no free space.' : `It can store only ${formatBytes(space.free)} more.`),
+      space !== undefined && space.free > 0 && `It can store only ${formatBytes(space.free)} more.`,
       `Raise its storage limit${isSelf ? '' : ' on that machine'}, free disk space, or remove files.`,
       !hasBin && 'Removed files take up space until you run "pinswarm ipfs gc --local" on it.',
       !hasBin && 'The limit of kubo is Datastore.StorageMax.'

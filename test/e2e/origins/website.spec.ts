@@ -4,6 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort } from '../../ports.ts'
 import { editConfig } from '../../processes.ts'
+import { rowOf } from '../support/dashboard.ts'
 import { ctl, expect, test } from '../support/fixtures.ts'
 
 const files = {
@@ -64,4 +65,20 @@ test('a website has its styles and scripts, and cannot use the API', async ({ pa
     await expect(page.getByRole('heading')).toHaveText(title)
     expect((await text).headers()['content-encoding']).toBe('gzip')
   }
+
+  // The dashboard links to a site, and does not call one public whose host the gateway would not serve.
+  await ctl(peer, 'add', '-Q', '-r', folder).then(async (path) =>
+    await fetch(`${peer.base}/names/site:other.example.com?share=true&path=${path.trim()}`, { method: 'POST' })
+  )
+  await page.goto(`${peer.base}/webui/#/pins`)
+  await expect(rowOf(page, 'site:other.example.com')).toContainText('Not served')
+  await expect(rowOf(page, 'site:a.sites.localhost')).toContainText('Public')
+  await rowOf(page, 'site:other.example.com').getByRole('link').click()
+  await expect(page.getByText('This machine does not serve other.example.com')).toBeVisible()
+  await page.goBack()
+  await rowOf(page, 'site:a.sites.localhost').getByRole('link').click()
+  await page.getByRole('link', { name: `Open http://a.sites.localhost:${port}/` }).click()
+  await expect.poll(() => page.context().pages().map((each) => each.url())).toContain(
+    `http://a.sites.localhost:${port}/`
+  )
 })

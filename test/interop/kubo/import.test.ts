@@ -177,7 +177,10 @@ describe.runIf(has('kubo'))(`import-kubo${needs('kubo')}`, () => {
     const env = { ...peer.env, ...kuboEnv(kubo.folder) }
     for (const _ of ['first', 'again']) {
       const result = await pinswarm({ env }, 'import-kubo', '--copies', '2')
-      expect(result).toMatchObject({ code: 4, stderr: expect.stringContaining('1 pin has too few copies') })
+      expect(result).toMatchObject({
+        code: 4,
+        stderr: expect.stringContaining('1 of 2 copies, because too few machines')
+      })
     }
   })
 

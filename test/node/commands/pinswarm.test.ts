@@ -190,6 +190,7 @@ test(
       code: 1,
       stderr: expect.stringContaining(`pinswarm is not running in ${folder}`) as string
     })
+    expect((await pinswarm(['-c', join(home, 'second'), 'status'])).stderr).toContain(` -c ${join(home, 'second')}\`,`)
   },
   120_000
 )

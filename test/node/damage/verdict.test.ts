@@ -6,14 +6,16 @@ import { ClassicLevel } from 'classic-level'
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
+import { runCtl } from '../../../node/commands/ctl/program.ts'
 import { folderAt } from '../../../node/folder/folder.ts'
 import { setUpFolder } from '../../../node/folder/setup.ts'
 import type { FileState } from '../../../src/api/client.ts'
 import { headlineOf } from '../../../src/api/overview/headline.ts'
 import { stateTexts } from '../../../src/api/overview/phrases.ts'
 import { fileStates } from '../../../src/features/repair/inventory/report.ts'
-import type { RunResult } from '../commands/run-in-process.ts'
+import { runInProcess, type RunResult } from '../commands/run-in-process.ts'
+import { restUrl } from '../stored/content.ts'
 import { contentOf } from './files.ts'
 import { Server } from './server.ts'
 import { until } from './until.ts'
@@ -118,6 +120,13 @@ beforeAll(async () => {
   await a.must(`add --wait --copies 1 --allocations ${c.peer.peerId.toString()} ${await write('single')}`)
 }, 120_000)
 
+// After a failure, the state of the cluster is unknown, and each further test would only wait for its timeout.
+beforeEach(({ task: { file } }) => {
+  expect(file.tasks.filter(({ result }) => result?.state === 'fail').map(({ name }) => name), 'failed earlier').toEqual(
+    []
+  )
+})
+
 afterAll(async () => {
   await Promise.all([a, b, c].map(async (server) => await server.stop()))
   await rm(root, { recursive: true, force: true })
@@ -129,6 +138,13 @@ it('all copies are on one computer', async () => {
   expect(await a.must('health replication')).toContain('3 items have all copies on one computer')
   expect((await onTerminal(a, `backup ${root}/backup`)).stdout).toContain('Backed up 4 items and 2 older versions')
   expect(await probe()).toMatchObject({ code: 0, stderr: '' })
+})
+
+it('an expiring file is added again without an expiry', async () => {
+  await a.must(`add --expire-in 1h ${await write('brief')}`)
+  expect((await a.run(`add --wait ${join(root, 'brief')}`)).stderr).toContain('is now kept permanently')
+  expect((await a.run(`add ${join(root, 'brief')}`)).stderr).toBe('already stored as brief\n')
+  await a.must('rm brief')
 })
 
 it('a server is dead', async () => {
@@ -147,15 +163,20 @@ it('all other servers are dead', async () => {
   expect(await probe()).toMatchObject({
     code: 4,
     stderr: expect.stringMatching(
-      /1 of 2 copies, because 2 machines are offline\. It is stored, and will be copied/
+      /1 of 2 copies, because 2 machines are offline\. The content is stored, and will be copied/
     ) as string
   })
 
   const late = await write('late')
-  const warned = { code: 0, stderr: expect.stringContaining('warning: the content has 1 of 2 copies') as string }
+  const warned = {
+    code: 0,
+    stderr: expect.stringMatching(/warning: the content (has|can get only) 1 of 2 copies/) as string
+  }
   expect(await a.run(`add ${late}`)).toMatchObject(warned)
-  expect(await a.run(`ctl add --wait --name late ${late}`)).toMatchObject(warned)
-  expect((await a.run(`add --wait --wait-timeout 1s ${late}`)).code).toBe(62)
+  expect(await runInProcess(runCtl, ['--host', restUrl(a.peer), 'add', '--wait', '--name', 'late', late]))
+    .toMatchObject(warned)
+  expect(await a.run(`add --wait --wait-timeout 5s ${late}`))
+    .toMatchObject({ code: 62, stderr: expect.stringContaining('waiting: the content has 1 of 2 copies') as string })
   const cid = await a.must(`add -Q ${late}`)
   expect([
     (await a.run(`pin add --wait --name late ${cid}`)).code,
@@ -277,6 +298,11 @@ it('a dead machine with the last copy of a file is removed only after a confirma
   await until(async () =>
     expect((await onTerminal(a, 'status')).stdout).toMatch(/^1 item has no reachable copy: b has been offline/)
   )
+  const before = [process.stdin.isTTY, process.stderr.isTTY] as const
+  process.stdin.isTTY = process.stderr.isTTY = true
+  process.stdin.push('n\n')
+  const refused = await onTerminal(a, 'peers rm b').finally(() => [process.stdin.isTTY, process.stderr.isTTY] = before)
+  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('Remove it anyway? [y/N]') as string })
   const { code, stderr } = await a.run('peers rm b')
   expect([code, flat(stderr)]).toEqual([0, expect.stringMatching(/^warning: b may have the last copy of 1 item\./)])
 })

@@ -174,7 +174,7 @@ describe('machines', () => {
     const machines = machinesOf({ self: 'a', members: [member('a'), member('c')], inventory, spaces: new Map() })
     const alerts = [{ name: 'behind', peer: 'c', since: '', text: 'c is behind' }] as const
     expect(tasksOf({ machines, inventory, report: undefined, alerts }).map(({ title }) => title)).toEqual([
-      'c is behind'
+      'c is behind: it does not apply the changes of other servers'
     ])
   })
 
@@ -189,7 +189,8 @@ describe('machines', () => {
     expect(machines.map(({ name, state }) => `${name} ${state}`))
       .toEqual(['a online', 'b offline', 'c online', 'phone online'])
     const remedies = (more: Partial<ReplicationReport>) => {
-      const report = { repair: 'off', offline: [], blocked: {}, counts: {}, caveats: [], ...more } as ReplicationReport
+      const empty = { offline: [], draining: [], caveats: [], blocked: {}, counts: {} }
+      const report = { repair: 'off', ...empty, ...more } as unknown as ReplicationReport
       return tasksOf({ machines, inventory, report, alerts: [] }).map(({ action }) => action)
     }
     expect(remedies({})).toEqual(['show-files', 'raise-limit', 'retry', 'enable-repair'])

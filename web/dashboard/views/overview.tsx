@@ -68,11 +68,13 @@ export function OverviewView (
   const close = (): void => setDialog(undefined)
   const chosen = machines.find(({ id }) => id === dialog?.machine)
   const tasks = tasksOf({ machines, inventory, report, alerts, raft, situation })
+  // The task about a machine that is down says more than the headline's cause.
+  const isCauseListed = tasks.some(({ title, action }) => action === 'replace' || title === headline.cause)
   const isEmpty = situation === undefined && inventory?.files === 0 && !inventory.caveats.includes('pinset_lost')
   return (
     <div class="view overview">
       <Summary
-        headline={tasks.some(({ title }) => title === headline.cause) ? { ...headline, cause: undefined } : headline}
+        headline={isCauseListed ? { ...headline, cause: undefined } : headline}
         isEmpty={isEmpty && mayChange(session)}
       />
       {situation?.kind === 'revoked' && (

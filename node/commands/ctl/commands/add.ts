@@ -174,8 +174,8 @@ async function printOne (added: JsonObject, given: AddFlags, out: CommandContext
 export const add = command({
   usage: '<path>…',
   description:
-    `Adds files and directories to the cluster. Blocks are sent to all allocated machines as they are read, so the content is
-replicated when the command returns.
+    `Adds files and directories to the cluster. Blocks are sent to the allocated machines that are online as they are read.
+Pass --wait before you delete the original.
 
 A path can be a file, a directory (with -r), an HTTP(S) URL, or \`-\` for stdin. Below a directory, the folders of pinswarm, its stores and its backups are skipped.
 

@@ -89,7 +89,7 @@ it("shows the reconciler's report on another peer, and falls back to pings if it
     Repair is on. Active reconciler: A | peer-1
 
     What to do:
-      - peer-3 has been offline since …. Start it again, because 1 item has no copy on any reachable machine.
+      - peer-3 has been offline since …. Start it again, because 1 item has no copy on any reachable machine. If it is gone for good, add that content again, or restore it from a backup.
         To see the state of each file: pinswarm ls
       - List the affected pins with "ipfs-cluster-ctl health replication --list under_replicated".
     "

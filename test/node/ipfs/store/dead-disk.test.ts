@@ -1,6 +1,7 @@
 /** A disk dies while it stays mounted, and while all of its content is in the page cache. */
 import { join } from 'node:path'
 import { expect, it, type TestContext, vi } from 'vitest'
+import { DiskEditor } from '../../../../node/ipfs/store/disk-editor.ts'
 import { firstDisk, writeDisks } from '../../../../node/ipfs/store/disk-list.ts'
 import type { StoreFormat } from '../../../../node/ipfs/store/layout.ts'
 import { openStore } from '../../../../node/ipfs/store/open-store.ts'
@@ -74,6 +75,10 @@ it('names an added disk that has died, and continues on the other one', async (t
   const store = await open(test, peer, 'packs')
   expect(store.problems()).toEqual([])
   disk.kill()
+  const editor = await DiskEditor.open({ peer, store: join(peer, 'helia') })
+  await vi.waitFor(async () => {
+    expect((await editor.inspect(disk.folder))?.error).toContain(`cannot read ${disk.folder} (EIO)`)
+  }, 10_000)
   setHours(24)
   await vi.waitFor(async () => {
     await store.poll()

@@ -83,7 +83,7 @@ export function rowText (list: PinList, row: number, now: number): RowText {
     isNamed: name !== '',
     type: list.typeOf(row),
     sharing: named?.current.shared === true && list.links.siteOf(name)?.isServed === false
-      ? 'Site not served here'
+      ? 'Not served'
       : list.sharingOf(row),
     history: named === undefined
       ? ''

@@ -85,9 +85,9 @@ async function confirmLoss (
   context.err(wrapped(
     `warning: ${machineName(peer, holdings.peername)} may have the last copy of ${
       plural(count, 'item')
-    }. Repair cannot restore that content. If its disk is readable, move the disk to another machine instead.`
+    }. Repair cannot restore that content. Start the machine again, or move its disk to another one. "pinswarm ls" shows which items are affected.`
   ))
-  const asks = !force && isForPerson(context) && process.stdin.isTTY
+  const asks = !force && isForPerson(context) && process.stdin.isTTY && process.stderr.isTTY
   if (asks && !await askToConfirm('Remove it anyway?', context)) throw new UsageError('the machine was not removed')
 }
 
