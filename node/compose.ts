@@ -4,10 +4,11 @@ import { editingRoutes } from '../src/api/routes/editing.ts'
 import { nameRoutes } from '../src/api/routes/names.ts'
 import type { AbortOptions } from '../src/base/component.ts'
 import { StopStack } from '../src/cluster/assembly/stop-stack.ts'
-import type { Peer } from '../src/cluster/peer.ts'
+import type { ClusterPeer } from '../src/cluster/peer.ts'
 import type { HeliaBackend } from '../src/content/ipfs/embedded/backend.ts'
 import { HeliaConnector } from '../src/content/ipfs/embedded/helia.ts'
 import type { ListSigner } from '../src/features/access/list-signer.ts'
+import type { Replication } from '../src/features/repair/replication.ts'
 import type { Libp2pTransport } from '../src/network/transport/libp2p/libp2p.ts'
 import type { RunOptions } from './assembly/run-options.ts'
 import { startServer } from './assembly/server.ts'
@@ -23,7 +24,7 @@ import { type ServedApis, startApis } from './served-apis.ts'
 import type { LiveConfig } from './settings/live-config.ts'
 
 export interface RunningPeer extends ServedApis {
-  readonly peer: Peer
+  readonly peer: ClusterPeer<Replication>
   readonly transport: Libp2pTransport
   /** The embedded store. Undefined if the peer uses kubo. */
   readonly embedded: HeliaBackend | undefined

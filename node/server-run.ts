@@ -1,6 +1,7 @@
 /** A server from one start to the next stop. */
 import type { Helia } from '@helia/interface'
 import { type Api, createLocalApi } from '../src/api/api.ts'
+import { inventoryRoutes } from '../src/api/routes/inventory.ts'
 import { nameRoutes } from '../src/api/routes/names.ts'
 import { TaskGroup } from '../src/base/async/task-group.ts'
 import type { AbortOptions, Logger, Startable } from '../src/base/component.ts'
@@ -33,7 +34,10 @@ export class ServerRun implements Startable {
   /** The API for callers in this process. It is created on first use. */
   get api (): Api {
     if (this.running === undefined || this.#tasks.signal.aborted) throw new Error('the peer has stopped')
-    return this.#api ??= createLocalApi(this.running.peer, { routes: nameRoutes })
+    const { peer, peer: { replication } } = this.running
+    return this.#api ??= createLocalApi(peer, {
+      routes: [...nameRoutes, ...replication === undefined ? [] : inventoryRoutes(replication.inventory)]
+    })
   }
 
   async helia (): Promise<Helia> {
