@@ -138,7 +138,7 @@ export function shortageText ({ short, total, peernames }: Omit<Verdict, 'unknow
   const subject = items.length > 1 || only === undefined
     ? `${items.length} items have too few copies`
     : copiesText(only, total)
-  return `${subject}, because ${causes.join(', and ') || 'too few machines are online and have space'}`
+  return `${subject}, because ${causes.join(', and ') || 'too few machines with separate storage can take a copy'}`
 }
 
 /** Thrown when a caller waits for a file to be safe, and it cannot become safe now. The file stays pinned. */

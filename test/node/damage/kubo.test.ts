@@ -311,7 +311,7 @@ describe.runIf(has('kubo')).concurrent(`a server with kubo${needs('kubo')}`, () 
     cell(async (cluster) => {
       const { subject, cluster: { other = subject } } = cluster
       const files: KuboFile[] = []
-      for (const name of ['1', '2', '3', '4', '5', '6']) files.push(await cluster.add(name, 'all'))
+      for (const name of ['1', '2', '3', '4', '5', '6']) files.push(await cluster.add(name, 'all', 4))
       await cluster.expectUnsafe(...files)
       expect(await subject.must('ls')).toContain('1 of 2')
       await cluster.expectAlert(/use the same IPFS node.* Start another kubo/)

@@ -117,6 +117,8 @@ beforeAll(async () => {
     await a.must(`publish --wait --name photos --copies 3 ${await write('photos', 1000, `photos ${version}`)}`)
   }
   await a.must(`add --wait --copies 3 ${await write('triple')}`)
+  // The backup comes first, because it would leave a spare copy of the next file on this server.
+  expect((await onTerminal(a, `backup ${root}/backup`)).stdout).toContain('Backed up 3 items and 2 older versions')
   await a.must(`add --wait --copies 1 --allocations ${c.peer.peerId.toString()} ${await write('single')}`)
 }, 120_000)
 
@@ -136,7 +138,6 @@ it('all copies are on one computer', async () => {
   expect(await expectStates(allSafe)).toContain('3 items (3.0 kB) have 3 copies each, but all on one computer')
   expect(await a.must('ls notes')).toContain('safe, one computer')
   expect(await a.must('health replication')).toContain('3 items have all copies on one computer')
-  expect((await onTerminal(a, `backup ${root}/backup`)).stdout).toContain('Backed up 4 items and 2 older versions')
   expect(await probe()).toMatchObject({ code: 0, stderr: '' })
 })
 
@@ -233,7 +234,7 @@ it('the only copy of a file is lost with that disk', async () => {
 
 it('the lost file is added again', async () => {
   await untilMetrics(3)
-  expect(await a.run(`add --wait ${join(root, 'single')}`))
+  expect(await a.run(`add --wait --allocations ${c.peer.peerId.toString()} ${join(root, 'single')}`))
     .toMatchObject({ code: 0, stderr: 'single had no complete copy, and is stored again\n' })
   await expectStates(allSafe)
 })

@@ -94,15 +94,17 @@ export class KuboCluster {
     return kubo
   }
 
-  /** Adds a file to the subject alone, or to every server. */
-  async add (name: string, copies: 'one' | 'all'): Promise<KuboFile> {
+  /** Adds a file to the subject alone, or to every server. `exitCode` is that of the wait for its copies. */
+  async add (name: string, copies: 'one' | 'all', exitCode = 0): Promise<KuboFile> {
     const { subject, kubo, cluster: { root } } = this
     await writeFile(join(root, name), bytesOf(name))
     // The subject is only preferred, so it must have announced its free space.
     await untilReady(this.cluster)
     const holders = copies === 'one' ? `--copies 1 --allocations ${subject.peer.peerId.toString()}` : '--copies all'
     const add = `add -Q ${holders} ${join(root, name)}`
-    const cid = CID.parse(await subject.must(`${add} --wait`))
+    const { code, stdout, stderr } = await subject.run(`${add} --wait`)
+    expect(code, stderr).toBe(exitCode)
+    const cid = CID.parse(stdout.trim())
     const file = { name, cid, add, blocks: await this.blocksOf(cid, kubo) }
     this.files.push(file)
     return file
