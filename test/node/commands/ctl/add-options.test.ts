@@ -80,7 +80,7 @@ describe('content that is already stored', () => {
         current(entries, { ...options, restrict: (merged) => ({ ...merged, expireAt: options.pin.expireAt }) })
       )
     }
-    const outcomes: Array<readonly [days: number, isKept: boolean]> = []
+    const outcomes: Array<readonly [days: number, note: string | undefined]> = []
     for (const days of [20, 10, 30, undefined, 40]) {
       const { code, stderr } = await add(
         '--name',
@@ -89,9 +89,18 @@ describe('content that is already stored', () => {
       )
       expect(code).toBe(0)
       const left = ((await pin())?.expireAt ?? Infinity) - Date.now()
-      outcomes.push([Math.round(left / 86_400_000), stderr.includes('pinswarm pin set --expire-in')])
+      outcomes.push([
+        Math.round(left / 86_400_000),
+        /(not applied|kept permanently).*pinswarm pin set --expire-in/.exec(stderr)?.[1]
+      ])
     }
-    expect(outcomes).toEqual([[20, false], [20, true], [30, false], [Infinity, false], [Infinity, true]])
+    expect(outcomes).toEqual([
+      [20, undefined],
+      [20, 'not applied'],
+      [30, undefined],
+      [Infinity, 'kept permanently'],
+      [Infinity, 'not applied']
+    ])
     await run('ipfs-cluster-ctl', 'add', '-r', '--expire-in', '1d', site)
     expect((await pin())?.expireAt).toBeDefined()
   })
