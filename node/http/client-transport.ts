@@ -44,6 +44,8 @@ async function writeBody (outgoing: Outgoing, body: ClientRequest['body']): Prom
     outgoing.end(body)
     return
   }
+  // The first chunk can take long, for example while a large folder is listed. A server waits only 5 s for the headers.
+  outgoing.flushHeaders()
   const chunks = body instanceof Blob ? body.stream() as unknown as AsyncIterable<Uint8Array> : body
   for await (const chunk of chunks) {
     if (outgoing.destroyed) return

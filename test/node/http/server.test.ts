@@ -11,13 +11,14 @@ import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { duplexPair } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Endpoint } from '../../../node/http/client-transport.ts'
 import { nodeTransport } from '../../../node/http/client-transport.ts'
 import type { HttpServerOptions } from '../../../node/http/server.ts'
 import type { Api } from '../../../src/api/api.ts'
 import { createApi } from '../../../src/api/api.ts'
-import { ClusterClient } from '../../../src/api/client.ts'
+import { ClusterClient, type UploadEntry } from '../../../src/api/client.ts'
 import { ApiResponse } from '../../../src/api/http/response.ts'
 import { createPinsvcApi, pinsvcProblem } from '../../../src/api/pinsvc/pinsvc.ts'
 import { collect } from '../../contract/values.ts'
@@ -553,4 +554,15 @@ test('serves over TLS with a curve that the Go client supports', async () => {
   await expect(new ClusterClient({ transport: nodeTransport({ endpoints }) }).version()).rejects.toMatchObject({
     code: 0
   })
+})
+
+test('an upload whose first bytes come late does not run into the timeout for headers', async () => {
+  const { port } = await serve({ readHeaderTimeout: 300 })
+  const transport = nodeTransport({ endpoints: [{ protocol: 'http', host: '127.0.0.1', port }] })
+  // The server looks for expired connections once a second.
+  async function* entries (): AsyncGenerator<UploadEntry> {
+    await sleep(2000)
+    yield { kind: 'file', path: 'late', content: new Uint8Array(1) }
+  }
+  expect(await collect(new ClusterClient({ transport }).add(entries()))).toMatchObject([{ name: 'late' }])
 })

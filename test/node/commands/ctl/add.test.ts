@@ -156,7 +156,7 @@ test('adds a folder of 20,000 files', { timeout: 120_000 }, async () => {
     }))
   }
   const { code, out } = await add('-r', '-Q', join(folder, 'many'))
-  expect([code, out.trim().split('\n').length]).toEqual([0, 1])
+  expect([code, out.trim().split('\n').length], out).toEqual([0, 1])
 })
 
 test('sends the size of a folder, and prints "added" only if it is stored', async () => {
