@@ -189,7 +189,8 @@ describe('machines', () => {
     expect(machines.map(({ name, state }) => `${name} ${state}`))
       .toEqual(['a online', 'b offline', 'c online', 'phone online'])
     const remedies = (more: Partial<ReplicationReport>) => {
-      const empty = { offline: [], draining: [], caveats: [], blocked: {}, counts: {} }
+      const blocked = { 'no eligible peer': 0, 'too many failed replicas': 0 }
+      const empty = { offline: [], draining: [], caveats: [], blocked, counts: { blocked: 0 } }
       const report = { repair: 'off', ...empty, ...more } as unknown as ReplicationReport
       return tasksOf({ machines, inventory, report, alerts: [] }).map(({ action }) => action)
     }
