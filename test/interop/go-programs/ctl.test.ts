@@ -158,7 +158,9 @@ describe.skipIf(!present)(
     const pinswarmRun = async (args: readonly string[]): Promise<readonly [number | null, string, string]> => {
       const { code, stdout, stderr } = await run('ipfs-cluster-ctl', args, { cwd })
       // Go prints an API error only on stdout, and pinswarm repeats it on stderr.
-      return [code, masked(stdout.toString()), noLogs(stderr).replace(/^An error occurred:\n(?: .*\n)+/m, '')]
+      const own = noLogs(stderr).replace(/^An error occurred:\n(?: .*\n)+/m, '')
+      // Both peers use one kubo, so pinswarm rightly warns that their copies count as one.
+      return [code, masked(stdout.toString()), own.replace(/^warning: the content .* separate storage .*\n/m, '')]
     }
 
     test.each(['ours', 'go'] as const)('print the same output against the "%s" peer', async (server) => {
