@@ -95,7 +95,9 @@ async function expectStates (states: States, server = a): Promise<string> {
 async function probe (size?: number): Promise<RunResult> {
   const name = `probe-${++probes}`
   const result = await a.run(`add --wait ${await write(name, size)}`)
-  expect(await listed(a, name), result.stderr).toEqual({ [name]: result.code === 4 ? 'at_risk' : 'safe' })
+  // While a holder retries a failed pin, the file is `pending` for a moment.
+  const expected = result.code === 4 ? ['at_risk', 'pending'] : ['safe']
+  expect(expected, result.stderr).toContain((await listed(a, name))[name])
   await a.must(`rm ${name}`)
   return result
 }
