@@ -155,9 +155,12 @@ describe('CLI programs behind a proxy', () => {
 
   it('fetch a URL passed to `add` through the proxy, but connect to a local API directly', async () => {
     await run('ipfs-cluster-ctl', ['--host', `/ip4/127.0.0.1/tcp/${port}`, 'add', 'https://files.invalid/a'], { env })
-    expect(requests.splice(0)).toEqual([
+    // The headers of the upload come first if the download is slow to start.
+    expect(requests.splice(0, 2).toSorted()).toEqual([
       'CONNECT files.invalid:443',
-      expect.stringMatching(/^POST \/add/),
+      expect.stringMatching(/^POST \/add/)
+    ])
+    expect(requests.splice(0)).toEqual([
       'with the content',
       'POST /pinset/repair ',
       expect.stringContaining('cids')

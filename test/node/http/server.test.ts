@@ -557,11 +557,11 @@ test('serves over TLS with a curve that the Go client supports', async () => {
 })
 
 test('an upload whose first bytes come late does not run into the timeout for headers', async () => {
-  const { port } = await serve({ readHeaderTimeout: 300 })
+  const { port } = await serve()
   const transport = nodeTransport({ endpoints: [{ protocol: 'http', host: '127.0.0.1', port }] })
   // The server looks for expired connections once a second.
   async function* entries (): AsyncGenerator<UploadEntry> {
-    await sleep(2000)
+    await sleep(7000)
     yield { kind: 'file', path: 'late', content: new Uint8Array(1) }
   }
   expect(await collect(new ClusterClient({ transport }).add(entries()))).toMatchObject([{ name: 'late' }])
