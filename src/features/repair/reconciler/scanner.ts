@@ -183,6 +183,9 @@ export class Scanner {
     const routine = isRoutine ? this.#routineChecks(now) : undefined
     const sound = view.sound()
     const assessesAll = observer !== undefined || view.hasSharedHosts()
+    // A Go peer whose kubo is down fails the poll, but answers for single pins. A table must keep that failure.
+    const isAsked = (peer: string): boolean =>
+      observer === undefined ? view.isOnline(peer) && view.peers.get(peer)?.storageFailed !== true : view.isUp(peer)
     let unchecked: PinJson[] = []
     let pins = 0
     let total = 0
@@ -206,11 +209,11 @@ export class Scanner {
       }
       await observer?.add(observed.splice(0), options)
       if (requests === undefined || unchecked.length < checkBatch) continue
-      await this.#check(requests, unchecked, assess, options)
+      await this.#check(requests, unchecked, isAsked, assess, options)
       unchecked = []
     }
     routine?.end()
-    if (requests !== undefined) await this.#check(requests, unchecked, assess, options)
+    if (requests !== undefined) await this.#check(requests, unchecked, isAsked, assess, options)
     const floors = new Map<string, number>()
     for (const root of roots) {
       const parts = await this.#assessParts(root, options, floors)
@@ -367,13 +370,14 @@ export class Scanner {
   async #check (
     requests: StatusRequests,
     pins: readonly PinJson[],
+    isAsked: (peer: string) => boolean,
     assess: (pin: PinJson) => void,
     options: AbortOptions
   ): Promise<void> {
     const view = this.#view
     const replicas = pins.flatMap((pin) =>
       [...view.holdersOf(pin), ...view.statuses.problemsOf(pin.cid)?.keys() ?? []]
-        .filter((peer) => view.isOnline(peer) && view.peers.get(peer)?.storageFailed !== true).map((peer) => ({
+        .filter(isAsked).map((peer) => ({
           pin,
           peer
         }))
