@@ -39,18 +39,13 @@ class ConnectError extends Error {
   override name = 'ConnectError'
 }
 
-/**
- * The time in ms after which the headers are sent without the first chunk of the body, which can take long. A server
- * waits only 5 s for them. They are not sent at once, so that a source that fails early causes no request.
- */
-const headersDelay = 2500
-
 async function writeBody (outgoing: Outgoing, body: ClientRequest['body']): Promise<void> {
   if (body === undefined || typeof body === 'string') {
     outgoing.end(body)
     return
   }
-  setTimeout(() => outgoing.headersSent || outgoing.destroyed || outgoing.flushHeaders(), headersDelay).unref()
+  // The first chunk can take long, for example while a large folder is listed. A server waits only 5 s for the headers.
+  outgoing.flushHeaders()
   const chunks = body instanceof Blob ? body.stream() as unknown as AsyncIterable<Uint8Array> : body
   for await (const chunk of chunks) {
     if (outgoing.destroyed) return

@@ -56,9 +56,21 @@ export class HeadLimits {
     return url.length > this.#url || headers > this.#headers ? this.#tooLarge() : undefined
   }
 
-  /** Handles a parser error as Node does, but adds a response body that states the size limits. */
+  /** Handles a parser error or a timeout as Node does, but adds a response body that states the size limits. */
   onClientError (error: Error, socket: Duplex): void {
     const code = codeOf(error) ?? ''
+    if (code !== 'ERR_HTTP_REQUEST_TIMEOUT') {
+      this.#reject(code, socket)
+      return
+    }
+    // Timers run before sockets are read. If this process was busy or suspended, the headers may have arrived long ago.
+    const previous = this.#responses.get(socket)
+    setImmediate(() => {
+      if (this.#responses.get(socket) === previous) this.#reject(code, socket)
+    })
+  }
+
+  #reject (code: string, socket: Duplex): void {
     const isTooLarge = code === 'HPE_HEADER_OVERFLOW'
     // Ignore repeats: the parser reports the same error for each further chunk of the request.
     if (isTooLarge && socket.writableEnded) return

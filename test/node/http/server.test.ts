@@ -363,6 +363,18 @@ test('responds with 408 if the headers do not arrive in time', async () => {
   expect(await raw(port, 'GET /id HTTP/1.1\r\nHost')).toMatch(/^HTTP\/1\.1 408 /)
 })
 
+test('responds to headers that arrived in time, although the process was too busy to read them', async () => {
+  const { port } = await serve({ readHeaderTimeout: 300 })
+  const socket = connect(port, '127.0.0.1')
+  socket.write('GET /version HTTP/1.1\r\nConnection: close\r\n')
+  await raw(port, 'GET /version HTTP/1.0\r\n\r\n')
+  await new Promise(setImmediate)
+  socket.write('Host: x\r\n\r\n')
+  // Block the event loop until the server looks for expired connections, which it does once a second.
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100)
+  expect(await text(socket)).toMatch(/^HTTP\/1\.1 200 /)
+})
+
 test.each([
   { readTimeout: 3000 },
   { readTimeout: 1500.5, readHeaderTimeout: 0 },
@@ -557,11 +569,11 @@ test('serves over TLS with a curve that the Go client supports', async () => {
 })
 
 test('an upload whose first bytes come late does not run into the timeout for headers', async () => {
-  const { port } = await serve()
+  const { port } = await serve({ readHeaderTimeout: 300 })
   const transport = nodeTransport({ endpoints: [{ protocol: 'http', host: '127.0.0.1', port }] })
   // The server looks for expired connections once a second.
   async function* entries (): AsyncGenerator<UploadEntry> {
-    await sleep(7000)
+    await sleep(2000)
     yield { kind: 'file', path: 'late', content: new Uint8Array(1) }
   }
   expect(await collect(new ClusterClient({ transport }).add(entries()))).toMatchObject([{ name: 'late' }])

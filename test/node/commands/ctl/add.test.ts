@@ -127,10 +127,21 @@ describe('files that change during an upload', () => {
     // started.
     await writeFile(join(folder, 'd/a'), new Uint8Array(30_000_000))
     await symlink('nowhere', join(folder, 'd/dangling'))
-    onUpload = () => {
-      rmSync(join(folder, 'd/b'))
-      appendFileSync(join(folder, 'd/a'), 'more')
-    }
+    const store = peer.add.bind(peer)
+    vi.spyOn(peer, 'add').mockImplementation((entries, ...rest) =>
+      store(
+        (async function* () {
+          for await (const entry of entries) {
+            if (entry.path === 'd/a') {
+              rmSync(join(folder, 'd/b'))
+              appendFileSync(join(folder, 'd/a'), 'more')
+            }
+            yield entry
+          }
+        })(),
+        ...rest
+      )
+    )
     const { code, out, error } = await add('-r', join(folder, 'd'))
     expect(out.match(/ d(?:\/\w+)?\n/g)).toEqual([' d/a\n', ' d/c\n', ' d/dangling\n', ' d\n'])
     expect([code, error]).toEqual([
