@@ -183,9 +183,6 @@ export class Scanner {
     const routine = isRoutine ? this.#routineChecks(now) : undefined
     const sound = view.sound()
     const assessesAll = observer !== undefined || view.hasSharedHosts()
-    // A Go peer whose kubo is down fails the poll, but answers for single pins. A table must keep that failure.
-    const isAsked = (peer: string): boolean =>
-      observer === undefined ? view.isOnline(peer) && view.peers.get(peer)?.storageFailed !== true : view.isUp(peer)
     let unchecked: PinJson[] = []
     let pins = 0
     let total = 0
@@ -209,11 +206,11 @@ export class Scanner {
       }
       await observer?.add(observed.splice(0), options)
       if (requests === undefined || unchecked.length < checkBatch) continue
-      await this.#check(requests, unchecked, isAsked, assess, options)
+      await this.#check(requests, unchecked, assess, options)
       unchecked = []
     }
     routine?.end()
-    if (requests !== undefined) await this.#check(requests, unchecked, isAsked, assess, options)
+    if (requests !== undefined) await this.#check(requests, unchecked, assess, options)
     const floors = new Map<string, number>()
     for (const root of roots) {
       const parts = await this.#assessParts(root, options, floors)
@@ -370,14 +367,13 @@ export class Scanner {
   async #check (
     requests: StatusRequests,
     pins: readonly PinJson[],
-    isAsked: (peer: string) => boolean,
     assess: (pin: PinJson) => void,
     options: AbortOptions
   ): Promise<void> {
     const view = this.#view
     const replicas = pins.flatMap((pin) =>
       [...view.holdersOf(pin), ...view.statuses.problemsOf(pin.cid)?.keys() ?? []]
-        .filter(isAsked).map((peer) => ({
+        .filter((peer) => view.isOnline(peer) && view.peers.get(peer)?.storageFailed !== true).map((peer) => ({
           pin,
           peer
         }))

@@ -52,7 +52,7 @@ export class StatusLog {
   #polls = 0
   /** The peers whose last request failed. */
   readonly failures = new Map<string, 'refused' | 'silent'>()
-  /** The peers whose last list of unfinished pins was incomplete. They may lack pins that they did not list. */
+  /** The peers whose last list of unfinished pins was incomplete or missing. They may lack any pin. */
   readonly incomplete = new Set<string>()
   /** When a transfer to each peer last made progress or completed. */
   readonly #activeAt = new Map<string, number>()
@@ -91,8 +91,9 @@ export class StatusLog {
     }
     await forEachConcurrently(peers, concurrentRequests, async (peer) => {
       const response = await requests.unfinished(peer, options, withSkipped(peer))
-      if (typeof response !== 'string' && response.isPartial === true) this.incomplete.add(peer)
+      if (typeof response === 'string' || response.isPartial === true) this.incomplete.add(peer)
       else this.incomplete.delete(peer)
+      this.failures.delete(peer)
       for (const status of this.#accept(peer, response)) this.note(status.cid, peer, kindOf(status), poll, status)
     })
     this.#unseen = new Set(this.#problems.keys())
@@ -175,11 +176,12 @@ export class StatusLog {
   }
 
   #accept (peer: string, response: StatusResponse): readonly HolderStatus[] {
-    if (typeof response !== 'string') {
-      this.failures.delete(peer)
-      return response
+    if (typeof response === 'string') {
+      this.failures.set(peer, response)
+      return []
     }
-    this.failures.set(peer, response)
-    return []
+    // A Go peer whose kubo is down fails the poll, but reports `cluster_error` for single pins. It has not recovered.
+    if (response.some(({ status }) => status !== 'cluster_error')) this.failures.delete(peer)
+    return response
   }
 }

@@ -71,6 +71,16 @@ it('a pin that an incomplete listing omits is unknown, not safe', async () => {
   expect([view.assess(large).state, view.assess(next).state]).toEqual(['pending', 'unknown'])
 })
 
+it.each([['pinned', 'unknown'], ['cluster_error', 'unavailable']] as const)(
+  'if a holder fails the poll and then reports %s for one pin, its other pins are %s',
+  async (status, state) => {
+    const view = await after(0, () => 'silent')
+    const respond = async (): Promise<StatusResponse> => [statusOf(large, status)]
+    await view.statuses.check({ unfinished: respond, statuses: respond }, [{ pin: large, peer: 'b' }], {})
+    expect(view.assess(next).state).toBe(state)
+  }
+)
+
 it('a list of shards that only an offline server has is unavailable, and so is its file', async () => {
   const list = { ...pinJson('list', -1, -1, []), type: 'clusterdag-pin' } as const
   const host = {
