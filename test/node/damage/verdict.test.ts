@@ -3,6 +3,7 @@
  * give the same answer to the question whether the files are safe. The tests share the cluster, and run in order.
  */
 import { ClassicLevel } from 'classic-level'
+import { CID } from 'multiformats/cid'
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -13,8 +14,11 @@ import { setUpFolder } from '../../../node/folder/setup.ts'
 import type { FileState } from '../../../src/api/client.ts'
 import { headlineOf } from '../../../src/api/overview/headline.ts'
 import { stateTexts } from '../../../src/api/overview/phrases.ts'
+import { createPinsvcApi } from '../../../src/api/pinsvc/pinsvc.ts'
 import { fileStates } from '../../../src/features/repair/inventory/report.ts'
+import { MemoryCluster } from '../../src/api/memory-cluster.ts'
 import { runInProcess, type RunResult } from '../commands/run-in-process.ts'
+import { serveApi } from '../http/serve-api.ts'
 import { restUrl } from '../stored/content.ts'
 import { contentOf } from './files.ts'
 import { Server } from './server.ts'
@@ -192,6 +196,11 @@ it('all other servers are dead', async () => {
   const publish = `publish --name notes ${join(root, 'notes')}`
   expect([(await a.run(publish)).code, (await a.run(`${publish} --wait`)).code]).toEqual([0, 4])
   expect((await a.run(`restore ${root}/backup notes`)).code).toBe(4)
+  const remote = new MemoryCluster()
+  await remote.pin(CID.parse(cid))
+  const pinImport = `pin import --service ${(await serveApi(createPinsvcApi(remote))).base} --token any`
+  expect(await a.run(`${pinImport} --no-wait`)).toMatchObject(warned)
+  expect((await a.run(pinImport)).code).toBe(4)
 
   // A dead machine does not hold the files that were added after its death.
   await until(async () => {
