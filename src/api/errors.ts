@@ -27,6 +27,9 @@ export class ApiError extends CodedError {
 export const hasStatus = (error: unknown, ...codes: readonly number[]): boolean =>
   error instanceof ApiError && codes.includes(error.code)
 
+/** Returns true if the server lacks the route, as Go and earlier releases may, or if the token or a proxy denies it. */
+export const isRouteUnavailable = (error: unknown): boolean => hasStatus(error, 401, 403, 404, 405, 501)
+
 /** Creates a 400 error for a malformed request. */
 export const badRequest = (message: string, cause?: unknown): ApiError => new ApiError(400, message, { cause })
 

@@ -42,6 +42,12 @@ export interface ProblemSource<Facts, Name extends string = string> {
 export const sentences = (...parts: ReadonlyArray<string | false | undefined>): string =>
   parts.filter((part) => typeof part === 'string' && part !== '').join(' ')
 
+/** Splits a message, which has no final period, into its first sentence and the complete sentences that follow. */
+export function splitMessage (text: string): readonly [first: string, rest: string | undefined] {
+  const [first = '', ...others] = text.split(/\. (?=[A-Z])/)
+  return [first, others.length === 0 ? undefined : `${others.join('. ')}.`]
+}
+
 /** Formats a problem for an alert or a log. Like other messages, the result has no final period. */
 export const problemText = ({ title, advice, commands = [] }: Problem): string =>
   sentences(`${title}.`, advice, ...commands.map(([purpose, command]) => `${purpose}, run "${command}".`)).replace(

@@ -1,7 +1,7 @@
 /** The last step of a command that uploads content: it repairs the damaged copies of that content in kubo. */
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { editingApi, maxRepaired } from '../../../src/api/definitions/editing.ts'
-import { hasStatus } from '../../../src/api/errors.ts'
+import { isRouteUnavailable } from '../../../src/api/errors.ts'
 import { formatCount } from '../../../src/base/encoding/counts.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
 import { machineName } from '../../../src/cluster/members/machine-name.ts'
@@ -28,8 +28,7 @@ export async function repairCopies (
       }
     })
   } catch (error) {
-    // Go peers and earlier releases lack the route, a proxy may block it, and an upload token may not use it.
-    if (!hasStatus(error, 401, 403, 404, 405, 501)) throw error
+    if (!isRouteUnavailable(error)) throw error
   }
   if (failures.size > 0) throw new DamageError([...failures.values()].join('; '))
 }

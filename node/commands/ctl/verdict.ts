@@ -1,9 +1,10 @@
 /** Ends a command that stores content with the verdict that `pinswarm ls` would give about that content. */
-import { awaitVerdict, checkFiles, isShort, shortageText, type Verdict } from '../../../src/api/client/verdict.ts'
+import { awaitVerdict, checkFiles, shortageText, type Verdict } from '../../../src/api/client/verdict.ts'
 import { within } from '../../../src/base/async/signals.ts'
 import { systemClock } from '../../../src/base/component.ts'
 import { plural } from '../../../src/base/encoding/counts.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
+import { isShort } from '../../../src/features/repair/inventory/report.ts'
 import { maxCheckedFiles } from '../../../src/features/repair/inventory/report.ts'
 import { isPinswarm } from '../cli/command.ts'
 import { type CtlContext, DamageError } from './command.ts'

@@ -3,9 +3,9 @@ import { type AbortOptions, type Clock, monotonicTime, systemClock } from '../..
 import { plural } from '../../base/encoding/counts.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
 import type { FileCheck, FileCheckRequest, InventoryFile } from '../../features/repair/inventory/report.ts'
-import { maxCheckedFiles, type MissingReason } from '../../features/repair/inventory/report.ts'
+import { hasReason, isShort, maxCheckedFiles } from '../../features/repair/inventory/report.ts'
 import { replicationApi } from '../definitions/replication.ts'
-import { hasStatus } from '../errors.ts'
+import { isRouteUnavailable } from '../errors.ts'
 import { clientOf } from './client-of.ts'
 import type { JsonClient } from './json-client.ts'
 
@@ -47,7 +47,7 @@ export async function checkFiles (
       checks.push(await api.checkFiles({ ...flags, cids: cids.slice(at, at + maxCheckedFiles).join() }))
     }
   } catch (error) {
-    if (hasStatus(error, 401, 403, 404, 405, 501)) return undefined
+    if (isRouteUnavailable(error)) return undefined
     throw error
   }
   return {
@@ -56,11 +56,6 @@ export async function checkFiles (
     peernames: Object.fromEntries(checks.flatMap(({ peernames }) => Object.entries(peernames)))
   }
 }
-
-export const isShort = ({ state }: InventoryFile): boolean => state === 'at_risk' || state === 'unavailable'
-
-const hasReason = ({ missing }: InventoryFile, reason: MissingReason): boolean =>
-  Object.values(missing).includes(reason)
 
 /**
  * Waits until each file is safe, or until no online machine can supply its missing copies. The CIDs must be in their

@@ -3,7 +3,7 @@ import { type ClusterFacts, problemSources } from '../../features/alerts/problem
 import type { ActiveAlert } from '../../features/alerts/types.ts'
 import type { Inventory } from '../../features/repair/inventory/report.ts'
 import type { ReplicationReport } from '../../features/repair/reconciler/report.ts'
-import type { Problem } from '../../model/problem.ts'
+import { type Problem, splitMessage } from '../../model/problem.ts'
 import { raftSummary } from '../client/raft-summary.ts'
 import type { RaftJson } from '../json/raft.ts'
 import { repairStarts } from './activities.ts'
@@ -58,8 +58,7 @@ function factsOf ({ machines, inventory, report, alerts, raft, selectorOf }: Tas
 
 /** Converts an alert to a problem. The first sentence becomes the title, and the rest gives the cause and the remedy. */
 function problemOf ({ text }: ActiveAlert): Problem {
-  const [title = '', ...others] = text.split(/\. (?=[A-Z])/)
-  const advice = others.length > 0 ? `${others.join('. ')}.` : 'To list all alerts, run "pinswarm health problems".'
+  const [title, advice = 'To list all alerts, run "pinswarm health problems".'] = splitMessage(text)
   return { title, advice }
 }
 

@@ -1,7 +1,14 @@
 /** The checks for problems that affect an individual server. */
 import { formatBytes } from '../../base/encoding/format-number.ts'
 import type { LagCause } from '../../model/log-progress.ts'
-import { addMachine, type Command, type Problem, type ProblemSource, sentences } from '../../model/problem.ts'
+import {
+  addMachine,
+  type Command,
+  type Problem,
+  type ProblemSource,
+  sentences,
+  splitMessage
+} from '../../model/problem.ts'
 import type { InventoryPeer } from '../repair/inventory/report.ts'
 import { lagAdvice } from '../repair/lag/lag-advice.ts'
 import { isFull, isLow, type MachineState, offlineText } from './machines.ts'
@@ -85,17 +92,17 @@ const storageFailed = eachServer('storage_failed', 'task', ({ name, state, stora
   if (state !== 'unresponsive') return undefined
   const hasFailed = storageError !== undefined || holdings?.storage_failed === true
   // The errors of the embedded store end with their own remedy.
-  const [cause, ...remedy] = storageError?.split(/\. (?=[A-Z])/) ?? []
+  const [cause, remedy] = storageError === undefined ? [] : splitMessage(storageError)
   return {
     title: hasFailed
       ? `The storage of ${name} does not work${cause === undefined ? '' : `: ${cause}`}`
       : `${name} is not responding`,
     advice: sentences(
       !hasFailed && 'It does not report its copies. Check that it is still running, and that its disk works.',
-      hasFailed && `${remedy.join('. ') || 'Check its disk'}.`,
+      hasFailed && (remedy ?? 'Check its disk.'),
       hasFailed && storageError?.includes(' accept') !== true
         && 'After you replace a disk of the embedded store, run "pinswarm service store accept" there.',
-      remedy.length === 0 && 'If the server uses kubo, check that kubo is running.',
+      remedy === undefined && 'If the server uses kubo, check that kubo is running.',
       repairStart
     ),
     action: 'show-files',

@@ -1,10 +1,8 @@
 /** The health of a row, and the filters that select rows by it. */
 import type { InventoryFile } from '../../../src/api/client.ts'
+import { hasReason, isShort } from '../../../src/features/repair/inventory/report.ts'
 
 export type Health = Pick<InventoryFile, 'state' | 'copies' | 'minimum' | 'missing'>
-
-const hasReason = ({ missing }: Health, ...reasons: ReadonlyArray<Health['missing'][string]>): boolean =>
-  Object.values(missing).some((reason) => reasons.includes(reason))
 
 /**
  * Returns true if a copy failed with an error that a retry can fix. Lack of space does not count, because the machine
@@ -14,7 +12,7 @@ export const isRetryable = (health: Health | undefined): boolean => health !== u
 
 /** The keys are the values of `filter` in the URL. */
 export const healthFilters = {
-  'at-risk': ({ state }: Health) => state === 'at_risk' || state === 'unavailable',
+  'at-risk': isShort,
   unavailable: ({ state }: Health) => state === 'unavailable',
   'one-copy': ({ state, copies }: Health) => copies === 1 && state !== 'unknown',
   errors: (health: Health) => hasReason(health, 'error', 'full'),

@@ -148,11 +148,12 @@ export function checkListFlags ({ args, flags }: Pick<CommandContext<Flags>, 'ar
   }
 }
 
-/** Throws UsageError if there is no terminal on which to ask for confirmation. */
+/** Returns true if there is a terminal on which to ask for confirmation. */
+export const hasTerminal = (): boolean => process.stdin.isTTY && process.stderr.isTTY
+
+/** Throws UsageError if there is no terminal. */
 export function requireTerminal (): void {
-  if (!process.stdin.isTTY || !process.stderr.isTTY) {
-    throw new UsageError('confirmation required, but there is no terminal. Use --yes')
-  }
+  if (!hasTerminal()) throw new UsageError('confirmation required, but there is no terminal. Use --yes')
 }
 
 /** Prompts for confirmation. Throws UsageError if there is no terminal. */

@@ -44,6 +44,14 @@ export interface InventoryFile {
   } | undefined
 }
 
+/** Returns true if a file has too few copies, and is not merely being copied. */
+export const isShort = ({ state }: Pick<InventoryFile, 'state'>): boolean =>
+  state === 'at_risk' || state === 'unavailable'
+
+/** Returns true if a copy of a file is missing for one of these reasons. */
+export const hasReason = ({ missing }: Pick<InventoryFile, 'missing'>, ...reasons: readonly MissingReason[]): boolean =>
+  Object.values(missing).some((reason) => reasons.includes(reason))
+
 export interface FileTotal {
   readonly files: number
   /** The sum of the known sizes. Each file counts once, however many copies it has. */

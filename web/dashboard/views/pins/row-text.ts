@@ -1,6 +1,6 @@
 /** Computes the display text of a pin row. */
 import type { FileState, MissingReason } from '../../../../src/api/client.ts'
-import { missingReasons } from '../../../../src/features/repair/inventory/report.ts'
+import { isShort, missingReasons } from '../../../../src/features/repair/inventory/report.ts'
 import { formatBytes, formatDay, plural, shorten } from '../../format.ts'
 import type { FileType } from '../../pin-list/file-types.ts'
 import type { Health } from '../../pin-list/health.ts'
@@ -54,7 +54,7 @@ const reasonTexts: Readonly<Record<MissingReason, (peers: string) => string>> = 
 /** Describes the most serious reason for missing copies. */
 function reasonOf ({ state, missing }: Health, { members }: PinList): string {
   const reason = missingReasons.find((each) => Object.values(missing).includes(each))
-  if (reason === undefined) return state === 'at_risk' || state === 'unavailable' ? 'too few machines' : ''
+  if (reason === undefined) return isShort({ state }) ? 'too few machines' : ''
   const [peer = '', ...others] = Object.keys(missing).filter((id) => missing[id] === reason)
   return reasonTexts[reason](
     others.length > 0 ? `${others.length + 1} machines` : members.nameOf(peer) || shorten(peer, 0, 6)

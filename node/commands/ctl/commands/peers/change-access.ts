@@ -24,7 +24,7 @@ import { machineName } from '../../../../../src/cluster/members/machine-name.ts'
 import { nextLine } from '../../../prompt.ts'
 import { type CtlContext, repeated, toggle, UsageError, type Values } from '../../command.ts'
 import { table, wrapped } from '../../format/table.ts'
-import { askToConfirm } from '../../lists/lists.ts'
+import { askToConfirm, hasTerminal } from '../../lists/lists.ts'
 import { resolveMachine } from '../../lookup/machines.ts'
 import { selectorsOf } from '../../lookup/resolve.ts'
 import { prettyJson } from '../../output.ts'
@@ -42,8 +42,6 @@ export const decisionFlags = {
 const groups = ['members', 'readers', 'unlisted'] as const
 type Group = typeof groups[number]
 type Options = Partial<Values<typeof decisionFlags>> & { readonly force: boolean }
-
-const hasTerminal = (): boolean => process.stdin.isTTY && process.stderr.isTTY
 
 export async function requireMemberList ({ client, signal }: CtlContext): Promise<MemberListStatus> {
   return await clientOf(memberListApi, client, { signal }).memberList().catch((cause: unknown) => {

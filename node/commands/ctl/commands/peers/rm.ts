@@ -15,7 +15,7 @@ import { isPinswarm } from '../../../cli/command.ts'
 import { command, type CtlContext, isForPerson, toggle, UsageError } from '../../command.ts'
 import { statusOnlyNote, verificationProgress } from '../../format/drain.ts'
 import { wrapped } from '../../format/table.ts'
-import { askToConfirm } from '../../lists/lists.ts'
+import { askToConfirm, hasTerminal } from '../../lists/lists.ts'
 import { resolveMachine } from '../../lookup/machines.ts'
 import { loadInventory } from '../../overview.ts'
 import { isInteractive, statusLine } from '../../progress.ts'
@@ -87,7 +87,7 @@ async function confirmLoss (
       plural(count, 'item')
     }. Repair cannot restore that content. Start the machine again, or move its disk to another one. "pinswarm ls" shows which items are affected.`
   ))
-  const asks = !force && isForPerson(context) && process.stdin.isTTY && process.stderr.isTTY
+  const asks = !force && isForPerson(context) && hasTerminal()
   if (asks && !await askToConfirm('Remove it anyway?', context)) throw new UsageError('the machine was not removed')
 }
 

@@ -5,7 +5,7 @@ import { gatewayApi } from '../../../../../src/api/definitions/gateway.ts'
 import type { SharingInfo } from '../../../../../src/api/definitions/sharing.ts'
 import type { CtlContext } from '../../command.ts'
 import { UsageError } from '../../command.ts'
-import { askToConfirm } from '../../lists/lists.ts'
+import { askToConfirm, hasTerminal } from '../../lists/lists.ts'
 import { infoOf, printNotes } from './targets.ts'
 
 function gatewayCalls ({ client, signal }: CtlContext, { private_links }: SharingInfo) {
@@ -30,7 +30,7 @@ export async function enableGateway (
   const { summary, titles } = gatewayContent(state)
   printNotes(context, [gatewayAudience(state), summary, ...titles.map((title) => `  ${title}`)])
   if (!isConfirmed) {
-    const isAccepted = process.stdin.isTTY && process.stderr.isTTY
+    const isAccepted = hasTerminal()
       && await askToConfirm('Turn on the gateway?', context)
     if (!isAccepted) {
       throw new UsageError('nothing was shared, because the gateway is off. To turn it on, add --gateway on')
