@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { ClusterClient } from '../../../src/api/client.ts'
 import { collect } from '../../contract/values.ts'
 import { has, needs } from '../../prerequisites.ts'
+import { run } from '../../processes.ts'
 import { startMixed, wait } from '../members.ts'
 
 const title = `a copy on a Go peer counts only while its kubo runs and has the pin${needs('go', 'kubo')}`
@@ -14,7 +15,7 @@ test.runIf(has('go', 'kubo'))(title, { timeout: 300_000 }, async () => {
   ])
   onTestFinished(cluster.close)
   const go = cluster.member('go')
-  const { base } = cluster.member('ours')
+  const { base, host } = cluster.member('ours')
   const client = new ClusterClient({ url: base })
   // Uses `fetch`, because the client has no option for sharding.
   const add = async (size: number, query: string): Promise<string> => {
@@ -41,6 +42,9 @@ test.runIf(has('go', 'kubo'))(title, { timeout: 300_000 }, async () => {
     })
   }
   await expect.poll(summary, wait).toEqual(['safe 2 1000', 'safe 1 null', 'safe 2 900000'])
+  const addAndWait = async (text: string): Promise<number | null> =>
+    (await run('pinswarm', ['--host', host, 'add', '--wait', '--name', text, '-'], { stdin: Buffer.from(text) })).code
+  expect(await addAndWait('while both run')).toBe(0)
 
   await go.kubo?.call(`pin/rm?arg=${single}`)
   await expect.poll(summary, wait).toEqual(['safe 2 1000', 'unavailable 0 null error', 'safe 2 900000'])
@@ -51,4 +55,7 @@ test.runIf(has('go', 'kubo'))(title, { timeout: 300_000 }, async () => {
     'unavailable 0 null unresponsive',
     'at_risk 1 900000 unresponsive'
   ])
+  await go.stop('SIGKILL')
+  await expect.poll(async () => await client.metrics('ping'), wait).toHaveLength(1)
+  expect(await addAndWait('after the Go peer has died')).toBe(4)
 })
