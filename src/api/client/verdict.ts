@@ -3,7 +3,7 @@ import { type AbortOptions, type Clock, monotonicTime, systemClock } from '../..
 import { plural } from '../../base/encoding/counts.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
 import type { FileCheck, FileCheckRequest, InventoryFile } from '../../features/repair/inventory/report.ts'
-import { hasReason, isShort, maxCheckedFiles } from '../../features/repair/inventory/report.ts'
+import { hasReason, maxCheckedFiles } from '../../features/repair/inventory/report.ts'
 import { replicationApi } from '../definitions/replication.ts'
 import { isRouteUnavailable } from '../errors.ts'
 import { clientOf } from './client-of.ts'
