@@ -1,5 +1,5 @@
 /** Ends a command that stores content with the verdict that `pinswarm ls` would give about that content. */
-import { awaitVerdict, checkFiles, shortageText, type Verdict } from '../../../src/api/client/verdict.ts'
+import { awaitVerdict, checkFiles, isConclusive, shortageText, type Verdict } from '../../../src/api/client/verdict.ts'
 import { within } from '../../../src/base/async/signals.ts'
 import { systemClock } from '../../../src/base/component.ts'
 import { plural } from '../../../src/base/encoding/counts.ts'
@@ -82,5 +82,5 @@ export async function requireSafe (context: VerdictContext, cids: readonly strin
   if (!isPinswarm(context.program)) return await warnIfShort(context, cids).then(() => false)
   const verdict = await verdictOf(context, cids)
   if (verdict !== undefined && verdict.short.length > 0) throw shortageError(verdict)
-  return verdict !== undefined
+  return isConclusive(verdict)
 }

@@ -1,4 +1,5 @@
 /** Prints the result of pinning or unpinning: the pin or its status, optionally after waiting for completion. */
+import { isConclusive } from '../../../src/api/client/verdict.ts'
 import { WaitFailedError, waitForStatus } from '../../../src/api/client/wait.ts'
 import { backoffTime } from '../../../src/base/async/backoff.ts'
 import { anySignal } from '../../../src/base/async/signals.ts'
@@ -6,7 +7,7 @@ import { longestTimer, systemClock } from '../../../src/base/component.ts'
 import type { JsonObject } from '../../../src/base/encoding/go/json.ts'
 import { asInteger, asObject, asText } from '../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../src/base/encoding/printable.ts'
-import { parseErrorCode } from '../../../src/base/error-codes.ts'
+import { errorCodeOf, parseErrorCode } from '../../../src/base/error-codes.ts'
 import { codeOfStatus } from '../../../src/base/foreign-errors.ts'
 import { isPinswarm } from '../cli/command.ts'
 import type { CommandContext, Flags, Values } from './command.ts'
@@ -133,7 +134,12 @@ export interface SafeWait {
   readonly isAlone?: boolean
   /** True if the content was just uploaded. A holder's error may then be older than the upload. @default false */
   readonly isUploaded?: boolean
+  /** The error of an upload that reached too few machines. It is thrown if the server gives no verdict. */
+  readonly uploadError?: Error | undefined
 }
+
+/** Returns true if an upload has pinned its content, but reached too few machines. */
+export const isShortUpload = (error: unknown): error is Error => errorCodeOf(error) === 'fewer_copies'
 
 /**
  * Waits as `waitUntil` does for `pinned`, and then until the content is safe. Without a timeout, throws DamageError if
@@ -142,7 +148,7 @@ export interface SafeWait {
 export async function waitUntilSafe (
   context: VerdictContext,
   cid: string,
-  { limit, timeout, isAlone = true, isUploaded = false }: SafeWait
+  { limit, timeout, isAlone = true, isUploaded = false, uploadError }: SafeWait
 ): Promise<JsonObject> {
   let goal = 'pinned'
   return await withTimeout(context.signal, timeout, () => goal, async (signal) => {
@@ -159,6 +165,7 @@ export async function waitUntilSafe (
     if (hasFailed && !isUploaded && !mayHaveCopy(outcome.status)) throw outcome
     goal = 'safe'
     const verdict = await verdictOf(limited, [cid], { persists: timeout > 0, isAlone })
+    if (uploadError !== undefined && !isConclusive(verdict)) throw uploadError
     const [short] = verdict?.short ?? []
     if (hasFailed && (verdict === undefined || short?.state === 'unavailable')) throw outcome
     if (verdict !== undefined && short !== undefined) throw shortageError(verdict)

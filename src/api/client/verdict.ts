@@ -18,6 +18,10 @@ export interface Verdict extends Pick<FileCheck, 'peernames'> {
   readonly unknown: number
 }
 
+/** Returns true if the server could tell the state of every file. */
+export const isConclusive = (verdict: Verdict | undefined): verdict is Verdict & { readonly unknown: 0 } =>
+  verdict?.unknown === 0
+
 export interface VerdictOptions extends AbortOptions {
   /** Whether to keep waiting for a copy that no online machine can supply. @default false */
   readonly persists?: boolean | undefined
@@ -150,7 +154,7 @@ export class NotSafeError extends Error {
 /** Resolves once the file is safe. Throws NotSafeError if it cannot become safe now, or if the server cannot tell. */
 export async function untilSafe (client: JsonClient, cid: string, options: VerdictOptions): Promise<void> {
   const verdict = await awaitVerdict(client, [cid], options)
-  if (verdict === undefined || verdict.unknown > 0) {
+  if (!isConclusive(verdict)) {
     throw new NotSafeError(
       `cannot tell whether ${cid} is safe. That needs a trusted server with pinswarm 0.6.0 or later, and the scope read`
     )

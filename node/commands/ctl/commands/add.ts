@@ -7,7 +7,6 @@ import { plural } from '../../../../src/base/encoding/counts.ts'
 import type { JsonObject } from '../../../../src/base/encoding/go/json.ts'
 import { asText } from '../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
-import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import type { ExistingPin } from '../../../../src/content/adder/adder.ts'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
 import { profileNames } from '../../../../src/content/adder/profiles.ts'
@@ -26,7 +25,7 @@ import { LocalWalk, walkFlags } from '../upload/local-walk.ts'
 import { olderText, releaseOf, requireAbility, storingAttributes } from '../upload/release.ts'
 import { entriesOf, isUrl, sizeOf, sourcesOf } from '../upload/upload.ts'
 import { warnIfShort } from '../verdict.ts'
-import { waitUntilSafe } from '../wait.ts'
+import { isShortUpload, waitUntilSafe } from '../wait.ts'
 
 const { copies, replicationMin, replicationMax, allocations, name, expireIn, metadata } = pinFlags
 const flags = {
@@ -237,6 +236,7 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     const added: JsonObject[] = []
     const roots = new Map<string, string>()
     let last: JsonObject | undefined
+    let uploadError: Error | undefined
     const entries = entriesOf(sources, signal)
     const results = client.add(encryption?.encrypt(entries) ?? entries, { ...adapted, signal, onUpload: bar?.update })
     try {
@@ -254,9 +254,8 @@ them. It never shortens the file's life: without --expire-in, the file no longer
       }
     } catch (error) {
       // The content is pinned although too few machines took it, so the wait decides. Further roots may not be pinned.
-      if (!isPinswarm || !given.wait || errorCodeOf(error) !== 'fewer_copies' || roots.size > 1 || last === undefined) {
-        throw error
-      }
+      if (!isPinswarm || !given.wait || !isShortUpload(error) || roots.size > 1 || last === undefined) throw error
+      uploadError = error
     } finally {
       bar?.clear()
     }
@@ -277,7 +276,7 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     // Print the CIDs before waiting for the pin, because the content is added even if the wait times out.
     for (const cid of given.wait ? pinned : []) {
       const limit = existing.get(cid)?.sharded === true ? undefined : Math.max(0, given.replicationMin)
-      await waitUntilSafe(context, cid, { limit, timeout: given.waitTimeout, isUploaded: true })
+      await waitUntilSafe(context, cid, { limit, timeout: given.waitTimeout, isUploaded: true, uploadError })
     }
     if (!given.wait) await warnIfShort(context, pinned)
     walk.requireUnmodified('the added content')

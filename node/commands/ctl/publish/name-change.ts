@@ -8,7 +8,7 @@ import { printVersions, removeNames } from '../lookup/remove.ts'
 import { warnOfLinks } from '../lookup/removed-pins.ts'
 import { requireName, sendVersion } from '../lookup/requests.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
-import { reportVersion } from './outcome.ts'
+import { orShortVersion, reportVersion } from './outcome.ts'
 import { selectVersion } from './versions.ts'
 
 /** Publishes the content of a version again, unless the name has changed since `state` was read. */
@@ -25,7 +25,9 @@ async function republish (
   }
   // Refer to the content through the version's root CID, which is pinned, so that the server can find its holders.
   const source = { kind: 'path', path: `/ipfs/${cid}/content` } as const
-  await reportVersion(context, await sendVersion(context, state.name, () => source, options), state)
+  const result = await sendVersion(context, state.name, () => source, options)
+    .catch(orShortVersion(context, state.name))
+  await reportVersion(context, result, state)
 }
 
 export const rollback = command({

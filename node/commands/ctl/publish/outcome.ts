@@ -11,23 +11,35 @@ import type { NameState, PublishResult } from '../../../../src/content/versions/
 import { versionId } from '../../../../src/content/versions/version-ids.ts'
 import { printNotes } from '../commands/share/targets.ts'
 import { addressOf } from '../lookup/address.ts'
-import type { PublishContext } from '../lookup/requests.ts'
+import { findName, type PublishContext } from '../lookup/requests.ts'
 import { repairCopies } from '../repair-copies.ts'
 import type { Totals } from '../upload/files.ts'
 import { shortageError, verdictOf, warnIfShort, warnOfShortage } from '../verdict.ts'
-import { waitUntilSafe } from '../wait.ts'
+import { isShortUpload, waitUntilSafe } from '../wait.ts'
 import type { VersionFlags } from './flags.ts'
 
 export interface Outcome extends PublishResult {
   readonly uploaded?: Totals
   /** The number of changed files, by type of change. Omitted if the earlier version cannot be read. */
   readonly changes?: ChangeCounts | undefined
+  /** Set if the version was created, but its upload reached too few machines. */
+  readonly uploadError?: Error
+}
+
+type Context = PublishContext & { readonly flags: VersionFlags }
+
+/** Returns an error handler for an upload. With `--wait`, it accepts a version that reached too few machines. */
+export const orShortVersion = (context: Context, name: string) => async (error: unknown): Promise<Outcome> => {
+  if (!context.flags.wait || !isShortUpload(error)) throw error
+  const state = await findName(context, name).catch(() => undefined)
+  if (state === undefined) throw error
+  return { version: state.current, changed: true, uploadError: error }
 }
 
 /** Prints the result and, with `--wait`, waits for the copies. `before` is the name's earlier state, if known. */
 export async function reportVersion (
-  context: PublishContext & { readonly flags: VersionFlags },
-  { version, changed, uploaded = { files: 0, bytes: 0 }, changes }: Outcome,
+  context: Context,
+  { version, changed, uploaded = { files: 0, bytes: 0 }, changes, uploadError }: Outcome,
   before: NameState | undefined
 ): Promise<void> {
   const { client, flags, out, err, signal, isQuiet = false } = context
@@ -62,7 +74,7 @@ export async function reportVersion (
   if (changed && !flags.wait) return await warnIfShort(context, [cid])
   if (!flags.wait) return await requireUploaded(context, cid)
   const limit = Math.max(0, await minimumOf(context, cid))
-  await waitUntilSafe(context, cid, { limit, timeout: flags.waitTimeout, isUploaded: true })
+  await waitUntilSafe(context, cid, { limit, timeout: flags.waitTimeout, isUploaded: true, uploadError })
 }
 
 const minimumOf = async ({ client, signal }: PublishContext, cid: string): Promise<number> =>

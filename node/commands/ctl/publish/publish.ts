@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs'
 import { errorText } from '../../../../src/base/component.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
-import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import { shortList } from '../../../../src/base/format-list.ts'
 import { readSize } from '../../../../src/base/input/size.ts'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
@@ -21,7 +20,7 @@ import { previewLocal, previewPath } from './dry-run.ts'
 import { cacheFolder, FileCache } from './file-cache.ts'
 import { allowedHidden, publishOptionsOf, versionFlags } from './flags.ts'
 import { LocalContent } from './local-content.ts'
-import { type Outcome, reportVersion } from './outcome.ts'
+import { orShortVersion, reportVersion } from './outcome.ts'
 import { isSite, requireShareable, siteNotes, storedSiteNotes } from './site-checks.ts'
 import { uploadVersion } from './upload-version.ts'
 import { changesOfVersions, treeOf } from './versions.ts'
@@ -91,13 +90,6 @@ async function countStored (
   })
 }
 
-/** Returns the version that a request has created although too few machines took it, so that `--wait` can decide. */
-async function orShortVersion (context: Context, name: string, error: unknown): Promise<Outcome> {
-  const state = context.flags.wait && errorCodeOf(error) === 'fewer_copies' ? await findName(context, name) : undefined
-  if (state === undefined) throw error
-  return { version: state.current, changed: true }
-}
-
 async function publishPath (context: Context, name: string, path: string): Promise<void> {
   const { flags } = context
   if (flags.exclude.length + flags.ignoreFile.length > 0 || storesAttributes(flags)) {
@@ -116,7 +108,7 @@ async function publishPath (context: Context, name: string, path: string): Promi
   const options = { ...publishOptionsOf(flags, before.state), maxSize }
   if (flags.dryRun) return await previewPath(context, { name, path, options }, before.state)
   const result = await sendVersion(context, name, () => ({ kind: 'path', path }), options)
-    .catch(async (error: unknown) => await orShortVersion(context, name, error))
+    .catch(orShortVersion(context, name))
   const changes = await countStored(context, before, result.version)
   if (isSite(name) && changes !== undefined) printNotes(context, await storedSiteNotes(treeOf(context, result.version)))
   await reportVersion(context, { ...result, changes }, before.state)
@@ -180,7 +172,7 @@ async function publishLocal (context: Context, name: string, path: string): Prom
   const upload = { name, content, totals, options, cache }
   if (flags.dryRun) return await previewLocal(context, upload, before.state, before.isReadable)
   const result = await uploadVersion(context, upload, flags.full || !before.isReadable ? undefined : before.state)
-    .catch(explainUnsupported).catch(async (error: unknown) => await orShortVersion(context, name, error))
+    .catch(explainUnsupported).catch(orShortVersion(context, name))
   const isNew = before.isReadable && before.state === undefined
   const changes = result.changes
     ?? (isNew ? { added: totals.files, changed: 0, removed: 0 } : await countStored(context, before, result.version))
