@@ -131,13 +131,8 @@ async function newDocument (options: SetupOptions): Promise<JsonObject> {
     ? withSection(encodedDefaults, ['ipfs_connector', 'helia'], newStoreKeys)
     : encodedDefaults
   const repairs = options.repair === true && environment['CLUSTER_DISABLEREPINNING'] === undefined
-  const { config, document, findings } = readConfig(
-    repairs ? withRepair(plain, 'repair') : withScrub(plain),
-    environment,
-    {
-      peername: defaultPeerName()
-    }
-  )
+  const initial = repairs ? withRepair(plain, 'repair') : withScrub(plain)
+  const { config, document, findings } = readConfig(initial, environment, { peername: defaultPeerName() })
   findings.settle(options.warn ?? ((): void => {}))
   const ids = (options.peers ?? []).flatMap((peer) => peerIdOf(peer) ?? [])
   const { crdt, raft } = config.consensus

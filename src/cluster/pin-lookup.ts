@@ -1,4 +1,6 @@
-/** Looks up the present state of pins. While this peer is still syncing, a server that has the whole pinset is asked. */
+/**
+ * Looks up the present state of pins. While this peer is still syncing, a server that has the whole pinset is asked.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { toArray } from '../base/async/to-array.ts'

@@ -1,7 +1,9 @@
 /** Describes problems that a user must act on. Alerts, the overview and the log all present the same problems. */
 import { plural } from '../base/encoding/counts.ts'
 
-/** Formats a number of pins or names, such as `3 items`. They are not called files, because one can be a whole folder. */
+/**
+ * Formats a number of pins or names, such as `3 items`. They are not called files, because one can be a whole folder.
+ */
 export const items = (count: number): string => plural(count, 'item')
 
 /** A remedy that the dashboard offers as a button. */

@@ -17,8 +17,8 @@ export interface PutOptions extends AbortOptions, Partial<Omit<PinOptions, 'name
   /** The name of the pin. @default the name that the pin already has, or the name of the file or folder */
   readonly name?: string | undefined
   /**
-   * Whether to wait until the file is safe, instead of until one server has a copy. `put` then rejects with NotSafeError
-   * if no online machine can supply a missing copy. The file stays pinned, and is copied later.
+   * Whether to wait until the file is safe, instead of until one server has a copy. `put` then rejects with
+   * NotSafeError if no online machine can supply a missing copy. The file stays pinned, and is copied later.
    * @default false
    */
   readonly safe?: boolean | undefined

@@ -150,7 +150,8 @@ export class Holders {
   /**
    * Queries the holders in turn until `needed` of them have confirmed their copies. Each holder checks that all blocks
    * exist, and one holder also hashes them. For a Go peer or an earlier release, the status `pinned` counts as
-   * confirmation. Holders on one IPFS node count once. A long check continues in the background, so call this method again to get its result.
+   * confirmation. Holders on one IPFS node count once. A long check continues in the background, so call this method
+   * again to get its result.
    */
   async confirm (
     cid: CID,

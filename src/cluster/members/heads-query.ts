@@ -1,4 +1,6 @@
-/** Asks the trusted peers for their CRDT heads after a start or a reconnection, and reports the result to `Freshness`. */
+/**
+ * Asks the trusted peers for their CRDT heads after a start or a reconnection, and reports the result to `Freshness`.
+ */
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { startTimer } from '../../base/async/signals.ts'

@@ -82,8 +82,8 @@ export class Retention {
   }
 
   /**
-   * Throws RetainedError if the local IPFS holds the pin and must keep it. Returns false if it lacks the pin, but another
-   * server may pin it there at any moment.
+   * Throws RetainedError if the local IPFS holds the pin and must keep it. Returns false if it lacks the pin, but
+   * another server may pin it there at any moment.
    */
   async check (pin: Pin, options: AbortOptions, isSpare: boolean): Promise<boolean> {
     const { connector, reasonToRetain, isNeededOnNode } = this.#components

@@ -57,7 +57,7 @@ async function contentPins (components: EditorContext, cid: CID, options: AbortO
   return root.type === 'meta-pin' ? await Promise.all((await partsOf(components, root, options)).map(get)) : [pin]
 }
 
-/** Yields the progress of one server, and its result if it had damage. A server that does not respond is skipped. */
+/** Reports the progress of one server, and its result if it had damage. A server that does not respond is skipped. */
 async function repairOn (
   { monitor, rpc, clock }: EditorContext,
   peer: PeerId,

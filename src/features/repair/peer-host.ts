@@ -189,7 +189,7 @@ export class PeerHost implements ReconcilerHost {
     return new Set(found.map(([{ cid }]) => cid.toString()))
   }
 
-  verify: NonNullable<ReconcilerHost['verify']> = async (cid, holders, options, leaving) => {
+  verify: ReconcilerHost['verify'] = async (cid, holders, options, leaving) => {
     const peers = holders.map(peerIdFromText)
     if (outlasting(this.#components, peers, leaving.map(peerIdFromText)).length < peers.length) return 'failed'
     await this.#checks.acquire()

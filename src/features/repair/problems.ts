@@ -33,8 +33,8 @@ const unavailable: Source<'unavailable'> = {
   find: (facts) => {
     if (facts.report === undefined) return []
     const [{ offline }, { states, withoutCopy, overdue }] = [facts.report, itemsOf(facts.report)]
-    // `withoutCopy` includes new files that are still being fetched. Unless a server has failed, such files are reported
-    // only after the grace period.
+    // `withoutCopy` includes new files that are still being fetched. Unless a server has failed, such files are
+    // reported only after the grace period.
     const waited = facts.hasFailedServer === true ? withoutCopy : Math.min(withoutCopy, overdue)
     const count = Math.max(states.unavailable, waited)
     const failed = offline.filter(({ storageFailed }) => storageFailed === true)
@@ -136,7 +136,9 @@ export const repairOff: Source<'repair_off'> = {
       }]
 }
 
-/** Counts the items that are blocked for a reason. The report counts only pins by reason, and an item can have several. */
+/**
+ * Counts the items that are blocked for a reason. The report counts only pins by reason, and an item can have several.
+ */
 const blockedBy = (report: ReplicationReport | undefined, reason: BlockedReason): number =>
   report === undefined ? 0 : Math.min(report.blocked[reason], itemsOf(report).blocked)
 

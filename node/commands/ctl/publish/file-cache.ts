@@ -17,9 +17,9 @@ import { type Found, onDisk } from '../upload/files.ts'
 import { cacheMarker } from '../upload/own-folders.ts'
 
 /**
- * A file that changed less than this many ms ago is not cached. A second change might leave its timestamps the same: they
- * can be as coarse as 2 s, and Linux does not update them for a write through `mmap` until it has written the earlier
- * change to the disk, which takes up to 35 s by default.
+ * A file that changed less than this many ms ago is not cached. A second change might leave its timestamps the same:
+ * they can be as coarse as 2 s, and Linux does not update them for a write through `mmap` until it has written the
+ * earlier change to the disk, which takes up to 35 s by default.
  */
 const settleTime = 60_000
 

@@ -174,8 +174,8 @@ class Feeder {
   }
 
   /**
-   * Returns the local block. If that is corrupt or unreadable, returns the bytes of an upload or of a cluster peer. kubo
-   * does not search its network for a block that it believes it has.
+   * Returns the local block. If that is corrupt or unreadable, returns the bytes of an upload or of a cluster peer.
+   * kubo does not search its network for a block that it believes it has.
    */
   async #read (cid: CID, options: AbortOptions): Promise<Uint8Array | undefined> {
     try {

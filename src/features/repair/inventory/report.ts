@@ -84,7 +84,8 @@ export interface InventoryPeer extends FileTotal {
   readonly full?: number | undefined
   /**
    * The files that this peer stores: the files that it should hold, minus `fetching` and `failed`, and minus the
-   * files that were added or changed after it went offline. For a sharded file, only the shards on this peer count toward `bytes`. Absent before 0.4.0.
+   * files that were added or changed after it went offline. For a sharded file, only the shards on this peer count
+   * toward `bytes`. Absent before 0.4.0.
    */
   readonly held?: FileTotal | undefined
 }

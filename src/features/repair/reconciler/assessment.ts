@@ -34,7 +34,9 @@ export interface Assessment {
   readonly missing: Readonly<Record<string, MissingReason>>
   /** The holders of the only reachable copy. A sharded file can have several. */
   readonly soleHolders: readonly string[]
-  /** True if there are several reachable copies, but all on one computer. For a sharded file, one such shard is enough. */
+  /**
+   * True if there are several reachable copies, but all on one computer. For a sharded file, one such shard is enough.
+   */
   readonly isOnOneHost: boolean
 }
 

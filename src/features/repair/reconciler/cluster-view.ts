@@ -216,8 +216,9 @@ export class ClusterView<Peer extends PeerPresence = PeerPresence> {
   }
 
   /**
-   * Assesses the parts of the sharded file `root`, as `partsOf` returns them. A shard can belong to several files, and must meet both its own
-   * minimum number of copies and that of `root`. If the minimum of `root` is higher, it is recorded in `floors`.
+   * Assesses the parts of the sharded file `root`, as `partsOf` returns them. A shard can belong to several files, and
+   * must meet both its own minimum number of copies and that of `root`. If the minimum of `root` is higher, it is
+   * recorded in `floors`.
    */
   assessParts (
     root: PinJson,

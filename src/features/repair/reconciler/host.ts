@@ -86,8 +86,8 @@ export interface ReconcilerHost extends ReportHost<PeerFacts>, ConflictSource, S
   /** Returns the CIDs of those pins whose content an online server has, whether it is a holder or not. */
   locate?: ((pins: readonly PinJson[], options: AbortOptions) => Promise<ReadonlySet<string>>) | undefined
   /**
-   * Asks the holders to check their blocks before the copies of `leaving` are removed. The result `checking` means that the checks
-   * are still running, and that the caller must call this method again.
+   * Asks the holders to check their blocks before the copies of `leaving` are removed. The result `checking` means that
+   * the checks are still running, and that the caller must call this method again.
    */
   verify: (
     cid: string,

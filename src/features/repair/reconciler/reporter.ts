@@ -12,7 +12,9 @@ export class Reporter {
   /** The survey that supplied the last findings. */
   #used: Survey | undefined
 
-  /** `byPings` is used without `byStatuses`, and if most servers refuse its requests, as they do for an untrusted peer. */
+  /**
+   * `byPings` is used without `byStatuses`, and if most servers refuse its requests, as they do for an untrusted peer.
+   */
   constructor (byStatuses: Survey | undefined, byPings: Survey) {
     this.#byStatuses = byStatuses
     this.#byPings = byPings

@@ -14,7 +14,9 @@ import { loadTasks } from '../../summary.ts'
 
 const states = replicationStates.join(', ')
 
-/** The remedies need the inventory, which the check of a healthy cluster should not cost. A follower cannot act on them. */
+/**
+ * The remedies need the inventory, which the check of a healthy cluster should not cost. A follower cannot act on them.
+ */
 const needsRemedies = ({ counts, behind = [], missingChanges = 0, caveats, repair }: ReplicationReport): boolean =>
   behind.length > 0 || missingChanges > 0
   || (repair !== 'follower' && !caveats.includes('starting') && Object.values(counts).some((count) => count > 0))
