@@ -16,6 +16,7 @@ import { parseArgs } from 'node:util'
 import { leanHeap } from '../../../node/bin/lean-heap.ts'
 import { openLevelStore } from '../../../node/store/level-store.ts'
 import { silentLogger } from '../../../src/base/component.ts'
+import { Freshness } from '../../../src/cluster/freshness.ts'
 import { Members } from '../../../src/cluster/members/members.ts'
 import { type HostComponents, PeerHost } from '../../../src/features/repair/peer-host.ts'
 import { Reconciler } from '../../../src/features/repair/reconciler/reconciler.ts'
@@ -103,6 +104,7 @@ async function openPeer (folder: string) {
     clock,
     monitor,
     consensus,
+    freshness: new Freshness(consensus),
     log: silentLogger.forComponent('bench'),
     random: Math.random,
     options: { peername: 'bench', replicationRepair: true, monitorPingInterval: pingInterval },
