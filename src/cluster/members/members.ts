@@ -123,6 +123,19 @@ export class Members {
     return ids
   }
 
+  /**
+   * Returns the Unix time in ms by which each unresponsive peer had stopped, by peer ID. That is when its connection
+   * closed, or else when its last ping expired.
+   */
+  goneSince (): ReadonlyMap<string, number> {
+    const pingLifetime = 2 * this.#components.options.monitorPingInterval
+    return new Map(
+      [...this.#known].flatMap(([key, { state, since, lastSeen }]) =>
+        state === 'silent' && lastSeen !== undefined ? [[key, Math.min(since, lastSeen + pingLifetime)]] : []
+      )
+    )
+  }
+
   /** Runs until the signal aborts. */
   async run (signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#components

@@ -15,11 +15,12 @@ import { unshared } from '../../model/pin/sharing.ts'
 import type { PeerContext } from '../components.ts'
 import type { Holders } from '../holders/holders.ts'
 import { confirmationLifetime } from '../holders/timing.ts'
+import { isOnline } from '../members/peer-profile.ts'
 import type { PinAllocation } from './allocation.ts'
 import { hasHigherFactor, partName, partsOf } from './shards.ts'
 
 export interface RepeatedAddComponents
-  extends Pick<PeerContext, 'self' | 'connector' | 'clock' | 'consensus' | 'lookup' | 'options'>
+  extends Pick<PeerContext, 'self' | 'connector' | 'clock' | 'consensus' | 'lookup' | 'monitor' | 'options'>
 {
   readonly replicas: Pick<Holders, 'confirm' | 'mayHold' | 'servers'>
 }
@@ -68,13 +69,13 @@ export class RepeatedAdd {
 
   /**
    * Returns the allocated holders that have an intact copy of the pin's content. `wasLost` is true if the content is
-   * pinned, but no holder has it. First waits until the local pinset has all acknowledged changes to that pin.
+   * pinned, but no online holder has it. First waits until the local pinset has all acknowledged changes to that pin.
    */
   async copies (
     { cid, maxDepth }: Pin,
     abort: AbortOptions
   ): Promise<{ readonly intact?: readonly PeerId[], readonly wasLost?: boolean }> {
-    const { consensus: { log }, lookup, replicas } = this.#components
+    const { consensus: { log }, lookup, monitor, replicas } = this.#components
     await log.confirm?.(abort)
     await log.settled(cid)
     const { pin: existing } = await lookup.forWrite(cid, abort)
@@ -82,7 +83,7 @@ export class RepeatedAdd {
     const intact = await this.#check(existing, abort)
     if (intact.length > 0 || existing.type !== 'pin') return { intact }
     const holders = isEverywhere(existing) ? replicas.servers() : existing.allocations
-    for (const peer of holders) if (await replicas.mayHold(peer, cid, abort)) return {}
+    for (const peer of holders) if (isOnline(monitor, peer) && await replicas.mayHold(peer, cid, abort)) return {}
     return { wasLost: holders.length > 0 }
   }
 

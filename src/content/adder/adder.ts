@@ -41,7 +41,7 @@ export interface ExistingPin {
   readonly keptExpiry?: boolean | undefined
   /** True if the pin had an expiry, and is now permanent because the add has none. */
   readonly endedExpiry?: boolean | undefined
-  /** True if all holders reported that they lacked the content before the add. */
+  /** True if each holder was offline, or reported that it lacked the content before the add. */
   readonly wasLost?: boolean | undefined
 }
 

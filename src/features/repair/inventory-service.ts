@@ -67,17 +67,12 @@ export class InventoryService {
   }
 
   async summary (): Promise<Inventory> {
-    const { survey, checkPinset, caveats, options } = this.#components
+    const { survey, checkPinset, caveats, membership } = this.#components
     await checkPinset()
     const table = await this.#current()
     const members = new Map(this.#components.members().map((member) => [member.id.toString(), member]))
     const { peers, ...totals } = table.totals({
-      // A peer may have run for a while after its last ping.
-      goneSince: new Map(
-        [...members].flatMap(([id, { state, lastSeen }]) =>
-          state === 'silent' && lastSeen !== undefined ? [[id, lastSeen + 2 * options.monitorPingInterval]] : []
-        )
-      ),
+      goneSince: membership.goneSince(),
       withSpace: () =>
         this.#host.peers().filter(({ id, allocatable, free }) => survey.view.isUp(id) && allocatable && free > 0)
           .map(({ id }) => id)

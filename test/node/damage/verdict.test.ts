@@ -246,7 +246,7 @@ it('the only copy of a file is lost with that disk', async () => {
 it('the lost file is added again', async () => {
   await untilMetrics(3)
   expect(await a.run(`add --wait --allocations ${c.peer.peerId.toString()} ${join(root, 'single')}`))
-    .toMatchObject({ code: 0, stderr: 'single had no complete copy, and is stored again\n' })
+    .toMatchObject({ code: 0, stderr: 'single had no reachable copy, and is stored again\n' })
   await expectStates(allSafe)
 })
 

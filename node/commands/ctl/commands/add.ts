@@ -148,7 +148,7 @@ function alreadyStored ({ cid, name, keptExpiry, endedExpiry, wasLost }: Existin
   const renamed = newName === '' || newName === name ? '' : `, now named ${newName}`
   return [
     wasLost === true
-      ? `${name || cid} had no complete copy, and is stored again${renamed}`
+      ? `${name || cid} had no reachable copy, and is stored again${renamed}`
       : `already stored${name === '' ? '' : ` as ${name}`}${renamed}`,
     ...keptExpiry === true ? [keptExpiryNote(cid)] : [],
     ...endedExpiry === true ? [endedExpiryNote(cid)] : []

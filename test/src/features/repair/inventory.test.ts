@@ -1,7 +1,7 @@
 /** Tests the inventory and its routes with in-memory peers. */
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { createApi } from '../../../../src/api/api.ts'
 import { ClusterClient, type InventoryFile, localTransport } from '../../../../src/api/client.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
@@ -58,6 +58,32 @@ const fileOf = (path: string, size: number, byte = 0): AddEntry => ({
   content: (async function* () {
     yield new Uint8Array(size).fill(byte)
   })()
+})
+
+it('does not count a file for a holder that disconnected before the file was added', async () => {
+  const cluster = await runningCluster(2, serving)
+  const [a, b] = [cluster.at(0), cluster.at(1)]
+  const client = await clientOf(a)
+  await a.peer.pin(testCid(1))
+  await cluster.clock.advance(2000)
+  cluster.network.partition([b.id])
+  await cluster.clock.advance(2000)
+  await a.peer.pin(testCid(2))
+  await cluster.clock.advance(minute)
+  expect((await client.inventory()).peers.find(({ id }) => id === String(b.id)))
+    .toMatchObject({ files: 2, held: { files: 1 } })
+})
+
+it('reports a file as lost when it is added again while its only holder is offline', async () => {
+  const cluster = await runningCluster(2)
+  const [a, b] = [cluster.at(0), cluster.at(1)]
+  const pin = { ...defaultPinOptions, replicationFactorMin: 1, replicationFactorMax: 1 }
+  await collect(a.peer.add(inTurn([fileOf('file', 10)]), { pin: { ...pin, userAllocations: [b.id] } }))
+  await b.peer.stop()
+  await cluster.clock.advance(minute)
+  const onExisting = vi.fn()
+  await collect(a.peer.add(inTurn([fileOf('file', 10)]), { pin, keepOptions: true, onExisting }))
+  expect(onExisting.mock.calls).toMatchObject([[{ wasLost: true }]])
 })
 
 it('counts only the copies that holders have, without repair', async () => {
