@@ -27,6 +27,7 @@ export class Freshness {
   #lag: Lag | undefined
   /** The number of changes that this peer will have when it has those of `lag`. */
   #lagGoal = 0
+  #isMerging = false
   /** True while the pinset database has lost changes that no other server has supplied, as reported by `PinsetLoss`. */
   hasLostChanges = false
 
@@ -80,7 +81,7 @@ export class Freshness {
     return {
       ...progress,
       known: Math.max(progress.known, this.#lagGoal, progress.synced + Number(this.lag !== undefined)),
-      dirty: progress.dirty || this.isSyncing || this.isReplaying
+      dirty: progress.dirty || this.isSyncing || this.isReplaying || this.#isMerging
     }
   }
 
@@ -90,6 +91,17 @@ export class Freshness {
     this.#contact = contact
     this.#servers = servers
     for (const listener of this.#listeners) listener()
+  }
+
+  /** Runs `merge`, which commits the offline adds of a tab. The pinset is not synchronized until it ends. */
+  async whileMerging (merge: () => Promise<void>): Promise<void> {
+    this.#isMerging = true
+    try {
+      await merge()
+    } finally {
+      this.#isMerging = false
+      for (const listener of this.#listeners) listener()
+    }
   }
 
   /** Calls the listener whenever a property may have changed. Returns a function that removes the listener. */

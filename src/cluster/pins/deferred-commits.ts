@@ -34,7 +34,7 @@ async function commitAll ({ freshness, deferred, pipeline, acceptance, log }: Co
 }
 
 export function deferredCommits (components: Components): Startable {
-  const { freshness, clock } = components
+  const { freshness, deferred, clock } = components
   const tasks = new TaskGroup(components)
   const sleeper = new Wakeable(clock)
   const stateOf = (): string => [freshness.contact, freshness.isReplaying, freshness.servers.length].join()
@@ -46,7 +46,9 @@ export function deferredCommits (components: Components): Startable {
       tasks.spawn('committing offline adds', async (abort) => {
         while (!abort.signal.aborted) {
           tried = stateOf()
-          await commitAll(components, abort)
+          if (freshness.contact === 'heard' && deferred.all().length > 0) {
+            await freshness.whileMerging(async () => await commitAll(components, abort))
+          }
           if (stateOf() === tried) await sleeper.sleep(retryDelay, abort.signal)
         }
       })
