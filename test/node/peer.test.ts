@@ -128,6 +128,9 @@ test('keeps a permanent file that is added again with an expiry, and warns of th
   for await (const _ of peer.add([file('again.txt', 'permanent')], { pin: { expireAt: Date.now() + 60_000 } }));
   expect((await peer.cluster.pinGet(cid)).expireAt).toBeUndefined()
   expect(warn).toHaveBeenCalledWith(expect.stringContaining(`pin set --expire-in DURATION ${cid.toString()}`))
+  await peer.put('brief', { expireAt: Date.now() + 3_600_000 })
+  await peer.put('brief')
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('is now kept permanently'))
 })
 
 test('pins a CID with options, and rejects the unpin of an unknown CID', async () => {

@@ -3,7 +3,7 @@ import type { CID } from 'multiformats/cid'
 import type { AbortOptions } from '../../base/component.ts'
 import type { Added, AddOptions, ExistingPin } from '../../content/adder/adder.ts'
 import { distinct } from '../../model/blocks/block.ts'
-import { keptExpiryNote } from '../../model/pin/kept-options.ts'
+import { endedExpiryNote, keptExpiryNote } from '../../model/pin/kept-options.ts'
 import type { ClusterClient } from '../client.ts'
 import { hasOwnPin } from '../client/wait.ts'
 
@@ -41,6 +41,7 @@ export class AddedRoots {
     if (existing.sharded) this.#sharded.add(existing.cid)
     if (this.#options.onExisting !== undefined) this.#options.onExisting(existing)
     else if (existing.keptExpiry === true) this.#warn(keptExpiryNote(existing.cid))
+    else if (existing.endedExpiry === true) this.#warn(endedExpiryNote(existing.cid))
   }
 
   record ({ name, cid }: Added): void {
