@@ -25,7 +25,10 @@ function describe (shortage: Shortage): string {
     shortageText(shortage),
     ...isStored ? ['The content is stored, and will be copied when a machine can take it'] : [],
     ...lacksHolders
-      ? ['Add machines with "pinswarm invite". Repair then adds the copies, which can take 20 minutes to start']
+      ? [
+        'Add machines with "pinswarm invite", or give servers that share a kubo one each',
+        'If repair is on, it adds the copies to new machines, which can take 20 minutes to start'
+      ]
       : [],
     'Keep your own copy until "pinswarm ls" shows the content as safe'
   ].join('. ')

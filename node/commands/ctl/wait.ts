@@ -170,7 +170,13 @@ export async function waitUntilSafe (
     if (hasFailed && (verdict === undefined || short?.state === 'unavailable')) throw outcome
     if (verdict !== undefined && short !== undefined) throw shortageError(verdict)
     goal = 'pinned'
-    return hasFailed ? await untilPinned() : outcome
+    if (!hasFailed) return outcome
+    return await untilPinned().catch((error: unknown) => {
+      if (error instanceof WaitFailedError && isConclusive(verdict)) {
+        context.err(`${cid} has its minimum number of copies, but a further holder is offline or has failed.\n`)
+      }
+      throw error
+    })
   })
 }
 

@@ -1,4 +1,4 @@
-/** Tests the commands that store content against a server that cannot tell whether the content is safe. */
+/** Tests the commands that store content against servers that can and cannot tell whether it is safe. */
 import { join } from 'node:path'
 import { describe, expect, it, vi } from 'vitest'
 import { runClient } from '../../../../node/commands/client.ts'
@@ -54,6 +54,19 @@ describe.each([['safe', 0], ['unknown', 2], ['unsupported', 2]] as const)('if th
     await write({ note: 'two' })
     expect(await run('publish', '--wait', '--name', 'docs', folder)).toMatchObject(expected)
     expect(await run('name', 'rollback', '--wait', 'docs', id)).toMatchObject(expected)
+  })
+
+  it('add --wait exits with 1 if a holder fails, and says that the copies suffice only if it knows', async () => {
+    const { peer, folder, write, run } = await serverThatReports(state)
+    const statusOf = peer.status.bind(peer)
+    vi.spyOn(peer, 'status').mockImplementation(async (...args) => {
+      const status = await statusOf(...args)
+      const failed = [...status.peerMap].map(([id, info]) => [id, { ...info, status: 'cluster_error' }] as const)
+      return { ...status, peerMap: new Map(failed) }
+    })
+    await write({ note: 'text' })
+    const result = await run('add', '--wait', join(folder, 'note'))
+    expect([result.code, result.stderr.includes('has its minimum number of copies')]).toEqual([1, state === 'safe'])
   })
 
   it(`restore and import-kubo ${code === 0 ? 'rely on the verdict' : 'count the holders themselves'}`, async () => {
