@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest'
 import { MemoryStore } from '../../../../src/base/store/memory.ts'
+import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import type { AddEntry } from '../../../../src/content/adder/adder.ts'
 import { defaultPinOptions } from '../../../../src/model/pin/pin.ts'
 import { collect } from '../../../contract/values.ts'
@@ -22,7 +23,7 @@ it('a tab is not synchronized until it has merged its offline adds', async () =>
   await collect(server.peer.add(entries(), { pin: { ...defaultPinOptions, name: 'original' } }))
   await collect(tab.peer.add(entries(), { pin: defaultPinOptions, keepOptions: true }))
 
-  const { lookup, freshness } = tab.peer.context
+  const { lookup, freshness } = (tab.peer as ClusterPeer).context
   const [forWrite, response] = [lookup.forWrite.bind(lookup), Promise.withResolvers<void>()]
   vi.spyOn(lookup, 'forWrite').mockImplementation(async (...args) => {
     await response.promise
