@@ -92,7 +92,7 @@ test("shows a warning in every view when this peer's disk or another peer's disk
   for (const { base } of [node, small]) {
     await page.goto(`${base}/webui/`)
     const task = taskOf(page, 'small is full')
-    await expect(task).toContainText('It has no free space')
+    await expect(task).toContainText('Raise its storage limit')
     await expect(task.getByRole('link')).toHaveText(base === small.base ? 'Raise the limit' : 'Show its files')
     for (const view of ['Files', 'Add', 'Settings']) {
       await goTo(page, view)

@@ -56,7 +56,7 @@ test('a file that does not fit gets advice instead of a retry, and does not coun
   await cluster.peer('shed', { env: { CLUSTER_HELIA_STORAGEMAX: '1MB' } }, ['--bootstrap', address])
   await goTo(page, 'Overview')
   await expect(taskOf(page, 'shed lacks the space for 1 item')).toContainText('Raise its storage limit')
-  await expect(page.locator('.machine', { hasText: 'shed' }).getByRole('link')).toHaveText(/^1 file.*100 kB/)
+  await expect(page.locator('.machine', { hasText: 'shed' }).getByRole('link')).toHaveText(/^1 item.*100 kB/)
   await expect(page.getByRole('button', { name: 'Retry' })).toBeHidden()
   await page.goto(`${node.base}/webui/#/pins/${cid}`)
   await expect(page.getByText('there is not enough free space')).toBeVisible()
