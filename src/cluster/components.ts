@@ -23,6 +23,7 @@ import type { Admission } from './admission.ts'
 import type { AllocationRequest, Allocator } from './allocator/allocator.ts'
 import type { Freshness } from './freshness.ts'
 import type { InformerFactory } from './informer/index.ts'
+import type { ClusterScale } from './members/scale.ts'
 import type { PinLookup } from './pin-lookup.ts'
 import type { PeerTracing } from './traced-components.ts'
 import type { LightOptions } from './tracker/light/light-keeper.ts'
@@ -318,6 +319,8 @@ export interface PeerContext {
   readonly freshness: Freshness
   /** @internal */
   readonly lookup: PinLookup
+  /** @internal */
+  readonly scale: ClusterScale
   readonly admission?: PeerComponents['admission']
   readonly isExternal?: PeerComponents['isExternal']
 }

@@ -38,6 +38,7 @@ import { Members } from '../members/members.ts'
 import { PeerDiscovery } from '../members/peer-discovery.ts'
 import { onlinePeers, profileOf } from '../members/peer-profile.ts'
 import { PeersService } from '../members/peers.ts'
+import { ClusterScale } from '../members/scale.ts'
 import { PinLookup } from '../pin-lookup.ts'
 import { DeferredAdds } from '../pins/deferred-adds.ts'
 import { deferredCommits } from '../pins/deferred-commits.ts'
@@ -253,6 +254,7 @@ function createContext (
   const deferred = options.lightPeer && store && new DeferredAdds(store, log, hooks, create)
   const consensus = deferred?.consensus ?? create(hooks)
   const monitor = peersetMonitor(allMetrics, consensus.peerset)
+  const scale = new ClusterScale({ self, options, consensus, monitor, clock, admission: components.admission })
   const calls = createRpcClient({ transport, local, clock })
   const rpc = tracing?.rpc(calls) ?? calls
   const freshness = new Freshness(consensus)
@@ -303,6 +305,7 @@ function createContext (
       identity,
       freshness,
       lookup,
+      scale,
       lag: () => freshness.lag,
       hasLostChanges: () => freshness.hasLostChanges,
       admission: components.admission,

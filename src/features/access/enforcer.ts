@@ -63,11 +63,19 @@ export class ListEnforcer implements Startable, TrustPolicy {
   }
 
   get announcesAllHeads (): boolean {
-    return this.#list.mode !== 'open' && this.#list.roleOf(this.#context.self.toString()) === 'manager'
+    return this.#list.mode !== 'open' && this.isManager(this.#context.self)
   }
 
   isMember (peer: PeerId): boolean | undefined {
     return this.#list.mode === 'open' ? undefined : this.#list.isMember(peer.toString())
+  }
+
+  isListed (peer: PeerId): boolean {
+    return (this.#list.roleOf(peer.toString()) ?? 'revoked') !== 'revoked'
+  }
+
+  isManager (peer: PeerId): boolean {
+    return this.#list.roleOf(peer.toString()) === 'manager'
   }
 
   readonly refuses = (peer: PeerId): boolean => this.#list.refuses(peer.toString()) && !peer.equals(this.#context.self)
@@ -126,7 +134,7 @@ export class ListEnforcer implements Startable, TrustPolicy {
    */
   async #close (): Promise<void> {
     const { self, transport, clock } = this.#context
-    if (this.#list.roleOf(self.toString()) === 'manager') {
+    if (this.isManager(self)) {
       const notices = transport.connectedPeers().filter(this.refuses).map(async (peer) => await this.sync.with(peer))
       await Promise.allSettled([within(clock, noticeTime, this.#tasks, async () => await Promise.all(notices))])
     }

@@ -101,6 +101,10 @@ export interface TrustPolicy {
    * decides which peers are trusted.
    */
   isMember: (peer: PeerId) => boolean | undefined
+  /** Returns true if the list gives the peer any role, including that of a reader. @internal */
+  isListed?: (peer: PeerId) => boolean
+  /** @internal */
+  isManager?: (peer: PeerId) => boolean
   /** Returns true if the peer may not connect. */
   refuses: (peer: PeerId) => boolean
   /** True if the other peers refuse this one. @default false */
@@ -125,6 +129,8 @@ export interface Trust {
    * peer's changes. If this optional method is missing, the peer counts as listed.
    */
   includesSelf?: () => boolean
+  /** Returns true for a manager, and for a trusted peer whose ID is in the configured list. @internal */
+  isNamed?: (peer: PeerId) => boolean
   /**
    * Replaces the list of trusted peers that came from the configuration. Peers that were added with `trust()` stay
    * trusted.

@@ -33,6 +33,8 @@ export function createTrust (
       (policy?.isMember(peer) ?? (trustsAll || named.has(peer.toString()) || added.has(peer.toString())))
       || peer.equals(self),
     includesSelf: () => policy?.isMember(self) ?? (named.size === 0 || named.has(self.toString())),
+    isNamed: (peer) =>
+      policy?.isManager?.(peer) === true || (named.has(peer.toString()) && policy?.isMember(peer) !== false),
     get policy () {
       return policy
     },
