@@ -2,6 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os'
 import { parseArgs } from 'node:util'
+import { benchCrowd } from '../crowd/bench.ts'
 import { benchBrowser } from './browser/main.ts'
 import { costLines } from './components/costs.ts'
 import { idleLines } from './components/idle.ts'
@@ -54,7 +55,17 @@ Other benchmarks:
   --raft [--pins 20000]                      three Raft peers
   --rewards                                  audits and settlement; writes 10 GiB
   --idle PROGRAM [--pins 2000]               idle peers of this build and of another release
-  --costs                                    signatures, hashes, fsync and round trips on this machine`
+  --costs                                    signatures, hashes, fsync and round trips on this machine
+
+Real peers among many simulated members:
+  --crowd [--members 20,200,2000] [--only idle,scenario] [--program FILE] [--profile FOLDER] [--no-go]
+  --seconds N             duration of the idle measurement (120)
+  --tab                   also measure a tab, which is always built from the sources
+  --unpaced               the members publish and gossip as release 0.5.0 does
+  --nat SHARE             share of the members that are behind NAT (0.5)
+  --addresses N           IPFS addresses in the pings of half of the members (20)
+  --step-limit SECS       time limit of a step of the scenario (90, and more above 600 members)
+  --hold                  only start the cluster at the first size, print its APIs, and wait for Ctrl-C`
 
 const { values } = parseArgs({
   options: {
@@ -86,7 +97,16 @@ const { values } = parseArgs({
     raft: { type: 'boolean', default: false },
     idle: { type: 'string' },
     costs: { type: 'boolean', default: false },
-    batch: { type: 'string', default: '1' }
+    batch: { type: 'string', default: '1' },
+    crowd: { type: 'boolean', default: false },
+    members: { type: 'string', default: '20,200,2000' },
+    seconds: { type: 'string', default: '120' },
+    tab: { type: 'boolean', default: false },
+    unpaced: { type: 'boolean', default: false },
+    nat: { type: 'string', default: '0.5' },
+    addresses: { type: 'string', default: '20' },
+    'step-limit': { type: 'string' },
+    hold: { type: 'boolean', default: false }
   }
 })
 const loadBefore = loadavg()[0]?.toFixed(1)
@@ -138,6 +158,10 @@ else if (values.browser) {
   console.log(
     [`${machine}; the peers and a headless Chromium run on the same machine; values are medians`, ...lines].join('\n')
   )
+} else if (values.crowd) {
+  console.log(machine)
+  // Exit explicitly, because a step that timed out may still be waiting.
+  process.exit(await benchCrowd(values) ? 0 : 1)
 } else if (values.sync) {
   const sizes = (values.pins ?? '20000,100000').split(',').map(Number)
   console.log([machine, ...await syncLines(sizes, Number(values.rounds ?? 3), Number(values.batch))].join('\n'))

@@ -170,7 +170,8 @@ const withShortTimers: readonly Suite[] = [
   },
   { ...ofPackage, name: 'package', tier: 'ci', script: ['check:package'] },
   { ...vitest, name: 'one-year', tier: 'ci', include: ['aging/one-year'] },
-  { ...vitest, name: 'damage', tier: 'ci', include: damageInCi }
+  { ...vitest, name: 'damage', tier: 'ci', include: damageInCi },
+  { ...vitest, name: 'many-members', tier: 'ci', include: ['crowd/*'], alsoReads: ['test/crowd/**'] }
 ]
 
 /** The other suites of CI. `servers` often waits for its daemons, so the busy suites take turns beside it. */

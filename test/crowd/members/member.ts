@@ -1,0 +1,138 @@
+/** One lightweight member: it stays connected to its real neighbors, publishes metrics, and can die. */
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import type { Connection, PrivateKey } from '@libp2p/interface'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
+import { systemClock } from '../../../src/base/component.ts'
+import type { LogPosition } from '../../../src/network/monitor/metric.ts'
+import { peerOf } from '../../../src/network/transport/addresses.ts'
+import { Gossip, type GossipComponents } from './gossip.ts'
+import { type MemberNode, type Reach, startNode } from './node.ts'
+import { type CrowdOptions, heartbeatInterval, paceIn } from './options.ts'
+import { createProfile, encodeMetricOf, type MetricName, metricNames, type Profile } from './profile.ts'
+import { type SharedState, startServices } from './services.ts'
+import type { Disk } from './storage.ts'
+
+/** `close` closes the member's sockets. With `silence`, they stay open but carry nothing. */
+export type Death = 'close' | 'silence'
+
+export interface MemberComponents extends SharedState, GossipComponents {
+  readonly options: CrowdOptions
+  readonly position: () => LogPosition | undefined
+}
+
+const dialTimeout = 10_000
+/** The mean time in ms between checks of a connection, and between dials after a dial has failed. */
+const checkInterval = 5000
+const redialInterval = 30_000
+
+export class Member {
+  readonly profile: Profile
+  readonly node: MemberNode
+  readonly reach: Reach
+  readonly #components: MemberComponents
+  readonly #key: PrivateKey
+  readonly #disk: Disk
+  readonly #gossip: Gossip
+  readonly #tasks = new TaskGroup()
+  /** The first dial of each address that the member stays connected to. */
+  readonly #dials = new Map<string, Promise<Connection | undefined>>()
+
+  private constructor (
+    components: MemberComponents,
+    { key, node, profile, reach }: Pick<Member, 'node' | 'profile' | 'reach'> & { readonly key: PrivateKey }
+  ) {
+    this.#components = components
+    this.#key = key
+    this.node = node
+    this.profile = profile
+    this.reach = reach
+    this.#disk = components.storage.addDisk(profile.id)
+    this.#gossip = new Gossip(components, node.libp2p)
+  }
+
+  /** Starts a member that listens, but does not dial or publish yet. */
+  static async start (components: MemberComponents, index: number, reach: Reach): Promise<Member> {
+    const { secret, ipfsAddresses } = components.options
+    const key = await generateKeyPair('Ed25519')
+    const node = await startNode(key, secret, reach)
+    // Alternate in pairs, so that the size of the ping does not correlate with NAT.
+    const profile = await createProfile(node.libp2p.peerId, index, index % 4 < 2 ? ipfsAddresses : 0)
+    const member = new Member(components, { key, node, profile, reach })
+    await startServices({ ...components, node, profile, disk: member.#disk }, member.#tasks.signal)
+    await member.#gossip.start()
+    member.#repeat(heartbeatInterval, () => member.#gossip.heartbeat())
+    return member
+  }
+
+  get isAlive (): boolean {
+    return !this.#tasks.signal.aborted
+  }
+
+  get freeBytes (): number {
+    return this.profile.capacity - this.#disk.usedBytes
+  }
+
+  /** Dials a real peer, and redials it whenever the connection is lost. Returns the result of the first dial. */
+  async stayConnected (address: string): Promise<Connection | undefined> {
+    const known = this.#dials.get(address)
+    if (known !== undefined) return await known
+    const target = multiaddr(address)
+    const first = this.#connect(target)
+    this.#dials.set(address, first)
+    let isConnected = await first !== undefined
+    const delay = (): number => (0.5 + Math.random()) * (isConnected ? checkInterval : redialInterval)
+    this.#tasks.repeat('redialing', delay, async () => {
+      isConnected = await this.#connect(target) !== undefined
+    })
+    return await first
+  }
+
+  /** Connects to the trusted server, announces all metrics, and from then on repeats them. */
+  async join (): Promise<void> {
+    const { options } = this.#components
+    const connection = await this.stayConnected(options.server.address)
+    const link = connection && await this.#gossip.open(connection)
+    for (const name of metricNames) {
+      const frame = await this.#publish(name)
+      // The server is the first neighbor of a new member, and so receives its first messages directly.
+      link?.send(frame)
+      this.#repeat(paceIn(options, name).interval, async () => void await this.#publish(name))
+    }
+  }
+
+  async die (death: Death): Promise<void> {
+    const { libp2p, silence } = this.node
+    if (death === 'silence') silence()
+    this.#tasks.abort(new Error('the member has died'))
+    this.#gossip.stop()
+    this.#components.storage.removeDisk(this.profile.id)
+    if (death === 'silence') return
+    for (const connection of libp2p.getConnections()) connection.abort(new Error('the member has died'))
+    await libp2p.stop()
+  }
+
+  async #connect (address: Multiaddr): Promise<Connection | undefined> {
+    const { node: { libp2p } } = this
+    const open = libp2p.getConnections(peerOf(address)).find(({ limits }) => limits === undefined)
+    if (open !== undefined) return open
+    const connection = await libp2p.dial(address, { signal: AbortSignal.timeout(dialTimeout) }).catch(() => undefined)
+    this.#components.counts.add(connection === undefined ? 'dial failed' : 'dial succeeded')
+    return connection
+  }
+
+  async #publish (name: MetricName): Promise<Uint8Array> {
+    const { bus, options, position } = this.#components
+    const state = { freeBytes: this.freeBytes, position: position() }
+    const data = encodeMetricOf(name, paceIn(options, name).ttl, this.profile, state)
+    return await bus.publish(this.profile.id, this.#key, data)
+  }
+
+  /** Runs a task at an interval with a random phase, until the member dies. */
+  #repeat (interval: number, task: () => void | Promise<void>): void {
+    this.#tasks.spawn('waiting for the phase', async (options) => {
+      await systemClock.sleep(Math.random() * interval, options).catch(() => {})
+      this.#tasks.repeat('a periodic task', interval, task, { now: true })
+    })
+  }
+}
