@@ -19,7 +19,7 @@ const script = {
   'the files are repaired': async (steps) => await steps.repairFiles(),
   'an epoch is paid': async (steps) => await steps.payEpoch(),
   'the restarted server lists the members': async (steps) => await steps.restartServer(),
-  'pinswarm status': async (steps) => await steps.runCommand('status'),
+  'pinswarm status': async (steps) => await steps.runCommand('status', '--summary'),
   'pinswarm peers ls': async (steps) => await steps.runCommand('peers', 'ls')
 } satisfies Record<string, (steps: Steps) => Promise<StepCounts>>
 

@@ -72,6 +72,8 @@ export class Steps {
   async sendToNewcomer (): Promise<StepCounts> {
     const { id, client } = this.#startedNewcomer()
     const { server } = this.#cluster
+    // A cluster with rewards allocates files only to admitted peers.
+    await this.#rewards(this.#deadline()).rewardsAdmit({ peer: id, 'pay-to': `test:${id}` })
     const cid = await addFile(server.client, [id], this.#deadline())
     const { allocations } = await server.client.pinGet(cid, { signal: this.#deadline() })
     if (!allocations.some((peer) => peer.toString() === id)) throw new Error('the allocator passed over the newcomer')
