@@ -19,6 +19,7 @@ import {
   UnsupportedProtocolError
 } from '../../src/network/transport/errors.ts'
 import { PeerBans } from '../../src/network/transport/libp2p/peer-bans.ts'
+import { signedBytes } from '../../src/network/transport/signed-message.ts'
 import type {
   ByteStream,
   PubSub,
@@ -26,7 +27,6 @@ import type {
   StreamHandlerOptions,
   Transport
 } from '../../src/network/transport/transport.ts'
-import { signedBytes } from '../../src/pinset/crdt-map/relay/announcement.ts'
 import type { MemoryLink } from './memory-link.ts'
 
 /** The network operations that a peer's transport depends on. */

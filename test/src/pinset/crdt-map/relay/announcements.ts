@@ -2,11 +2,8 @@
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
-import {
-  type Announcement,
-  announcementOf,
-  signedBytes
-} from '../../../../../src/pinset/crdt-map/relay/announcement.ts'
+import { signedBytes } from '../../../../../src/network/transport/signed-message.ts'
+import { type Announcement, announcementOf } from '../../../../../src/pinset/crdt-map/relay/announcement.ts'
 import { encodeBroadcast } from '../../../../../src/pinset/crdt/broadcast.ts'
 
 export async function signedAnnouncement (
