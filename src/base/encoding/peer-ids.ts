@@ -9,7 +9,8 @@ import { errorText } from '../component.ts'
 import { DecodeError } from '../errors.ts'
 import { encodableAddress, identifiesKey, peerIdOfText, withKey } from './parse-address.ts'
 
-const maxShared = 2048
+/** Enough for the IDs of the largest cluster. */
+const maxShared = 8192
 /**
  * Inputs longer than this many bytes are not cached. Binary peer IDs have 38 bytes, and addresses rarely have more than
  * 100.

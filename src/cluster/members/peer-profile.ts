@@ -1,6 +1,6 @@
 /** Derives the kind, the capabilities and the online state of other peers from their pings. */
 import type { PeerId } from '@libp2p/interface'
-import type { PingValue } from '../../network/monitor/metric.ts'
+import type { Metric, PingValue } from '../../network/monitor/metric.ts'
 import type { Monitor } from '../../network/monitor/monitor.ts'
 
 export interface PeerProfile {
@@ -38,8 +38,16 @@ export const isTab = (monitor: Pick<Monitor, 'latestPing'>, peer: PeerId): boole
 export const onlinePeers = (monitor: Pick<Monitor, 'latestValid'>): readonly PeerId[] =>
   monitor.latestValid('ping').map(({ peer }) => peer)
 
-export const isOnline = (monitor: Pick<Monitor, 'latestValid'>, peer: PeerId): boolean =>
-  monitor.latestValid('ping').some((ping) => ping.peer.equals(peer))
+type ValidMetrics = Pick<Monitor, 'latestValid' | 'validMetric'>
+
+/** Returns a peer's metric unless it has expired. */
+export const validMetric = (monitor: ValidMetrics, name: string, peer: PeerId): Metric | undefined =>
+  monitor.validMetric === undefined
+    ? monitor.latestValid(name).find((metric) => metric.peer.equals(peer))
+    : monitor.validMetric(name, peer)
+
+export const isOnline = (monitor: ValidMetrics, peer: PeerId): boolean =>
+  validMetric(monitor, 'ping', peer) !== undefined
 
 /** Returns the online peers that are not known to be browser tabs. */
 export const onlineServers = (monitor: Pick<Monitor, 'latestPing' | 'latestValid'>): readonly PeerId[] =>

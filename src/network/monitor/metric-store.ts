@@ -1,11 +1,12 @@
-/** Stores the recent metrics of every peer, with limits so that no peer can exhaust memory. */
+/** Stores the latest metrics of every peer, with limits so that no peer can exhaust memory. */
 import type { PeerId } from '@libp2p/interface'
 import { compareBytes } from '../../base/encoding/bytes.ts'
 import type { Metric } from './metric.ts'
+import { maxPeers } from './pace.ts'
 
 /** Limits on the metrics that are stored for other peers. */
 export interface MetricLimits {
-  /** Metrics kept per name and peer. @default 25 */
+  /** @deprecated Only the latest metric of each name and peer can be read, so no others are kept. */
   readonly window: number
   /** Peers whose metrics are kept. @default 4096 */
   readonly peers: number
@@ -21,44 +22,46 @@ export interface MetricLimits {
   readonly nameLength: number
   /** Maximum length of a value, in UTF-16 code units. @default 16_384 */
   readonly valueLength: number
-  /**
-   * Maximum total length of one peer's names and values, in UTF-16 code units. Older values are evicted first.
-   * @default 131_072
-   */
+  /** Maximum total length of one peer's names and values, in UTF-16 code units. @default 131_072 */
   readonly lengthPerPeer: number
-  /** Maximum total length of the names and values of all peers, in UTF-16 code units. @default 16_777_216 */
+  /** Maximum total length of the names and values of all peers, in UTF-16 code units. @default 33_554_432 */
   readonly length: number
 }
 
-const defaultMetricLimits: MetricLimits = {
-  window: 25,
-  peers: 4096,
+const defaultMetricLimits: Omit<MetricLimits, 'window'> = {
+  peers: maxPeers,
   namesPerPeer: 128,
   names: 16_384,
   nameLength: 256,
   valueLength: 16_384,
   lengthPerPeer: 131_072,
-  length: 16_777_216
+  length: 33_554_432
 }
 
 /** Number of metric names that a peer may always have, even when the `names` limit for all peers is reached. */
 const fewNames = 8
 
+/**
+ * The result of storing a metric. `too large` means that it exceeds a limit for one peer, and `full` a limit for all
+ * peers. With `displaced`, it was stored in place of the valid metrics of another peer.
+ */
+export type Stored = 'stored' | 'displaced' | 'too large' | 'full'
+
 interface PeerMetrics {
   readonly peer: PeerId
   readonly bytes: Uint8Array
-  /** The metrics for each name, oldest first. */
-  readonly byName: Map<string, Metric[]>
+  readonly byName: Map<string, Metric>
   length: number
 }
 
-/** Returns true if the metric's expiry time, which the sender set, has passed on the local clock. */
-export const isExpired = (metric: Metric, nowMs: number): boolean =>
-  metric.expire < BigInt(Math.trunc(nowMs)) * 1_000_000n
+export const nanoseconds = (ms: number): bigint => BigInt(Math.trunc(ms)) * 1_000_000n
+export const milliseconds = (ns: bigint): number => Number(ns / 1_000_000n)
 
-/** Stores metrics by peer and name. Queries return only the latest metric for each peer and name. */
+/** Returns true if the metric's expiry time, which the sender set, has passed on the local clock. */
+export const isExpired = (metric: Metric, nowMs: number): boolean => metric.expire < nanoseconds(nowMs)
+
 export class MetricStore {
-  readonly #limits: MetricLimits
+  readonly #limits: typeof defaultMetricLimits
   readonly #peers = new Map<string, PeerMetrics>()
   /** The peers, sorted by ID bytes. */
   readonly #sorted: PeerMetrics[] = []
@@ -69,62 +72,55 @@ export class MetricStore {
    * in searching for an expired peer to evict.
    */
   #allCurrentUntil = -Infinity
-  readonly #connected: () => readonly PeerId[]
+  readonly #isPreferred: (peer: PeerId) => boolean
 
-  /** `connected` returns the directly connected peers, which take precedence when the store is full. */
-  constructor (limits: Partial<MetricLimits> = {}, connected: () => readonly PeerId[] = () => []) {
+  /** `isPreferred` selects the peers that take precedence when the store is full. */
+  constructor (limits: Partial<MetricLimits> = {}, isPreferred: (peer: PeerId) => boolean = () => false) {
     this.#limits = { ...defaultMetricLimits, ...limits }
-    this.#connected = connected
+    this.#isPreferred = isPreferred
   }
 
-  /** Stores the metric. Returns false if it exceeds a limit. */
-  add (metric: Metric, nowMs: number): boolean {
-    const { nameLength, valueLength, namesPerPeer, lengthPerPeer, window } = this.#limits
-    if (metric.name.length === 0 || metric.name.length > nameLength || metric.value.length > valueLength) return false
-    const known = this.#peers.get(metric.peer.toString())
+  /** Stores a metric in place of the earlier one. If it exceeds a limit, the earlier one stays until it expires. */
+  add (metric: Metric, nowMs: number): Stored {
+    const { name, peer, value } = metric
+    const limits = this.#limits
+    const known = this.#peers.get(peer.toString())
+    const before = known?.byName.get(name)
+    const growth = lengthOf(metric) - lengthOf(before)
+    const maxNames = this.#names < limits.names ? limits.namesPerPeer : fewNames
     if (
-      known !== undefined && !known.byName.has(metric.name)
-      && known.byName.size >= (this.#names < this.#limits.names ? namesPerPeer : fewNames)
-    ) return false
-    const entry = known ?? this.#admit(metric.peer, nowMs)
-    if (entry === undefined) return false
-
-    const before = entry.length
-    // Limit the total length of this peer's metrics, so that they can only grow by as much as the store has room for.
-    const maxLength = Math.min(lengthPerPeer, before + Math.max(0, this.#limits.length - this.#length))
-    const namesBefore = entry.byName.size
-    const kept = this.#put(entry, metric, window, maxLength)
-    this.#length += entry.length - before
-    this.#names += entry.byName.size - namesBefore
-    return kept
-  }
-
-  #put (entry: PeerMetrics, metric: Metric, window: number, maxLength: number): boolean {
-    const ring = entry.byName.get(metric.name) ?? []
-    const size = lengthOf(metric)
-    while (ring.length > 0 && (ring.length >= window || entry.length + size > maxLength)) {
-      entry.length -= lengthOf(ring.shift())
+      name.length === 0 || name.length > limits.nameLength || value.length > limits.valueLength
+      || (known?.length ?? 0) + growth > limits.lengthPerPeer
+      || (before === undefined && (known?.byName.size ?? 0) >= maxNames)
+    ) return 'too large'
+    let result: Stored = 'stored'
+    while ((known === undefined && this.#peers.size >= limits.peers) || this.#length + growth > limits.length) {
+      const gone = this.#findGone(nowMs, known)
+      const evicted = gone ?? this.#findDisplaceable(peer)
+      if (evicted === undefined) return 'full'
+      if (gone === undefined) result = 'displaced'
+      this.#forget(evicted)
     }
-    if (entry.length + size > maxLength && !this.#thin(entry, metric.name, size, maxLength)) {
-      if (ring.length === 0) entry.byName.delete(metric.name)
-      return false
-    }
-    ring.push(metric)
-    entry.length += size
-    entry.byName.set(metric.name, ring)
-    return true
+    const entry = known ?? this.#admit(peer)
+    entry.byName.set(name, metric)
+    entry.length += growth
+    this.#length += growth
+    if (before === undefined) this.#names++
+    this.#allCurrentUntil = Math.min(this.#allCurrentUntil, milliseconds(metric.expire))
+    return result
   }
 
   latest (name: string, peer: PeerId): Metric | undefined {
-    return this.#peers.get(peer.toString())?.byName.get(name)?.at(-1)
+    return this.#peers.get(peer.toString())?.byName.get(name)
   }
 
-  /** Returns each peer's latest metric of this name if it is valid and unexpired, sorted by peer ID bytes. */
+  /** Returns each peer's metric of this name if it is valid and unexpired, sorted by peer ID bytes. */
   latestValid (name: string, nowMs: number): readonly Metric[] {
+    const now = nanoseconds(nowMs)
     const found: Metric[] = []
     for (const { byName } of this.#sorted) {
-      const metric = byName.get(name)?.at(-1)
-      if (metric?.valid === true && !isExpired(metric, nowMs)) found.push(metric)
+      const metric = byName.get(name)
+      if (metric?.valid === true && metric.expire >= now) found.push(metric)
     }
     return found
   }
@@ -134,19 +130,17 @@ export class MetricStore {
    * direction. Metrics that were valid at `thenMs` get their full TTL again. Expired metrics stay expired.
    */
   renew (thenMs: number, nowMs: number): void {
-    const now = BigInt(Math.trunc(nowMs)) * 1_000_000n
-    const passed = now - BigInt(Math.trunc(thenMs)) * 1_000_000n
+    const now = nanoseconds(nowMs)
+    const passed = now - nanoseconds(thenMs)
     this.#allCurrentUntil = -Infinity
     for (const { byName } of this.#sorted) {
-      for (const [name, ring] of byName) {
+      for (const [name, metric] of byName) {
+        const { expire, receivedAt } = metric
         byName.set(
           name,
-          ring.map((metric) => {
-            const { expire, receivedAt } = metric
-            return isExpired(metric, thenMs)
-              ? { ...metric, expire: expire + passed }
-              : { ...metric, expire: now + expire - receivedAt, receivedAt: now }
-          })
+          isExpired(metric, thenMs)
+            ? { ...metric, expire: expire + passed }
+            : { ...metric, expire: now + expire - receivedAt, receivedAt: now }
         )
       }
     }
@@ -156,14 +150,9 @@ export class MetricStore {
     return [...new Set(this.#sorted.flatMap(({ byName }) => [...byName.keys()]))]
   }
 
-  /** Yields the latest metric of each name and peer. */
+  /** Yields the metric of each name and peer. */
   *newest (): Iterable<Metric> {
-    for (const { byName } of this.#sorted) {
-      for (const ring of byName.values()) {
-        const metric = ring.at(-1)
-        if (metric !== undefined) yield metric
-      }
-    }
+    for (const { byName } of this.#sorted) yield* byName.values()
   }
 
   /** Total length of all stored names and values, in UTF-16 code units. */
@@ -173,61 +162,45 @@ export class MetricStore {
 
   /** Returns the total length of one peer's stored names and values. */
   lengthOf (peer: PeerId): number {
-    return [...this.#peers.get(peer.toString())?.byName.values() ?? []].flat().reduce(
-      (sum, metric) => sum + lengthOf(metric),
-      0
-    )
+    return [...this.#peers.get(peer.toString())?.byName.values() ?? []].reduce((sum, each) => sum + lengthOf(each), 0)
   }
 
-  #admit (peer: PeerId, nowMs: number): PeerMetrics | undefined {
-    const { peers, length, lengthPerPeer } = this.#limits
-    if ((this.#peers.size >= peers || this.#length > length - lengthPerPeer) && !this.#evict(peer, nowMs)) {
-      return undefined
-    }
+  #admit (peer: PeerId): PeerMetrics {
     const entry: PeerMetrics = { peer, bytes: peer.toMultihash().bytes, byName: new Map(), length: 0 }
     this.#peers.set(peer.toString(), entry)
     this.#sorted.splice(this.#indexOf(entry.bytes), 0, entry)
     return entry
   }
 
-  /**
-   * Makes space for a new peer by evicting a peer whose metrics have all expired. If there is no such peer and the new
-   * peer is directly connected, evicts the most recently added peer that is not connected.
-   */
-  #evict (newcomer: PeerId, nowMs: number): boolean {
-    const gone = this.#findGone(nowMs)
-    if (gone !== undefined) return this.#forget(gone)
-    const near = new Set(this.#connected().map(String))
-    if (!near.has(newcomer.toString())) return false
-    const far = [...this.#peers.keys()].findLast((name) => !near.has(name))
-    return far !== undefined && this.#forget(far)
+  /** Returns the most recently added peer that is not preferred, if `newcomer` is preferred. */
+  #findDisplaceable (newcomer: PeerId): PeerMetrics | undefined {
+    if (!this.#isPreferred(newcomer)) return undefined
+    return [...this.#peers.values()].findLast(({ peer }) => !this.#isPreferred(peer))
   }
 
   /**
-   * Returns a peer whose metrics have all expired, if there is one. Skips the search if it is too early for such a peer
-   * to exist.
+   * Returns a peer other than `except` whose metrics have all expired, if there is one. Skips the search if it is too
+   * early for such a peer to exist.
    */
-  #findGone (nowMs: number): string | undefined {
+  #findGone (nowMs: number, except: PeerMetrics | undefined): PeerMetrics | undefined {
     if (nowMs < this.#allCurrentUntil) return undefined
+    const now = nanoseconds(nowMs)
     let soonest = Infinity
-    for (const [name, { byName }] of this.#peers) {
+    for (const entry of this.#peers.values()) {
       let last = 0n
-      for (const ring of byName.values()) for (const { expire } of ring) if (expire > last) last = expire
-      if (last < BigInt(Math.trunc(nowMs)) * 1_000_000n) return name
-      soonest = Math.min(soonest, Number(last / 1_000_000n))
+      for (const { expire } of entry.byName.values()) if (expire > last) last = expire
+      if (last < now && entry !== except) return entry
+      soonest = Math.min(soonest, milliseconds(last))
     }
     this.#allCurrentUntil = soonest
     return undefined
   }
 
-  #forget (name: string): boolean {
-    const entry = this.#peers.get(name)
-    if (entry === undefined) return false
-    this.#peers.delete(name)
-    this.#length -= entry.length
-    this.#names -= entry.byName.size
-    this.#sorted.splice(this.#indexOf(entry.bytes), 1)
-    return true
+  #forget ({ peer, bytes, byName, length }: PeerMetrics): void {
+    this.#peers.delete(peer.toString())
+    this.#length -= length
+    this.#names -= byName.size
+    this.#sorted.splice(this.#indexOf(bytes), 1)
   }
 
   /** Returns the index or insertion point of these ID bytes in the sorted list. */
@@ -239,19 +212,6 @@ export class MetricStore {
       else high = middle
     }
     return low
-  }
-
-  /**
-   * Makes room for a value of length `size` by dropping older values of the peer's metrics, except the metric named
-   * `except`. Returns false if there is still not enough room.
-   */
-  #thin (entry: PeerMetrics, except: string, size: number, maxLength: number): boolean {
-    for (const [name, ring] of entry.byName) {
-      while (name !== except && ring.length > 1 && entry.length + size > maxLength) {
-        entry.length -= lengthOf(ring.shift())
-      }
-    }
-    return entry.length + size <= maxLength
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions, Startable } from '../../base/component.ts'
+import type { SignedMessage } from '../transport/signed-message.ts'
 import type { Alert, Metric, PingValue } from './metric.ts'
 import type { PeerClock } from './peer-clocks.ts'
 
@@ -43,4 +44,30 @@ export interface Monitor extends Startable {
   alerts: () => readonly Alert[]
   /** Calls the listener once for each alert. Returns a function that unsubscribes it. */
   onAlert: (listener: (alert: Alert) => void) => () => void
+  /** Returns a peer's metric if `latestValid` lists it. @internal */
+  validMetric?: (name: string, peer: PeerId) => Metric | undefined
+  /** Without it, a peer learns of the members of a large cluster only from their next pings. @internal */
+  readonly exchange?: MetricExchange
+  /** @internal */
+  setPolicy?: (policy: MetricPolicy) => void
+  /** Returns true if a limit has recently kept the monitor from storing the metrics of members. @internal */
+  isOverLimit?: () => boolean
+}
+
+/** The rules for other peers' metrics that depend on trust, and on the size of the cluster. @internal */
+export interface MetricPolicy {
+  /** Returns true if the peer's metrics take precedence when the store is full. */
+  isRecognized: (peer: PeerId) => boolean
+  /** Returns the time in ms after its arrival at which a metric expires, even if it claims a longer TTL. */
+  longestTtl: (metric: Metric) => number
+}
+
+/** Passes stored metrics from one peer to another, outside of pubsub. @internal */
+export interface MetricExchange {
+  /** Returns the message in which a stored metric arrived, if it was signed. */
+  messageOf: (metric: Metric) => SignedMessage | undefined
+  /** Returns true unless this message, or a later one with the same metric, is stored. */
+  isNew: (metric: Metric, message: SignedMessage) => boolean
+  /** Stores a metric whose author has been verified. It gives no clock sample, because its age is unknown. */
+  adopt: (metric: Metric, message?: SignedMessage) => void
 }

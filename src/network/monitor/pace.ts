@@ -12,8 +12,8 @@ export const regularInterval = 15_000
 /** The default TTL of pings and of other metrics, in ms. */
 export const regularTtl = 2 * regularInterval
 
-/** The metrics without which no peer, including a Go peer, allocates pins to their sender. */
-const vitalMetrics: ReadonlySet<string> = new Set(['ping', 'freespace', 'reposize'])
+/** Returns true for the metrics whose expiry stops every peer, including a Go peer, from allocating pins to a peer. */
+export const isVital = (metric: string): boolean => ['ping', 'freespace', 'reposize'].includes(metric)
 
 export interface Pace {
   /** The time between two publications of an unchanged metric, in ms. */
@@ -25,6 +25,6 @@ export interface Pace {
 /** Returns the pace of a metric in a cluster with `size` online members. */
 export function paceOf (metric: string, size: number): Pace {
   if (size <= largeClusterSize) return { interval: regularInterval, ttl: regularTtl }
-  const factor = Math.ceil(Math.min(size, maxPeers) / largeClusterSize) * (vitalMetrics.has(metric) ? 1 : 4)
+  const factor = Math.ceil(Math.min(size, maxPeers) / largeClusterSize) * (isVital(metric) ? 1 : 4)
   return { interval: factor * regularInterval, ttl: factor * regularTtl + regularInterval }
 }

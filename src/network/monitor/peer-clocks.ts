@@ -6,6 +6,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { Metric } from './metric.ts'
+import { maxPeers } from './pace.ts'
 
 /** The clock offset of one peer. */
 export interface PeerClock {
@@ -21,7 +22,6 @@ interface Sample {
 
 /** Number of pings kept per peer. The estimate uses the ping with the lowest latency. */
 const samples = 5
-const maxPeers = 1024
 /**
  * The ping TTL in ms to assume for a peer that has sent only one ping so far. This is the TTL in the default
  * configuration.

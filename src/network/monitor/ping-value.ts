@@ -1,5 +1,6 @@
 /** Encodes and decodes the JSON value of a `ping` metric. Absent fields are unknown. */
 import type { PeerId } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import { stringifyGo } from '../../base/encoding/go/json.ts'
 import { nilList } from '../../base/encoding/go/nil.ts'
@@ -72,10 +73,14 @@ export function decodePingValue (text: string): PingValue {
     ? lagStates.find((each) => each === value['lag']) ?? 'catching_up'
     : undefined
   const lagCause = lagCauses.find((each) => each === value['lag_cause'])
+  let ipfsAddresses: readonly Multiaddr[] | undefined
   return {
     peerName: typeof peerName === 'string' ? peerName : '',
     ipfsId: typeof ipfsId === 'string' ? parsePeerId(ipfsId) : undefined,
-    ipfsAddresses: Array.isArray(addresses) ? addressesAmong(addresses.slice(0, maxAddresses)) : nilList,
+    // Parse the addresses on first use. Twenty of them take milliseconds, and most are never needed.
+    get ipfsAddresses () {
+      return ipfsAddresses ??= Array.isArray(addresses) ? addressesAmong(addresses.slice(0, maxAddresses)) : nilList
+    },
     ...light === true ? { light } : {},
     ...typeof instance === 'string' && instance.length <= maxInstance ? { instance } : {},
     ...isAmount(life) ? { life } : {},

@@ -2,16 +2,17 @@
 import type { PeerId } from '@libp2p/interface'
 import { TaskGroup } from '../../base/async/task-group.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../base/component.ts'
-import { errorText, silentLogger, systemClock, timeSince } from '../../base/component.ts'
+import { errorText, monotonicTime, silentLogger, systemClock, timeSince } from '../../base/component.ts'
 import { limitedLog } from '../../base/observations/rate-limited-log.ts'
+import { type SignedMessage, signedMessageOf } from '../transport/signed-message.ts'
 import type { PubSubMessage, Transport } from '../transport/transport.ts'
 import { FailureDetector } from './failure-detector.ts'
 import { Instances } from './instances.ts'
 import { decodeMetric, encodeMetric } from './metric-codec.ts'
 import type { MetricLimits } from './metric-store.ts'
-import { isExpired, MetricStore } from './metric-store.ts'
+import { isExpired, MetricStore, milliseconds, nanoseconds } from './metric-store.ts'
 import type { Alert, Metric, PingValue } from './metric.ts'
-import type { Monitor } from './monitor.ts'
+import type { MetricExchange, MetricPolicy, Monitor } from './monitor.ts'
 import type { PeerClock } from './peer-clocks.ts'
 import { PeerClocks } from './peer-clocks.ts'
 import { decodePingValue, maxInstance } from './ping-value.ts'
@@ -37,6 +38,13 @@ const lateness = 5000
 
 /** Maximum number of stored alerts. The oldest are dropped first. */
 const maxAlerts = 1000
+/** How long the monitor counts as over its limit after it has dropped a metric, in ms. It outlasts any ping interval. */
+const overLimitTime = 1_200_000
+/**
+ * The number of bytes by which a signed message may exceed its metric's name and value, and still be kept. The limits of
+ * the store thus also apply to the messages.
+ */
+const maxEnvelope = 1024
 
 type MonitorTransport = Pick<Transport, 'peerId' | 'pubsub' | 'connectedPeers' | 'penalize'>
 
@@ -58,6 +66,16 @@ export const pubsubMonitor = (components: PubsubMonitorComponents, options: Pubs
   new PubsubMonitor(components, options)
 
 class PubsubMonitor implements Monitor {
+  readonly exchange: MetricExchange = {
+    messageOf: (metric) => this.#messages.get(metric),
+    isNew: ({ name, peer }, { sequenceNumber }) => {
+      const stored = this.#store.latest(name, peer)
+      return sequenceNumber > ((stored && this.#messages.get(stored))?.sequenceNumber ?? -1n)
+    },
+    adopt: (metric, message) => {
+      if (!isExpired(metric, this.#wake())) this.#keep(metric, message)
+    }
+  }
   readonly #transport: MonitorTransport
   readonly #clock: Clock
   readonly #log: Logger
@@ -69,6 +87,7 @@ class PubsubMonitor implements Monitor {
   readonly #listeners = new Set<(alert: Alert) => void>()
   /** Caches parsed ping values, which are read often. */
   readonly #pings = new WeakMap<Metric, { readonly value: PingValue | undefined }>()
+  readonly #messages = new WeakMap<Metric, SignedMessage>()
   /** For each peer ID, the time of the last warning that the peer's metrics arrived already expired. */
   readonly #late = new Map<string, number>()
   readonly #clocks: PeerClocks
@@ -76,6 +95,9 @@ class PubsubMonitor implements Monitor {
   #alerts: readonly Alert[] = []
   /** The time of the monitor's last activity, used to detect suspension and clock jumps. */
   #activeAt = 0
+  /** The monotonic time at which a limit last kept a member's metric from being stored. */
+  #droppedAt = -Infinity
+  #policy: MetricPolicy | undefined
   #tasks: TaskGroup | undefined
   #unsubscribe: (() => void) | undefined
 
@@ -89,7 +111,21 @@ class PubsubMonitor implements Monitor {
     this.#limitedLog = limitedLog(this.#log, clock.now)
     this.#checkInterval = checkInterval
     this.#clocks = new PeerClocks(clock.now())
-    this.#store = new MetricStore(limits, () => transport.connectedPeers())
+    const connected = new WeakMap<readonly PeerId[], ReadonlySet<string>>()
+    this.#store = new MetricStore(limits, (peer) => {
+      const peers = transport.connectedPeers()
+      const ids = connected.get(peers) ?? new Set([transport.peerId, ...peers].map(String))
+      connected.set(peers, ids)
+      return ids.has(peer.toString()) || this.#policy?.isRecognized(peer) === true
+    })
+  }
+
+  setPolicy (policy: MetricPolicy): void {
+    this.#policy = policy
+  }
+
+  isOverLimit (): boolean {
+    return monotonicTime(this.#clock) - this.#droppedAt < overLimitTime
   }
 
   async start (): Promise<void> {
@@ -97,8 +133,8 @@ class PubsubMonitor implements Monitor {
     this.#tasks = new TaskGroup({ clock: this.#clock, log: this.#log })
     this.#activeAt = this.#clock.now()
     this.#clocks.restart(this.#activeAt)
-    this.#unsubscribe = this.#transport.pubsub.subscribe(metricsTopic, ({ data }) => {
-      this.#receive(decodeMetric(data))
+    this.#unsubscribe = this.#transport.pubsub.subscribe(metricsTopic, (message) => {
+      this.#receive(decodeMetric(message.data), signedMessageOf(message))
     }, (message) => this.#isMetric(message))
     this.#tasks.repeat('the check for expired metrics', this.#checkInterval, () => this.#check())
   }
@@ -121,19 +157,35 @@ class PubsubMonitor implements Monitor {
   }
 
   log (metric: Metric): void {
+    this.#add(metric)
+  }
+
+  /** Stores a metric with its time of arrival, and returns it in that form. */
+  #add (metric: Metric): Metric {
     const now = this.#wake()
-    const stamped = { ...metric, receivedAt: BigInt(Math.trunc(now)) * 1_000_000n }
-    if (!this.#store.add(stamped, now)) {
-      this.#log.debug(
-        'dropped a metric because of a metric store limit',
+    const stamped = { ...metric, receivedAt: nanoseconds(now) }
+    const result = this.#store.add(stamped, now)
+    if (result === 'stored') return stamped
+    const isTooLarge = result === 'too large'
+    if (!isTooLarge || this.#policy?.isRecognized(metric.peer) === true) this.#droppedAt = monotonicTime(this.#clock)
+    if (isTooLarge) {
+      this.#limitedLog.warn(
+        'dropped a metric that exceeds the limits:',
         metric.name.slice(0, 64),
         metric.peer.toString()
       )
-    }
+    } else this.#limitedLog.warn('the metrics of some peers are dropped, because the metric store is full')
+    return stamped
   }
 
   latestValid (name: string): readonly Metric[] {
     return this.#store.latestValid(name, this.#wake())
+  }
+
+  validMetric (name: string, peer: PeerId): Metric | undefined {
+    const now = this.#wake()
+    const metric = this.#store.latest(name, peer)
+    return metric?.valid === true && !isExpired(metric, now) ? metric : undefined
   }
 
   newest (): Iterable<Metric> {
@@ -142,10 +194,7 @@ class PubsubMonitor implements Monitor {
 
   latestPing (peer: PeerId): PingValue | undefined {
     const metric = this.#store.latest('ping', peer)
-    if (metric === undefined) return undefined
-    const known = this.#pings.get(metric) ?? { value: this.#parsePing(metric) }
-    this.#pings.set(metric, known)
-    return known.value
+    return metric && this.#pingValueOf(metric)
   }
 
   clocks (): readonly PeerClock[] | undefined {
@@ -158,7 +207,7 @@ class PubsubMonitor implements Monitor {
 
   raise (trouble: Pick<Alert, 'peer' | 'name' | 'value'>): void {
     const now = this.#clock.now()
-    const at = BigInt(Math.trunc(now)) * 1_000_000n
+    const at = nanoseconds(now)
     this.#emit([{
       ...trouble,
       expire: at,
@@ -204,19 +253,25 @@ class PubsubMonitor implements Monitor {
    * Stores a received metric, unless it has already expired. An expired metric (a replay, or from a peer whose clock is
    * behind) must not replace a valid metric.
    */
-  #receive (metric: Metric): void {
+  #receive (metric: Metric, message: SignedMessage | undefined): void {
     const now = this.#wake()
-    if (
-      metric.name === 'ping' && !metric.peer.equals(this.#transport.peerId)
-      && this.#parsePing(metric)?.life === undefined
-    ) this.#clocks.record(metric, now)
-    if (isExpired(metric, now)) {
-      this.#warnLate(metric, now)
-      return
+    const isLate = isExpired(metric, now)
+    if (isLate) this.#warnLate(metric, now)
+    const received = isLate ? metric : this.#keep(metric, message)
+    if (metric.name !== 'ping') return
+    const ping = this.#pingValueOf(received)
+    if (ping?.life === undefined && !metric.peer.equals(this.#transport.peerId)) this.#clocks.record(metric, now)
+    if (!isLate) this.#noteInstance(metric.peer, now)
+  }
+
+  #keep (metric: Metric, message: SignedMessage | undefined): Metric {
+    const { name, value } = metric
+    const latest = nanoseconds(this.#wake() + (name === 'ping' ? maxPingTtl : maxTtl))
+    const stored = this.#add(metric.expire > latest ? { ...metric, expire: latest } : metric)
+    if (message !== undefined && message.bytes.length <= name.length + value.length + maxEnvelope) {
+      this.#messages.set(stored, message)
     }
-    const latest = BigInt(Math.trunc(now + (metric.name === 'ping' ? maxPingTtl : maxTtl))) * 1_000_000n
-    this.log(metric.expire > latest ? { ...metric, expire: latest } : metric)
-    if (metric.name === 'ping') this.#noteInstance(metric.peer, now)
+    return stored
   }
 
   /**
@@ -224,9 +279,9 @@ class PubsubMonitor implements Monitor {
    * their IPFS ID is used instead. This still detects a clone that has a different IPFS node.
    */
   #noteInstance (peer: PeerId, now: number): void {
-    const { instance, ipfsId } = this.latestPing(peer) ?? {}
+    const { instance, ipfsId, life = 0 } = this.latestPing(peer) ?? {}
     const name = instance ?? ipfsId?.toString()
-    if (name !== undefined) this.#instances.record(peer, name, now)
+    if (name !== undefined) this.#instances.record(peer, name, now, Math.min(life, maxPingTtl))
   }
 
   met (peer: PeerId, instance: string): void {
@@ -242,8 +297,14 @@ class PubsubMonitor implements Monitor {
       'received an expired metric (check the clocks of both peers):',
       name,
       key,
-      `${(now - Number(expire / 1_000_000n)) / 1000} s ago`
+      `${(now - milliseconds(expire)) / 1000} s ago`
     )
+  }
+
+  #pingValueOf (metric: Metric): PingValue | undefined {
+    const known = this.#pings.get(metric) ?? { value: this.#parsePing(metric) }
+    this.#pings.set(metric, known)
+    return known.value
   }
 
   #parsePing (metric: Metric): PingValue | undefined {
@@ -273,9 +334,21 @@ class PubsubMonitor implements Monitor {
 
   #check (): void {
     const now = this.#wake()
+    this.#limitLifetimes(now)
     const alerts = this.#detector.check(this.#store.newest(), now)
     for (const { name, peer } of alerts) this.#limitedLog.info('metric expired', name, peer.toString())
     this.#emit(alerts)
+  }
+
+  /**
+   * Ends the metrics that have outlived the TTL that the policy allows. That cannot be decided when a metric arrives,
+   * because this peer may not know the size of the cluster yet.
+   */
+  #limitLifetimes (now: number): void {
+    for (const metric of this.#store.newest()) {
+      const end = milliseconds(metric.receivedAt) + (this.#policy?.longestTtl(metric) ?? Infinity)
+      if (end < now && !isExpired(metric, now)) this.#store.add({ ...metric, expire: nanoseconds(end) }, now)
+    }
   }
 
   #emit (alerts: readonly Alert[]): void {

@@ -104,8 +104,11 @@ it('limits the number of names and the size of the values stored per peer', asyn
 it('stays within its limits when flooded with fake peers, and still admits connected peers', () => {
   const now = Date.UTC(2026, 10, 25)
   const [neighbour, newcomer] = [testPeer(100_001), testPeer(100_002)]
-  const store = new MetricStore({ peers: 100, length: 20_000, lengthPerPeer: 1000 }, () => [neighbour, newcomer])
-  expect(store.add(testMetric('ping', neighbour), now)).toBe(true)
+  const store = new MetricStore(
+    { peers: 100, length: 20_000, lengthPerPeer: 1000 },
+    (peer) => peer.equals(neighbour) || peer.equals(newcomer)
+  )
+  expect(store.add(testMetric('ping', neighbour), now)).toBe('stored')
   for (let number = 0; number < 1000; number++) {
     for (const name of ['ping', 'a', 'b']) {
       store.add(testMetric(name, testPeer(number), { value: 'x'.repeat(300) }), now)
@@ -125,7 +128,7 @@ it('stays within its limits when flooded with fake peers, and still admits conne
     )
   )
   expect(store.latestValid('ping', now).length).toBeLessThanOrEqual(100)
-  expect(store.add(testMetric('ping', newcomer), now)).toBe(true)
+  expect(store.add(testMetric('ping', newcomer, { value: 'x'.repeat(900) }), now)).toBe('displaced')
   const alive = store.latestValid('ping', now).map(({ peer }) => peer.toString())
   expect(alive).toContain(neighbour.toString())
   expect(alive).toContain(newcomer.toString())
@@ -152,4 +155,35 @@ it('limits the total number of metric names, but always allows eight names per p
     for (let name = 0; name < 20; name++) store.add(testMetric(`name ${name}`, testPeer(number)), now)
   }
   expect([...store.newest()].length).toBe(5 * 20 + 45 * 8)
+})
+
+it('stores the metrics of 4,096 members whose pings have 20 long addresses, and reports a member that does not fit', async () => {
+  const { clock, monitor, warnings, nowNs, alive } = await open()
+  const address = `/ip6/2001:db8:1234:5678:9abc:def0:1234:5678/udp/4001/quic-v1/webtransport${
+    `/certhash/${'u'.repeat(47)}`.repeat(2)
+  }/p2p/${testPeer(1).toString()}`
+  const value = JSON.stringify({ ipfs_addresses: Array.from({ length: 20 }, () => address), rest: 'x'.repeat(1000) })
+  const announce = (number: number): void => {
+    const expire = nowNs() + 3000n * second
+    monitor.log(testMetric('ping', testPeer(number), { expire, value }))
+    for (const name of ['freespace', 'pinqueue', 'tag:group']) {
+      monitor.log(testMetric(name, testPeer(number), { expire }))
+    }
+  }
+  for (let round = 0; round < 3; round++) for (let number = 10; number < 4106; number++) announce(number)
+  expect([alive().length, alive('tag:group').length, monitor.isOverLimit?.(), warnings]).toEqual([
+    4096,
+    4096,
+    false,
+    []
+  ])
+  announce(5000)
+  expect([alive().length, monitor.isOverLimit?.()]).toEqual([4096, true])
+  expect(String(warnings[0])).toContain('the metric store is full')
+  // A member that this peer knows takes the place of a stranger.
+  monitor.setPolicy?.({ isRecognized: (peer) => peer.equals(testPeer(5000)), longestTtl: () => Infinity })
+  announce(5000)
+  expect(alive()).toContainEqual(testPeer(5000))
+  await clock.advance(21 * 60_000)
+  expect(monitor.isOverLimit?.()).toBe(false)
 })

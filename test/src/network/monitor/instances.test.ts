@@ -57,6 +57,6 @@ it('tracks each peer separately, and limits the number of tracked peers', () => 
   expect(instances.doubled(40 * second)).toEqual([])
   for (const at of [0, 20, 40]) for (const name of ['a', 'b']) instances.record(two, name, at * second)
   expect(instances.doubled(40 * second)).toHaveLength(1)
-  for (let peer = 10; peer < 1100; peer++) instances.record(testPeer(peer), 'x', 41 * second)
+  for (let peer = 10; peer < 4200; peer++) instances.record(testPeer(peer), 'x', 41 * second)
   expect(instances.doubled(41 * second)).toEqual([])
 })

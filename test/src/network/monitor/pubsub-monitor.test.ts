@@ -108,23 +108,23 @@ describe('metric store', () => {
 
   it('rejects metrics that exceed the limits on length, names or peers', () => {
     const store = new MetricStore({ namesPerPeer: 2, nameLength: 4, valueLength: 4, peers: 2 })
-    expect(store.add(testMetric('', testPeer(1)), now)).toBe(false)
-    expect(store.add(testMetric('12345', testPeer(1)), now)).toBe(false)
-    expect(store.add(testMetric('a', testPeer(1), { value: '12345' }), now)).toBe(false)
+    expect(store.add(testMetric('', testPeer(1)), now)).toBe('too large')
+    expect(store.add(testMetric('12345', testPeer(1)), now)).toBe('too large')
+    expect(store.add(testMetric('a', testPeer(1), { value: '12345' }), now)).toBe('too large')
     expect(['a', 'b', 'c', 'a'].map((name) => store.add(testMetric(name, testPeer(1)), now))).toEqual([
-      true,
-      true,
-      false,
-      true
+      'stored',
+      'stored',
+      'too large',
+      'stored'
     ])
-    expect([2, 3].map((number) => store.add(testMetric('a', testPeer(number)), now))).toEqual([true, false])
+    expect([2, 3].map((number) => store.add(testMetric('a', testPeer(number)), now))).toEqual(['stored', 'full'])
   })
 
   it('evicts a peer whose metrics have expired to make space for a new peer', () => {
     const store = new MetricStore({ peers: 2 })
     store.add(testMetric('a', testPeer(1), { expire: 1n }), now)
     store.add(testMetric('a', testPeer(2)), now)
-    expect(store.add(testMetric('a', testPeer(3)), now)).toBe(true)
+    expect(store.add(testMetric('a', testPeer(3)), now)).toBe('stored')
     expect(store.latestValid('a', now).map(({ peer }) => peer.toString())).toEqual(
       [testPeer(2), testPeer(3)].map(String)
     )
@@ -135,12 +135,11 @@ describe('metric store', () => {
       maxLength: 200
     })
     fc.assert(fc.property(additions, (list) => {
-      const store = new MetricStore({ lengthPerPeer: 100, valueLength: 40, window: 3 })
+      const store = new MetricStore({ lengthPerPeer: 100, valueLength: 40 })
       const expected = new Map<string, string>()
       for (const [index, { name, length }] of list.entries()) {
         const value = String(index).padEnd(length, '.').slice(0, 40)
-        if (store.add(testMetric(name, testPeer(1), { value }), now)) expected.set(name, value)
-        else if (store.latest(name, testPeer(1)) === undefined) expected.delete(name)
+        if (store.add(testMetric(name, testPeer(1), { value }), now) === 'stored') expected.set(name, value)
       }
       const kept = [...store.newest()]
       expect(kept.reduce((sum, metric) => sum + metric.name.length + metric.value.length, 0)).toBeLessThanOrEqual(100)
