@@ -29,11 +29,12 @@ export class Connections {
   readonly #byPeer = new Map<string, Set<Connection>>()
   readonly #listeners = { connect: new Set<Listener>(), disconnect: new Set<Listener>() }
   readonly #protected = new Set<string>()
-  readonly #marks: WaterMarks
   readonly #clock: Clock
+  #peers: readonly PeerId[] | undefined
+  marks: WaterMarks
 
   constructor (node: Pick<Libp2p, 'addEventListener'>, marks: WaterMarks, clock: Clock) {
-    this.#marks = marks
+    this.marks = marks
     this.#clock = clock
     node.addEventListener('connection:open', ({ detail }) => {
       if (detail.limits === undefined) this.#add(detail)
@@ -44,9 +45,7 @@ export class Connections {
   }
 
   peers (): readonly PeerId[] {
-    return [...this.#byPeer.values()].flatMap((connections) =>
-      [...connections].slice(0, 1).map(({ remotePeer }) => remotePeer)
-    )
+    return this.#peers ??= [...this.#byPeer.values()].flatMap(([first]) => first?.remotePeer ?? [])
   }
 
   /**
@@ -100,6 +99,7 @@ export class Connections {
   }
 
   #emit (event: 'connect' | 'disconnect', peer: PeerId): void {
+    this.#peers = undefined
     for (const listener of this.#listeners[event]) listener(peer)
   }
 
@@ -110,15 +110,15 @@ export class Connections {
    */
   #trim (): void {
     const all = [...this.#byPeer.values()].flatMap((connections) => [...connections])
-    if (all.length <= this.#marks.high) return
+    if (all.length <= this.marks.high) return
     const hosts = Map.groupBy(all, ({ remoteAddr }) => hostOf(remoteAddr))
     const perHost = ({ remoteAddr }: Connection): number => hosts.get(hostOf(remoteAddr))?.length ?? 0
     const candidates = all
       .filter(({ remotePeer, timeline }) =>
-        !this.isProtected(remotePeer) && timeSince(this.#clock, timeline.open) >= this.#marks.grace
+        !this.isProtected(remotePeer) && timeSince(this.#clock, timeline.open) >= this.marks.grace
       )
       .toSorted((one, other) => perHost(other) - perHost(one) || one.timeline.open - other.timeline.open)
-    for (const connection of candidates.slice(0, all.length - this.#marks.low)) {
+    for (const connection of candidates.slice(0, all.length - this.marks.low)) {
       void withTimeout(this.#clock, 1000, {}, async (options) => {
         await connection.close(options)
       }).catch((error: unknown) => {

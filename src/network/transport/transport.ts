@@ -42,7 +42,20 @@ export interface PubSubMessage {
     | undefined
 }
 
+/** Describes the size of the cluster, and the role of the local peer in a large one. @internal */
+export interface NetworkScale {
+  /** The number of online peers. */
+  readonly size: number
+  readonly isLarge: boolean
+  /** True if the local peer accepts a connection from every member. */
+  readonly isHub: boolean
+  /** The hubs to which the local peer stays connected. */
+  readonly mainHubs: readonly PeerId[]
+}
+
 export interface PubSub {
+  /** Every message reaches every peer, so publishers send fewer in a large cluster. @internal */
+  readonly scale?: NetworkScale | undefined
   /**
    * Signs a message and sends it to the topic's peers. The local peer does not receive its own message. Succeeds even
    * if there are no subscribers.
@@ -112,6 +125,8 @@ export interface Transport extends Startable {
    * and their pubsub messages. This method is optional.
    */
   refuse?: (isRefused: (peer: PeerId) => boolean) => void
+  /** Makes the limits on connections and the size of the gossip mesh follow the size of the cluster. @internal */
+  adaptTo?: (scale: NetworkScale) => void
   /** Returns traffic statistics by protocol, if the transport collects them. */
   bandwidth: () => ReadonlyMap<string, Bandwidth>
 }

@@ -32,7 +32,10 @@ export interface BootstrapOptions {
 }
 
 export interface BootstrapComponents {
-  readonly transport: Pick<Transport, 'peerId' | 'connect' | 'connectedPeers'> & AddressBook
+  readonly transport:
+    & Pick<Transport, 'peerId' | 'connect' | 'connectedPeers'>
+    & Partial<Pick<Transport, 'pubsub'>>
+    & AddressBook
   readonly logger: ComponentLogger
   readonly clock?: Clock | undefined
   /** @default Math.random */
@@ -45,6 +48,14 @@ export interface BootstrapComponents {
 const startupPeers = 3
 /** Maximum number of peers to dial in each background round. */
 const roundSize = 10
+/** The average interval in ms at which a member of a large cluster dials the hubs to which it is not connected. */
+const hubInterval = 30_000
+const defaultLowWater = 100
+/**
+ * Replaces the default `lowWater` in a large cluster. Only some members can be dialed, and they would otherwise receive
+ * more connections than they accept.
+ */
+const lowWaterIfLarge = 24
 
 /**
  * Connects this peer to the cluster. Call `bootstrap()` once after the transport has started. Then call `start()` to
@@ -83,7 +94,7 @@ export class Bootstrap implements Startable {
     const {
       peerAddresses = [],
       knownAddresses = [],
-      lowWater = 100,
+      lowWater = defaultLowWater,
       dialTimeout = 3000,
       interval = 30_000,
       priorityInterval = 300_000
@@ -130,6 +141,7 @@ export class Bootstrap implements Startable {
 
   async start (): Promise<void> {
     this.#tasks.repeat('peer discovery', this.#options.interval, async () => await this.#discover())
+    this.#tasks.repeat('dialing hubs', () => hubInterval * (0.5 + this.#random()), async () => await this.#dialHubs())
     this.#tasks.repeat('dialing priority peers', this.#options.priorityInterval, async () => await this.#dialPriority())
   }
 
@@ -150,19 +162,29 @@ export class Bootstrap implements Startable {
 
   async #discover (): Promise<void> {
     const connected = this.#transport.connectedPeers()
-    if (connected.length >= this.#options.lowWater) return
+    const isLarge = this.#transport.pubsub?.scale?.isLarge === true
+    const lowWater = isLarge && this.#options.lowWater === defaultLowWater ? lowWaterIfLarge : this.#options.lowWater
+    if (connected.length >= lowWater) return
     // If no peer is connected, resolve every `/dnsaddr` name again, because the names may now point to new addresses.
     const names = connected.length === 0 ? [...this.#names.values()] : this.#unresolved
     this.#unresolved = []
     if (names.length > 0) await this.add(names)
     const candidates = (await this.#known()).filter((peer) => !connected.some((other) => other.equals(peer)))
     await Promise.all(
-      shuffled(candidates, this.#random).slice(0, Math.min(roundSize, this.#options.lowWater - connected.length)).map(
+      shuffled(candidates, this.#random).slice(0, Math.min(roundSize, lowWater - connected.length)).map(
         async (
           peer
         ) => await this.#dial(peer)
       )
     )
+  }
+
+  /** Keeps this peer connected to the main hubs, which could not reach it behind NAT. */
+  async #dialHubs (): Promise<void> {
+    const { peerId, pubsub } = this.#transport
+    const connected = this.#transport.connectedPeers()
+    const missing = pubsub?.scale?.mainHubs.filter((hub) => ![peerId, ...connected].some((peer) => peer.equals(hub)))
+    await Promise.all(missing?.map(async (hub) => await this.#dial(hub)) ?? [])
   }
 
   async #dialPriority (): Promise<void> {

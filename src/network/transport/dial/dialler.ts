@@ -33,6 +33,8 @@ const secondUpgrade = 120_000
 const lastUpgrade = 1_800_000
 /** Maximum number of relays to try for a peer without known addresses. */
 const maxRelays = 4
+/** Maximum number of neighbors among which relays are sought. A hub has thousands. */
+const maxRelayCandidates = 64
 
 export interface DiallerComponents {
   readonly node: Libp2p
@@ -215,8 +217,11 @@ export class Dialler {
   async #routes (peer: PeerId): Promise<readonly Multiaddr[]> {
     const { node, connections } = this.#components
     const known = await this.addressBook(peer)
+    // Trusted peers come first, because a member usually makes its reservation on the server through which it joined.
+    const neighbors = connections.peers().filter((other) => !other.equals(peer))
+      .sort((one, other) => Number(connections.isProtected(other)) - Number(connections.isProtected(one)))
     const relays = await Promise.all(
-      connections.peers().filter((other) => !other.equals(peer)).map(async (relay) => {
+      neighbors.slice(0, maxRelayCandidates).map(async (relay) => {
         const connection = connections.to(relay)
         if (connection === undefined || isRelayed(connection.remoteAddr)) return []
         const protocols = await node.peerStore.get(relay).then(

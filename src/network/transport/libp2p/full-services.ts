@@ -8,6 +8,7 @@ import { dcutr } from '@libp2p/dcutr'
 import type { PeerInfo } from '@libp2p/interface'
 import { kadDHT } from '@libp2p/kad-dht'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { maxPeers } from '../../monitor/pace.ts'
 import { isLocal, isRelayed } from '../addresses.ts'
 import type { Libp2pComponents } from '../libp2p-options.ts'
 import { ownAddresses } from '../own-addresses.ts'
@@ -33,7 +34,7 @@ export interface FullServicesOptions {
  * high so that content can still be transferred when no direct connection is possible.
  */
 const reservations = {
-  maxReservations: 1024,
+  maxReservations: maxPeers,
   reservationTtl: 7_200_000,
   defaultDurationLimit: 7_200_000,
   defaultDataLimit: 1n << 32n

@@ -9,6 +9,7 @@ import { LruMap } from '../../../base/collections/bounded-map.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../../base/component.ts'
 import { errorText, systemClock } from '../../../base/component.ts'
 import { InvalidConfigError } from '../../../base/errors.ts'
+import { maxPeers } from '../../monitor/pace.ts'
 import { peerOf, withPeer } from '../addresses.ts'
 import { BandwidthCounter } from '../bandwidth.ts'
 import { Connections } from '../connections.ts'
@@ -18,9 +19,17 @@ import { PeerExpiry } from '../dial/peer-expiry.ts'
 import type { Libp2pComponents, Libp2pTransportOptions } from '../libp2p-options.ts'
 import { SecretWatch } from '../pnet/wrong-secret.ts'
 import { RetainedAddresses } from '../retained-addresses.ts'
-import type { AddressBook, ByteStream, KnownPeer, PubSub, StreamHandlerOptions, Transport } from '../transport.ts'
+import type {
+  AddressBook,
+  ByteStream,
+  KnownPeer,
+  NetworkScale,
+  PubSub,
+  StreamHandlerOptions,
+  Transport
+} from '../transport.ts'
 import type { PeerNode } from './node.ts'
-import { createNode } from './node.ts'
+import { createNode, defaultHighWater, limitConnections } from './node.ts'
 import { clearLeftoverTimers } from './patches/leftover-timers.ts'
 import { PeerBans } from './peer-bans.ts'
 import { GossipPubSub } from './pubsub.ts'
@@ -103,7 +112,7 @@ class NodeTransport implements Libp2pTransport {
    * The peers that have connected or were added explicitly. Peers that were only discovered on the local network are
    * not included.
    */
-  readonly #named = new LruMap<string, true>(1000)
+  readonly #named = new LruMap<string, true>(maxPeers)
   /**
    * Peers that were removed from the cluster. They are tracked because the DHT may put their addresses back into the
    * peer store.
@@ -112,6 +121,7 @@ class NodeTransport implements Libp2pTransport {
   /** The connections on which the remote peer has responded to the identify protocol. */
   readonly #identified = new WeakSet<object>()
   readonly #tasks = new TaskGroup()
+  readonly #options: Libp2pTransportOptions
 
   constructor (
     node: PeerNode,
@@ -119,6 +129,7 @@ class NodeTransport implements Libp2pTransport {
     { watch, bans, discoveries, log, clock }: NodeTransportComponents
   ) {
     this.node = node
+    this.#options = options
     this.#retained = new RetainedAddresses(node)
     this.#wrapper = node.services.dataConnections
     this.#log = log
@@ -130,7 +141,7 @@ class NodeTransport implements Libp2pTransport {
     }
     const streams = new StreamWatch({ connections: () => node.getConnections(), penalize }, options.streamLimits)
     const connections = new Connections(node, {
-      high: options.highWater ?? 400,
+      high: options.highWater ?? defaultHighWater,
       low: options.lowWater ?? 100,
       grace: options.gracePeriod ?? 120_000
     }, clock)
@@ -177,6 +188,7 @@ class NodeTransport implements Libp2pTransport {
     })
     node.services.pubsub.addEventListener('gossipsub:heartbeat', () => {
       this.#identify(node.services)
+      this.#adapt()
     })
     this.#connections.listen('connect', (peer) => {
       const connection = this.#connections.to(peer)
@@ -361,6 +373,23 @@ class NodeTransport implements Libp2pTransport {
     if (this.#connections.isProtected(peer) || peer.equals(this.peerId)) return
     this.#connections.protect(peer)
     void this.#tasks.track(this.#tag(peer))
+  }
+
+  adaptTo (scale: NetworkScale): void {
+    this.#pubsub.scale = scale
+  }
+
+  /** Applies the current size of the cluster to the settings that the user has left at their defaults. */
+  #adapt (): void {
+    const { scale } = this.#pubsub
+    const { highWater = defaultHighWater, lowWater = 100, pubsub } = this.#options
+    if (scale === undefined) return
+    this.#pubsub.resizeMesh(scale, pubsub?.dFactor)
+    if (highWater !== defaultHighWater) return
+    // A hub cannot dial a member behind NAT, so it must keep the connection that the member has opened.
+    const extra = scale.isLarge && scale.isHub ? maxPeers : 0
+    this.#connections.marks = { ...this.#connections.marks, high: highWater + extra, low: lowWater + extra }
+    limitConnections(this.node, highWater + extra)
   }
 
   penalize (peer: PeerId, offence: string, points: number): void {

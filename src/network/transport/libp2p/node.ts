@@ -32,8 +32,12 @@ const streamBuffer = 8_388_608
 /** The delay in ms before an inbound connection is refused because the member list excludes the peer. */
 const refusalDelay = 1000
 const day = 86_400_000
+export const defaultHighWater = 400
 
 export type PeerNode = Libp2p<{ pubsub: GossipSub, identify: Identify, dataConnections?: StreamWrapper }>
+
+/** Returns libp2p's limit, which is only a last resort, because the `Connections` class normally trims much earlier. */
+const maxConnectionsFor = (highWater: number): number => 2 * highWater
 
 /** Creates the node without starting it. */
 export async function createNode (
@@ -43,7 +47,13 @@ export async function createNode (
 ): Promise<PeerNode> {
   const secret = parseSecret(options.secret)
   const previous = (options.previousSecrets ?? []).flatMap((text) => parseSecret(text) ?? [])
-  const { announce = [], noAnnounce = [], highWater = 400, dialTimeout = 3000, agentVersion = 'pinswarm' } = options
+  const {
+    announce = [],
+    noAnnounce = [],
+    highWater = defaultHighWater,
+    dialTimeout = 3000,
+    agentVersion = 'pinswarm'
+  } = options
   const hidden = hiddenBy(noAnnounce)
   const self = peerIdFromPrivateKey(components.privateKey)
   const members = new Membership({ secret, previous, watch, self, invitations: components.invitations })
@@ -86,8 +96,7 @@ export async function createNode (
         bans.isRefused(peer) || await denyOutboundEncryptedConnection?.(peer, connection) === true
     },
     connectionManager: {
-      // This limit is only a last resort, because the `Connections` class normally trims connections much earlier.
-      maxConnections: 2 * highWater,
+      maxConnections: maxConnectionsFor(highWater),
       dialTimeout,
       addressDialTimeout: longestDial(dialTimeout),
       addressSorter: order.compare,
@@ -123,10 +132,19 @@ export async function createNode (
 }
 
 /** Private properties of the libp2p node that this module uses. */
-export const nodeMembers = ['components.datastore'] as const
+export const nodeMembers = ['components.datastore', 'components.connectionManager.setMaxConnections'] as const
 
 /** Returns the datastore that libp2p created and shares between its components. */
 export function datastoreOf (node: object): Datastore {
   needMembers('libp2p', node, nodeMembers)
   return (node as { readonly components: { readonly datastore: Datastore } }).components.datastore
+}
+
+/** Changes libp2p's limit on connections to the one for another high watermark. */
+export function limitConnections (node: object, highWater: number): void {
+  needMembers('libp2p', node, nodeMembers)
+  const { components } = node as {
+    readonly components: { connectionManager: { setMaxConnections: (max: number) => void } }
+  }
+  components.connectionManager.setMaxConnections(maxConnectionsFor(highWater))
 }

@@ -6,7 +6,7 @@ import type { Clock, Logger } from '../../../base/component.ts'
 import { errorText } from '../../../base/component.ts'
 import type { PubSubOptions } from '../libp2p-options.ts'
 import { needMembers } from '../private-members.ts'
-import type { PubSub, PubSubMessage } from '../transport.ts'
+import type { NetworkScale, PubSub, PubSubMessage } from '../transport.ts'
 import { messageId, prefixLength } from './message-id.ts'
 import { GossipGuard } from './patches/gossip-guard.ts'
 
@@ -18,10 +18,40 @@ const maxFrame = 1_048_576
  */
 const never = -Number.MAX_SAFE_INTEGER
 
+const defaultFactor = 4
+
+/** The sizes of a topic's mesh, and the number of other neighbors that are told which messages exist. */
+type MeshSizes = Pick<GossipsubOpts, 'D' | 'Dlo' | 'Dhi' | 'Dscore' | 'Dout' | 'Dlazy' | 'gossipFactor'>
+
+/** Returns the sizes that Go uses. */
+const meshOf = (factor: number): MeshSizes => ({
+  D: 6 * factor,
+  Dlo: 5 * factor,
+  Dhi: 12 * factor,
+  Dscore: 4 * factor,
+  Dout: 2 * factor,
+  Dlazy: 6 * factor,
+  gossipFactor: 0.25
+})
+
+/**
+ * Returns the sizes for a large cluster, where a peer receives each message once from every neighbor in its mesh. A
+ * random graph with three links per peer is connected, and `Dlazy` covers the time after a link has failed.
+ */
+const smallMeshOf = (factor: number): MeshSizes => ({
+  D: 4 * factor,
+  Dlo: 3 * factor,
+  Dhi: 8 * factor,
+  Dscore: 2 * factor,
+  Dout: factor,
+  Dlazy: 2 * factor,
+  gossipFactor: 0
+})
+
 export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOpts> {
   const {
     heartbeatInterval = 10_000,
-    dFactor = 4,
+    dFactor = defaultFactor,
     historyLength = 6,
     historyGossip = 2,
     seenTtl = 1_800_000,
@@ -52,12 +82,7 @@ export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOp
     // Keep the backoff after unsubscribing short, so that a restarted peer can rejoin its topic meshes. With the
     // default backoff, Go peers would exclude it for a minute, during which it would receive no pings.
     unsubcribeBackoff: 1_000,
-    D: 6 * dFactor,
-    Dlo: 5 * dFactor,
-    Dhi: 12 * dFactor,
-    Dscore: 4 * dFactor,
-    Dout: 2 * dFactor,
-    Dlazy: 6 * dFactor,
+    ...meshOf(dFactor),
     maxInboundDataLength: maxFrame,
     // Process the messages of each connected peer sequentially (see gossip-guard.ts).
     awaitRpcHandler: true,
@@ -97,6 +122,8 @@ export interface GossipPolicy {
 }
 
 interface Internals {
+  /** The options, which gossipsub reads again at each heartbeat. */
+  readonly opts: MeshSizes
   readonly streamsOutbound: Map<string, { readonly rawStream: Stream, close: () => Promise<void> }>
   /**
    * Opens the outbound stream to a peer. Does nothing until the identify protocol has reported which protocols the peer
@@ -105,8 +132,8 @@ interface Internals {
   createOutboundStream: (peer: PeerId, connection: Connection) => Promise<void>
 }
 
-/** Private gossipsub properties that are used to reopen an outbound stream. */
-export const outboundMembers = ['streamsOutbound', 'createOutboundStream'] as const
+/** Private gossipsub properties that are used to reopen an outbound stream, and to resize the mesh. */
+export const outboundMembers = ['streamsOutbound', 'createOutboundStream', 'opts.Dhi'] as const
 
 const plain = ({ from, topic, data, sequenceNumber, signature, key }: SignedMessage): PubSubMessage => ({
   from,
@@ -128,6 +155,7 @@ export class GossipPubSub implements PubSub {
   /** Peers whose outbound stream is being reopened. */
   readonly #opening = new Set<string>()
   #running = false
+  scale: NetworkScale | undefined
 
   constructor (
     gossip: GossipSub,
@@ -185,6 +213,12 @@ export class GossipPubSub implements PubSub {
     this.#opening.add(name)
     await inner.createOutboundStream(remotePeer, connection)
     this.#opening.delete(name)
+  }
+
+  /** Sets the size of the mesh for the size of the cluster, unless the user has chosen another `dFactor`. */
+  resizeMesh ({ isLarge, isHub }: NetworkScale, dFactor = defaultFactor): void {
+    if (dFactor !== defaultFactor) return
+    Object.assign((this.#gossip as unknown as Internals).opts, isLarge ? smallMeshOf(isHub ? 2 : 1) : meshOf(dFactor))
   }
 
   start (): void {

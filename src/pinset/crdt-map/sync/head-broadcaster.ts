@@ -33,9 +33,18 @@ const greetingDelay = 1_000
  * a head loses nothing, because it is an ancestor of the next head that is announced.
  */
 const betweenHeads = 20
+/** In a large cluster, that interval is this many ms per member, because every member fetches each announced head. */
+const betweenHeadsPerMember = 1
+/** The minimum interval in ms between a hub's greetings in a large cluster. Only Go peers and earlier releases need them. */
+const betweenGreetings = 10_000
+/**
+ * The factor by which a member of a large cluster waits longer than a hub before it rebroadcasts. Otherwise, many members
+ * would do so at the same moment.
+ */
+const memberPatience = 5
 
 interface Components {
-  readonly pubsub: Pick<PubSub, 'publish'>
+  readonly pubsub: Pick<PubSub, 'publish' | 'scale'>
   readonly clock: Clock
   /** Returns a random number in [0, 1). */
   readonly random: () => number
@@ -49,6 +58,7 @@ export class HeadBroadcaster {
   readonly #seen = new Set<string>()
   readonly #tasks = new TaskGroup()
   #connectedAt = -Infinity
+  #greetedAt = -Infinity
   #announcedInARow = 0
   #lastAnnounced = -Infinity
   #publishedAt = -Infinity
@@ -67,18 +77,19 @@ export class HeadBroadcaster {
   }
 
   /**
-   * Announces a new head that supersedes all earlier local writes. If the previous announcement was less than
-   * `betweenHeads` ms ago, returns immediately and announces the head later. Never rejects, because missed heads are
+   * Announces a new head that supersedes all earlier local writes. If the previous announcement was too
+   * recent, returns immediately and announces the head later. Never rejects, because missed heads are
    * rebroadcast.
    */
   async announce (cid: CID, signal: AbortSignal): Promise<void> {
-    const { clock } = this.#components
+    const { pubsub, clock } = this.#components
     const waited = this.#newest !== undefined
     this.#newest = cid
     if (waited) return
     const since = timeSince(clock, this.#publishedAt)
-    if (since >= betweenHeads) await this.#announceNewest()
-    else this.#pending = this.#pending.then(async () => await this.#announceLater(betweenHeads - since, signal))
+    const spacing = pubsub.scale?.isLarge === true ? pubsub.scale.size * betweenHeadsPerMember : betweenHeads
+    if (since >= spacing) await this.#announceNewest()
+    else this.#pending = this.#pending.then(async () => await this.#announceLater(spacing - since, signal))
   }
 
   /** Resolves when the newest head is announced. */
@@ -101,6 +112,11 @@ export class HeadBroadcaster {
     if (newest !== undefined) await this.#publish([newest])
   }
 
+  #isOrdinaryMember (): boolean {
+    const { scale } = this.#components.pubsub
+    return scale?.isLarge === true && !scale.isHub
+  }
+
   #heads (): readonly CID[] {
     return this.#components.heads().map(({ cid }) => cid)
   }
@@ -118,21 +134,23 @@ export class HeadBroadcaster {
   }
 
   /**
-   * Announces all heads shortly after a peer connects, so that it need not wait for the next rebroadcast. Never
-   * rejects.
+   * Announces all heads shortly after a peer connects, so that it need not wait for the next rebroadcast. In a large
+   * cluster, only hubs do so. Never rejects.
    */
   async greet (signal: AbortSignal): Promise<void> {
+    if (this.#isOrdinaryMember()) return
     this.#connectedAt = this.#components.clock.now()
     await this.#tasks.singleFlight('greet', async () => await this.#greet(signal))
   }
 
   async #greet (signal: AbortSignal): Promise<void> {
-    const { clock, random } = this.#components
+    const { pubsub, clock, random } = this.#components
     let began: number
     do {
-      await pauseFor(clock, greetingDelay * (1 + jitter * random()), signal)
+      const rest = pubsub.scale?.isLarge === true ? betweenGreetings - timeSince(clock, this.#greetedAt) : 0
+      await pauseFor(clock, Math.max(rest, greetingDelay * (1 + jitter * random())), signal)
       if (signal.aborted) return
-      began = clock.now()
+      began = this.#greetedAt = clock.now()
       await this.#publish(this.#heads())
     } while (timeSince(clock, this.#connectedAt) < greetingDelay + timeSince(clock, began))
   }
@@ -144,7 +162,8 @@ export class HeadBroadcaster {
   async run (interval: number, signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#components
     while (true) {
-      await pauseFor(clock, interval * (1 - jitter + 2 * jitter * random()), signal)
+      const patience = this.#isOrdinaryMember() ? memberPatience : 1
+      await pauseFor(clock, patience * interval * (1 - jitter + 2 * jitter * random()), signal)
       if (signal.aborted) return
       const unseen = this.#heads().filter((cid) => !this.#seen.has(cid.toString()))
       this.#seen.clear()
