@@ -1,5 +1,6 @@
 /** Assembles the peer that runs in the leader tab: creates its components and starts them in order. */
 import { type Api, createLocalApi } from '../src/api/api.ts'
+import { ApiError } from '../src/api/errors.ts'
 import { historyRoutes } from '../src/api/routes/history.ts'
 import { inventoryRoutes } from '../src/api/routes/inventory.ts'
 import { nameRoutesFor } from '../src/api/routes/names.ts'
@@ -17,6 +18,7 @@ import { ListEnforcer, withoutRefused } from '../src/features/access/enforcer.ts
 import { listsInStore, MemberList } from '../src/features/access/member-list.ts'
 import { Recorder } from '../src/features/alerts/recorder.ts'
 import { unpinJournal } from '../src/features/editing/unpin-journal.ts'
+import { forwardedInventory } from '../src/features/repair/inventory/forwarded.ts'
 import { bitswapExchange } from '../src/network/exchange/bitswap.ts'
 import { ContentExchange } from '../src/network/exchange/content.ts'
 import { ServedBlocks } from '../src/network/exchange/served-blocks.ts'
@@ -25,7 +27,6 @@ import { Bootstrap } from '../src/network/transport/dial/bootstrap.ts'
 import { resolverOf } from '../src/network/transport/dial/dns-addresses.ts'
 import { createLibp2pTransport } from '../src/network/transport/libp2p/libp2p.ts'
 import { tabNames } from './features/publishing/tab-names.ts'
-import { forwardedInventory } from './forwarded-inventory.ts'
 import { serveCall } from './helia/calls.ts'
 import type { TabHelia } from './helia/tab-helia.ts'
 import { IdleReplication } from './ipfs/idle-replication.ts'
@@ -207,8 +208,10 @@ export async function runPeer (options: RunOptions, abort?: AbortOptions): Promi
 
     // 6. The REST API and the operations of Helia, which all tabs call. Background replication pauses while it is in use.
     const names = tabNames(peer)
+    const noInventory = (): Error =>
+      new ApiError(503, 'no reachable pinswarm server shares its inventory with this tab')
     const routes = [
-      ...inventoryRoutes(forwardedInventory(peer)),
+      ...inventoryRoutes(forwardedInventory(peer.context, () => peer.members(), noInventory)),
       ...historyRoutes(recorder),
       ...nameRoutesFor(() => names)
     ]

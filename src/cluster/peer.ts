@@ -339,6 +339,11 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
     return this.#parts.editor?.retentionProblem?.()
   }
 
+  /** True if a limit has recently kept this peer from listing a member. @internal */
+  get isOverMemberLimit (): boolean {
+    return this.context.monitor.isOverLimit?.() === true || this.#parts.members.isOverLimit
+  }
+
   lacking (): readonly Lacking[] {
     const { consensus, freshness } = this.context
     const { background, metrics } = this.#parts

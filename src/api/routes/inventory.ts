@@ -1,18 +1,10 @@
 /** Routes for the inventory. Servers and browser tabs both have them. */
-import type { AbortOptions } from '../../base/component.ts'
-import type { FileCheck, FileCheckRequest, Inventory, InventoryFile } from '../../features/repair/inventory/report.ts'
-import { maxCheckedFiles } from '../../features/repair/inventory/report.ts'
+import { type InventorySource, maxCheckedFiles } from '../../features/repair/inventory/report.ts'
 import { replicationApi } from '../definitions/replication.ts'
 import { badRequest } from '../errors.ts'
 import { cidsParameter } from '../query.ts'
 import { handle } from './handle.ts'
 import type { RestRoute } from './route.ts'
-
-export interface InventorySource {
-  summary: (options: AbortOptions) => Promise<Inventory>
-  files: (since: number, options: AbortOptions) => AsyncIterable<InventoryFile>
-  check: (request: FileCheckRequest, options: AbortOptions) => Promise<FileCheck>
-}
 
 export const inventoryRoutes = (inventory: InventorySource): readonly RestRoute[] => [
   handle(replicationApi.inventory, async ({ request }) => await inventory.summary(request)),

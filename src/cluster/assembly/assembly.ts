@@ -27,6 +27,7 @@ import type {
 import { resolveOptions } from '../components.ts'
 import { ClusterEmitter } from '../events.ts'
 import { Freshness } from '../freshness.ts'
+import { withHolderLookup } from '../holders/holder-lookup.ts'
 import { Holders } from '../holders/holders.ts'
 import { KuboFeeder } from '../ipfs/kubo-feeder.ts'
 import { Acceptance } from '../members/acceptance.ts'
@@ -35,6 +36,7 @@ import { HeadsQuery } from '../members/heads-query.ts'
 import { isNeededOnNode } from '../members/ipfs-nodes.ts'
 import { isCrdt } from '../members/known-changes.ts'
 import { Members } from '../members/members.ts'
+import { MetricSync } from '../members/metric-sync.ts'
 import { PeerDiscovery } from '../members/peer-discovery.ts'
 import { onlinePeers, profileOf } from '../members/peer-profile.ts'
 import { PeersService } from '../members/peers.ts'
@@ -125,7 +127,7 @@ export function assemblePeer<Replication extends ReplicationService> (
     unreachable: () => members.unreachable(),
     space: () => replication?.space
   })
-  const upload = (): PeerAdderComponents => adderComponents(context, pipeline, logger, replication?.space)
+  const upload = (): PeerAdderComponents => adderComponents(context, pipeline, members, logger, replication?.space)
   const guards: EditorGuards = {
     members: () => members.all(),
     requireTrust: async (abort) => await acceptance.require(abort),
@@ -143,7 +145,7 @@ export function assemblePeer<Replication extends ReplicationService> (
   })
   if (editor !== undefined) Object.assign(handlers, { 'IPFSConnector.HasContent': editor.hasContent }, editor.handlers)
   const status = new StatusService(context)
-  const peers = new PeersService(context)
+  const peers = new PeersService({ ...context, unreachable: () => members.unreachable() })
   const background = new Background({
     context,
     bootstrap,
@@ -221,6 +223,7 @@ export function assemblePeer<Replication extends ReplicationService> (
       onStop(async () => await editor?.stop()),
       consensus,
       ...heads === undefined ? [] : [heads],
+      ...heads === undefined || monitor.exchange === undefined ? [] : [new MetricSync(context, monitor.exchange)],
       { start: async () => await editor?.start(), stop: async () => {} },
       peerEvents({ context, background, events }),
       background,
@@ -254,12 +257,34 @@ function createContext (
   const deferred = options.lightPeer && store && new DeferredAdds(store, log, hooks, create)
   const consensus = deferred?.consensus ?? create(hooks)
   const monitor = peersetMonitor(allMetrics, consensus.peerset)
-  const scale = new ClusterScale({ self, options, consensus, monitor, clock, admission: components.admission })
+  const scale = new ClusterScale({
+    self,
+    options,
+    transport,
+    consensus,
+    monitor,
+    clock,
+    random,
+    admission: components.admission
+  })
+  monitor.setPolicy?.(scale)
+  transport.adaptTo?.(scale)
   const calls = createRpcClient({ transport, local, clock })
   const rpc = tracing?.rpc(calls) ?? calls
   const freshness = new Freshness(consensus)
   const lookup = new PinLookup({ consensus: deferred?.shared ?? consensus, freshness, rpc, clock })
-  const metrics = new MetricsPublisher({ self, options, connector, consensus, freshness, monitor, clock, log })
+  const metrics = new MetricsPublisher({
+    self,
+    options,
+    connector,
+    consensus,
+    freshness,
+    monitor,
+    scale,
+    clock,
+    random,
+    log
+  })
   const identity = (): PingValue => metrics.identity
   const holders = new Holders({ monitor, rpc, clock, random, log })
   const tracker = statelessTracker(
@@ -293,7 +318,7 @@ function createContext (
       self,
       options,
       transport,
-      connector,
+      connector: withHolderLookup(connector, { consensus, scale, clock }),
       consensus,
       monitor,
       tracker,
@@ -315,11 +340,12 @@ function createContext (
 }
 
 const adderComponents = (
-  { self, rpc, connector, monitor, clock, options, lookup, consensus: { log } }: PeerContext,
+  { self, rpc, connector, monitor, clock, options, lookup, scale, consensus: { log } }: PeerContext,
   pipeline: PinPipeline,
+  members: Members,
   logger: ComponentLogger,
   space: ReplicationService['space'] | undefined
-): PeerAdderComponents & Pick<AdderComponents, 'reserve'> => ({
+): PeerAdderComponents & Pick<AdderComponents, 'reserve' | 'probe'> => ({
   self,
   rpc,
   connector,
@@ -329,6 +355,7 @@ const adderComponents = (
     return options.replicationFactorMin
   },
   allocate: pipeline.allocateNew.bind(pipeline),
+  probe: () => scale.isLarge ? async (peer) => await members.probe(peer) : undefined,
   reserve: space?.reserve.bind(space),
   pin: async (pin, options) => await pipeline.submit(pin, options),
   isPinned: async (cid, abort = {}) => {

@@ -30,9 +30,9 @@ export function rpcHandlers (components: ServedComponents): RpcHandlers {
     // The pinset of a tab does not speak for the cluster.
     ...options.lightPeer === undefined
       && { ...lookup.handlers, 'Replication.Heads': async () => await currentHeads({ consensus }) },
-    'Cluster.ID': async (_, call) => await peers.id(call),
+    'Cluster.ID': async (_, call) => await peers.id(call, true),
     'Cluster.IDStream': async function* (_, call) {
-      yield await peers.id(call)
+      yield await peers.id(call, true)
     },
     'Cluster.Version': async () => version,
     'Cluster.PeerAdd': async (peer, call) => await peers.add(peer, call),

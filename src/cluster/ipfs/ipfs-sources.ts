@@ -3,15 +3,23 @@ import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Metric } from '../../network/monitor/metric.ts'
 import type { Monitor } from '../../network/monitor/monitor.ts'
+import { largeClusterSize } from '../../network/monitor/pace.ts'
 import { decodePingValue } from '../../network/monitor/ping-value.ts'
 import { peerOf, withPeer } from '../../network/transport/addresses.ts'
+import { profileOf } from '../members/peer-profile.ts'
 
 /** Caches decoded addresses. Fetches and Pinning Service API responses need them often, and parsing is slow. */
 const known = new WeakMap<Metric, readonly Multiaddr[]>()
 
-/** Returns the IPFS addresses of all other peers. Each ends in /p2p/<id>. */
-export const ipfsSources = (monitor: Pick<Monitor, 'latestValid'>, self: PeerId): readonly Multiaddr[] =>
-  monitor.latestValid('ping').flatMap((ping) => ping.peer.equals(self) ? [] : ipfsAddressesIn(ping))
+/**
+ * Returns the IPFS addresses of the other peers. Each ends in /p2p/<id>. In a large cluster, it returns only those of some
+ * Go peers, because pinswarm peers also serve their content themselves.
+ */
+export function ipfsSources (monitor: Pick<Monitor, 'latestValid' | 'latestPing'>, self: PeerId): readonly Multiaddr[] {
+  const pings = monitor.latestValid('ping')
+  return pings.filter(({ peer }) => pings.length <= largeClusterSize || profileOf(monitor, peer).kind === 'go')
+    .slice(0, largeClusterSize).flatMap((ping) => ping.peer.equals(self) ? [] : ipfsAddressesIn(ping))
+}
 
 /** Returns the IPFS addresses in a ping, each ending in /p2p/<id>. Returns an empty list if the ping is malformed. */
 export function ipfsAddressesIn (ping: Metric): readonly Multiaddr[] {

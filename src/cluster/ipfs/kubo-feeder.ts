@@ -76,7 +76,9 @@ export class KuboFeeder {
 
   async #poll (options: AbortOptions): Promise<void> {
     const { self, monitor } = this.#components
-    const pings = monitor.latestValid('ping').filter(({ peer }) => !peer.equals(self))
+    // Skip the peers whose ping shows that they run pinswarm, so that browser tabs need not connect to every peer.
+    const pings = monitor.latestValid('ping')
+      .filter(({ peer }) => ['go', 'unknown'].includes(profileOf(monitor, peer).kind) && !peer.equals(self))
     const names = new Set(pings.map(({ peer }) => peer.toString()))
     for (const name of this.#members.keys()) if (!names.has(name)) this.#members.delete(name)
     await Promise.all(pings.map((ping) => this.#identify(ping, options)))
@@ -104,13 +106,10 @@ export class KuboFeeder {
 
   /**
    * Asks a peer for the identity of its kubo node. The peer's ping is not enough, because it omits loopback addresses,
-   * which work if both peers run on one machine. If the ping shows that the peer runs pinswarm, no request is sent, so
-   * that browser tabs do not have to connect to every peer.
+   * which work if both peers run on one machine.
    */
   async #kuboOf (peer: PeerId, ping: string, options: AbortOptions): Promise<Member['kubo']> {
-    const { monitor, rpc, clock, log } = this.#components
-    const { kind } = profileOf(monitor, peer)
-    if (kind === 'tab' || kind === 'server') return 'none'
+    const { rpc, clock, log } = this.#components
     try {
       const { version, ipfs } = await within(
         clock,

@@ -1,5 +1,6 @@
 /** The IPFS storage of the cluster's peers. */
 import type { PeerId } from '@libp2p/interface'
+import { forEachConcurrently } from '../../base/async/concurrently.ts'
 import { within } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText } from '../../base/component.ts'
@@ -9,10 +10,14 @@ import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 import { isTab } from '../members/peer-profile.ts'
 
-type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'>
+type Components = Pick<
+  PeerContext,
+  'self' | 'transport' | 'connector' | 'consensus' | 'monitor' | 'scale' | 'rpc' | 'clock' | 'log'
+>
 
 /** The timeout in ms of `peerStorage`. It is short, because a dashboard waits for the result. */
 const storageTimeout = 5_000
+const concurrentRequests = 128
 
 /** Sums the repository size and storage limit of all peers that respond. */
 export async function repoStat (components: Components, { signal }: AbortOptions = {}): Promise<RepoStat> {
@@ -43,17 +48,19 @@ export async function peerStorage (
 
 /**
  * Returns the storage statistics of the peers, and omits the peers whose request fails. Such a failure is not logged as
- * an error, because alerts already report these peers.
+ * an error, because alerts already report these peers. In a large cluster, only connected peers are queried.
  */
 async function statsOf (
-  { self, connector, rpc, clock, log }: Components,
+  { self, transport, connector, scale, rpc, clock, log }: Components,
   peers: readonly PeerId[],
   { signal, timeout }: AbortOptions & { readonly timeout: number }
 ): Promise<ReadonlyMap<string, RepoStat>> {
   const query = async (peer: PeerId, options: AbortOptions): Promise<RepoStat> =>
     peer.equals(self) ? await connector.repoStat(options) : await rpc.call(peer, 'IPFSConnector.RepoStat', {}, options)
   const stats = new Map<string, RepoStat>()
-  await Promise.all(peers.map(async (peer) => {
+  const connected = new Set([self, ...transport.connectedPeers()].map(String))
+  const asked = peers.filter((peer) => !scale.isLarge || connected.has(peer.toString()))
+  await forEachConcurrently(asked, concurrentRequests, async (peer) => {
     try {
       stats.set(
         peer.toString(),
@@ -63,6 +70,6 @@ async function statsOf (
       signal?.throwIfAborted()
       if (!isAuthorizationError(error)) log.debug(`${peer.toString()} repo/stat errored:`, errorText(error))
     }
-  }))
+  })
   return stats
 }

@@ -9,7 +9,7 @@ import type { PeerContext } from '../components.ts'
 import type { ConnectGraph } from '../types.ts'
 import type { PeersService } from './peers.ts'
 
-type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'rpc' | 'clock' | 'log'> & {
+type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'scale' | 'rpc' | 'clock' | 'log'> & {
   readonly peers: PeersService
 }
 
@@ -32,11 +32,16 @@ const viewTimeout = 2 * responseTimeout
 
 /**
  * Queries every peer for the peers that it can reach. The graph includes only cluster members, and `clusterLinks` has a
- * key for each member.
+ * key for each member. In a large cluster, only this peer and the main hubs are queried.
  */
 export async function connectGraph (components: Components, options: AbortOptions = {}): Promise<ConnectGraph> {
   const members = await components.consensus.peerset.peers()
-  const views = await Promise.all(members.map((member) => viewOf(components, member, options)))
+  const { self, scale } = components
+  const isAsked = (member: PeerId): boolean =>
+    !scale.isLarge || [self, ...scale.mainHubs].some((peer) => peer.equals(member))
+  const views = await Promise.all(
+    members.map(async (member) => isAsked(member) ? await viewOf(components, member, options) : noView(member))
+  )
   options.signal?.throwIfAborted()
   const isMember = new Set(members.map(String))
   const withIpfs = views.flatMap(({ own, swarm }) =>
@@ -65,6 +70,8 @@ export async function connectGraph (components: Components, options: AbortOption
   }
 }
 
+const noView = (member: PeerId): View => ({ member, seen: undefined, own: undefined, swarm: undefined })
+
 async function viewOf (components: Components, member: PeerId, options: AbortOptions): Promise<View> {
   const { self, peers, connector, rpc, clock, log } = components
   const isSelf = member.equals(self)
@@ -78,7 +85,7 @@ async function viewOf (components: Components, member: PeerId, options: AbortOpt
     )
   } catch (error) {
     log.debug(`failed to get the peer list of ${member.toString()}:`, errorText(error))
-    return { member, seen: undefined, own: undefined, swarm: undefined }
+    return noView(member)
   }
   const own = seen.find(({ id, error }) => error === '' && id.equals(member))
   try {

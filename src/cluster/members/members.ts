@@ -4,20 +4,25 @@
  * online only briefly, it is forgotten after a week without allocations. An unresponsive tab is removed immediately.
  */
 import type { PeerId } from '@libp2p/interface'
+import { forEachConcurrently } from '../../base/async/concurrently.ts'
+import { within } from '../../base/async/signals.ts'
+import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText, every, monotonicTime, timeSince } from '../../base/component.ts'
 import type { Store, StoreOperation } from '../../base/store/store.ts'
 import { prefixRange } from '../../base/store/store.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { keptPinTypes } from '../../model/pin/pin.ts'
+import type { Metric } from '../../network/monitor/metric.ts'
+import { maxPeers } from '../../network/monitor/pace.ts'
 import { parsePeerId } from '../../network/monitor/ping-value.ts'
-import { timedCall } from '../../network/rpc/timed-call.ts'
+import { responseTimeout } from '../../network/rpc/rpc.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 import type { Member } from '../types.ts'
-import { agreeingPeers } from './clock-skew.ts'
+import { agreeingPeers, clockLead } from './clock-skew.ts'
 import { decodeMember, encodeMember, maxName } from './member-records.ts'
-import { isTab } from './peer-profile.ts'
+import { isOnline, isTab, validMetric } from './peer-profile.ts'
 
 interface KnownMember extends Member {
   readonly state: 'present' | 'awaited' | 'silent'
@@ -25,6 +30,8 @@ interface KnownMember extends Member {
   readonly since: number
   /** Unix time in ms of the first ping, if it is recorded. */
   readonly firstSeen?: number | undefined
+  /** The ping from which the other fields were taken. */
+  readonly ping?: Metric | undefined
   /** True if pins are known to be allocated to the peer. */
   readonly isHolder: boolean
   /** The value of `lastSeen` that was last written to the store, or 0 if none was written. */
@@ -32,7 +39,7 @@ interface KnownMember extends Member {
 }
 
 export type MembersComponents =
-  & Pick<PeerContext, 'self' | 'options' | 'transport' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'>
+  & Pick<PeerContext, 'self' | 'options' | 'transport' | 'consensus' | 'monitor' | 'scale' | 'rpc' | 'clock' | 'log'>
   & {
     readonly store?: Store | undefined,
     readonly onChange: (member: Member) => void
@@ -55,8 +62,11 @@ const briefVisit = 3_600_000
 const saveInterval = 3_600_000
 /** Time in ms between scans of the pinset that check whether pins are still allocated to an unresponsive peer. */
 const searchInterval = 24 * 3_600_000
-/** Maximum number of tracked peers. The limit is needed because any peer can send pings under new peer IDs. */
-const maxMembers = 4096
+/** Time in ms within which a connected peer must respond to a probe. */
+const probeTimeout = 5_000
+/** Interval in ms at which a hub probes the unresponsive peers whose ping is still valid, and their number at a time. */
+const recheckInterval = 60_000
+const concurrentProbes = 64
 
 export class Members {
   readonly #components: MembersComponents
@@ -65,9 +75,13 @@ export class Members {
   readonly #removed = new Set<string>()
   /** The IDs of the peers that `left` is checking. A peer that disconnects again during its check appears twice. */
   readonly #leaving: string[] = []
+  /** The ping that each peer had when a probe of it last failed. */
+  readonly #failedProbes = new LruMap<string, Metric>(maxPeers)
   readonly #unsaved = new Map<string, StoreOperation>()
   #searchedAt = -Infinity
   #isLoaded = false
+  /** True if the last refresh found online peers for which the list has no room. */
+  isOverLimit = false
   /** The monotonic time at which another trusted server was last seen online. Initially, this peer's start time. */
   #accompaniedAt: number
 
@@ -80,14 +94,16 @@ export class Members {
    * Returns true if this peer may act on its system time, which can be arbitrary after a boot without a network. One of
    * these conditions must hold:
    * - Another trusted server is online, and its clock agrees with this peer's clock.
-   * - This peer knows no other trusted server.
+   * - This peer knows no other trusted server, and no ping shows that its clock is ahead.
    * - This peer has run for a week without seeing another trusted server.
    */
   isClockReliable (): boolean {
     const { monitor, clock } = this.#components
     if (!this.#isLoaded || monitor.clocks() === undefined) return false
     const servers = this.#trustedServers()
-    if (servers.length === 0 || monotonicTime(clock) - this.#accompaniedAt >= retention) return true
+    // A clock that is far ahead makes all pings look expired, so that this peer may never have listed another server.
+    if (servers.length === 0) return clockLead(this.#components) === 0
+    if (monotonicTime(clock) - this.#accompaniedAt >= retention) return true
     const agreeing = new Set(agreeingPeers(this.#components).map(String))
     return servers.some(({ id, state }) => state === 'present' && agreeing.has(id.toString()))
   }
@@ -112,14 +128,17 @@ export class Members {
   }
 
   /**
-   * Returns the IDs of the disconnected peers that do not respond, or whose connection has just closed. Their metrics
-   * may still be valid.
+   * Returns the IDs of the disconnected peers that do not respond, or whose connection has just closed, and of
+   * those that have failed a probe since their last ping. Their metrics may still be valid.
    */
   unreachable (): ReadonlySet<string> {
     const ids = new Set(this.#leaving)
     for (const [key, { state }] of this.#known) if (state === 'silent') ids.add(key)
-    if (ids.size === 0) return ids
-    for (const peer of this.#components.transport.connectedPeers()) ids.delete(peer.toString())
+    if (ids.size > 0) { for (const peer of this.#components.transport.connectedPeers()) ids.delete(peer.toString()) }
+    for (const ping of this.#failedProbes.values()) {
+      if (ping === validMetric(this.#components.monitor, 'ping', ping.peer)) ids.add(ping.peer.toString())
+      else this.#failedProbes.delete(ping.peer.toString())
+    }
     return ids
   }
 
@@ -128,10 +147,12 @@ export class Members {
    * closed, or else when its last ping expired.
    */
   goneSince (): ReadonlyMap<string, number> {
-    const pingLifetime = 2 * this.#components.options.monitorPingInterval
+    const { monitor, options } = this.#components
+    const lifetimeOf = (peer: PeerId): number =>
+      Math.max(2 * options.monitorPingInterval, monitor.latestPing(peer)?.life ?? 0)
     return new Map(
-      [...this.#known].flatMap(([key, { state, since, lastSeen }]) =>
-        state === 'silent' && lastSeen !== undefined ? [[key, Math.min(since, lastSeen + pingLifetime)]] : []
+      [...this.#known].flatMap(([key, { id, state, since, lastSeen }]) =>
+        state === 'silent' && lastSeen !== undefined ? [[key, Math.min(since, lastSeen + lifetimeOf(id))]] : []
       )
     )
   }
@@ -145,10 +166,13 @@ export class Members {
     const load = async (): Promise<unknown> => await this.#load({ signal }).then(() => this.#isLoaded = true, onError)
     await load()
     let polls = 0
-    await every(clock, pollInterval, async (options) => {
-      if (!this.#isLoaded && ++polls % pollsPerLoad === 0) await load()
-      await this.refresh(options)
-    }, { signal, onError })
+    await Promise.all([
+      every(clock, pollInterval, async (options) => {
+        if (!this.#isLoaded && ++polls % pollsPerLoad === 0) await load()
+        await this.refresh(options)
+      }, { signal, onError }),
+      every(clock, recheckInterval, async (options) => await this.#recheck(options), { signal, onError })
+    ])
   }
 
   /** Handles a new or changed pin. */
@@ -161,6 +185,7 @@ export class Members {
    * last ping stays valid for a while even if it is gone.
    */
   async left (peer: PeerId, options: AbortOptions = {}): Promise<void> {
+    if (!this.#isJudgeOf(peer)) return
     const key = peer.toString()
     this.#leaving.push(key)
     await this.#checkAlive(peer, options).finally(() => this.#leaving.splice(this.#leaving.indexOf(key), 1))
@@ -172,14 +197,63 @@ export class Members {
     await clock.sleep(reconnectGrace, options)
     const member = this.#known.get(peer.toString())
     if (member?.state !== 'present' || transport.connectedPeers().some((other) => other.equals(peer))) return
+    if (await this.#responds(peer, responseTimeout, options)) return
+    this.#missed(peer.toString(), { ...member, since })
+    await this.#save(options)
+  }
+
+  /** Called when a peer connects. In a large cluster, no ping follows that would show that the peer is back. */
+  connected (peer: PeerId): void {
+    const { monitor, scale } = this.#components
+    const key = peer.toString()
+    const member = this.#known.get(key)
+    this.#failedProbes.delete(key)
+    if (scale.isLarge && member?.state === 'silent' && isOnline(monitor, peer)) {
+      this.#put(key, { ...member, state: 'present' })
+    }
+  }
+
+  /** Returns true if a peer responds to a call. Otherwise it counts as unreachable until it pings or connects. */
+  async probe (peer: PeerId, options: AbortOptions = {}): Promise<boolean> {
+    const { transport, monitor, clock } = this.#components
+    const [key, since] = [peer.toString(), clock.now()]
+    const isConnected = transport.connectedPeers().some((other) => other.equals(peer))
+    if (await this.#responds(peer, isConnected ? probeTimeout : responseTimeout, options)) {
+      this.connected(peer)
+      return true
+    }
+    const [ping, member] = [validMetric(monitor, 'ping', peer), this.#known.get(key)]
+    if (ping !== undefined) this.#failedProbes.set(key, ping)
+    if (member?.state === 'present' && this.#isJudgeOf(peer)) this.#missed(key, { ...member, since })
+    return false
+  }
+
+  /**
+   * Returns true if a failed call shows that a peer is offline. In a large cluster, most members cannot dial each other,
+   * but all of them reach the main hubs.
+   */
+  #isJudgeOf (peer: PeerId): boolean {
+    const { self, scale } = this.#components
+    return !scale.isLarge || scale.mainHubs.some((hub) => hub.equals(self) || hub.equals(peer))
+  }
+
+  /** Probes the peers that failed a call, because their next ping may be minutes away. */
+  async #recheck (options: AbortOptions): Promise<void> {
+    const { monitor, scale } = this.#components
+    const doubtful = [...scale.isLarge ? this.#known.values() : []]
+      .filter(({ id, state }) => state === 'silent' && isOnline(monitor, id))
+    await forEachConcurrently(doubtful, concurrentProbes, async ({ id }) => void await this.probe(id, options))
+  }
+
+  async #responds (peer: PeerId, timeout: number, options: AbortOptions): Promise<boolean> {
+    const { rpc, clock } = this.#components
     try {
-      await timedCall(this.#components, peer, 'Cluster.Version', {}, options)
+      await within(clock, timeout, options, async (limited) => await rpc.call(peer, 'Cluster.Version', {}, limited))
+      return true
     } catch (error) {
       options.signal?.throwIfAborted()
       // An authorization error shows that the remote peer is alive, although it does not trust the local peer.
-      if (isAuthorizationError(error)) return
-      this.#missed(peer.toString(), { ...member, since })
-      await this.#save(options)
+      return isAuthorizationError(error)
     }
   }
 
@@ -204,7 +278,8 @@ export class Members {
     const { self, monitor, clock } = this.#components
     const now = clock.now()
     const pinged = new Set<string>()
-    for (const { peer, receivedAt } of monitor.latestValid('ping')) {
+    for (const metric of monitor.latestValid('ping')) {
+      const { peer, receivedAt } = metric
       const key = peer.toString()
       const at = Number(receivedAt / 1_000_000n)
       const before = this.#known.get(key)
@@ -212,8 +287,10 @@ export class Members {
       if (peer.equals(self) || (before?.state === 'silent' && before.since >= at && before.since <= now)) continue
       pinged.add(key)
       this.#removed.delete(key)
+      if (before?.state === 'present' && before.ping === metric) continue
       const ping = monitor.latestPing(peer)
       this.#put(key, {
+        ping: metric,
         id: peer,
         name: (ping?.peerName ?? before?.name ?? '').slice(0, maxName),
         kind: ping === undefined ? before?.kind ?? 'server' : isTab(monitor, peer) ? 'tab' : 'server',
@@ -226,6 +303,7 @@ export class Members {
         savedSeen: before?.savedSeen ?? 0
       })
     }
+    this.isOverLimit = this.#known.size >= maxPeers && [...pinged].some((key) => !this.#known.has(key))
     if (this.#trustedServers().some(({ id }) => pinged.has(id.toString()))) this.#accompaniedAt = monotonicTime(clock)
     for (const [key, member] of this.#known) if (!pinged.has(key)) await this.#miss(key, member, options)
     await this.#save(options)
@@ -319,7 +397,7 @@ export class Members {
 
   #put (key: string, member: KnownMember): void {
     const before = this.#known.get(key)
-    if (before === undefined && this.#known.size >= maxMembers) return
+    if (before === undefined && this.#known.size >= maxPeers && !this.#makeRoom(member)) return
     const isChanged = before === undefined || before.name !== member.name || before.kind !== member.kind
       || before.state !== member.state || before.host !== member.host
     const { lastSeen = 0 } = member
@@ -330,6 +408,20 @@ export class Members {
       this.#unsaved.set(key, { type: 'put', key: prefix + key, value: encodeMember(member) })
     }
     if (isChanged) this.#components.onChange(plain(member))
+  }
+
+  /**
+   * Forgets the unresponsive peer that was seen longest ago, for an online one. The list is limited, because any peer can
+   * send pings under new peer IDs. Returns false if no peer may be forgotten.
+   */
+  #makeRoom ({ state }: KnownMember): boolean {
+    let oldest: KnownMember | undefined
+    for (const member of state === 'present' ? this.#known.values() : []) {
+      if (member.state !== 'silent' || member.isHolder || this.#isPermanent(member)) continue
+      if (oldest === undefined || (member.lastSeen ?? 0) < (oldest.lastSeen ?? 0)) oldest = member
+    }
+    if (oldest !== undefined) this.#drop(oldest.id.toString(), oldest)
+    return oldest !== undefined
   }
 
   #drop (key: string, member: KnownMember): void {

@@ -32,7 +32,7 @@ interface Attempt {
   readonly at: number
 }
 
-type Components = Pick<PeerContext, 'self' | 'transport' | 'monitor' | 'rpc' | 'clock' | 'random' | 'log'>
+type Components = Pick<PeerContext, 'self' | 'transport' | 'monitor' | 'scale' | 'rpc' | 'clock' | 'random' | 'log'>
 
 export class PeerDiscovery {
   readonly #components: Components
@@ -62,13 +62,13 @@ export class PeerDiscovery {
   }
 
   /**
-   * Returns the live servers that this peer is not connected to. Also resets the dial backoff of every peer that is
-   * not in the result.
+   * Returns the live servers that this peer is not connected to, or only the main hubs in a large cluster. Also resets
+   * the dial backoff of every peer that is not in the result.
    */
   #unconnected (connected: readonly PeerId[]): readonly PeerId[] {
-    const { self, monitor } = this.#components
+    const { self, monitor, scale } = this.#components
     const connectedIds = new Set(connected.map(String))
-    const unconnected = onlineServers(monitor).filter((peer) =>
+    const unconnected = (scale.isLarge ? scale.mainHubs : onlineServers(monitor)).filter((peer) =>
       !peer.equals(self) && !connectedIds.has(peer.toString())
     )
     const names = new Set(unconnected.map(String))

@@ -1,6 +1,7 @@
 /** Lists, adds and joins cluster peers. */
 import type { PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { mapConcurrently } from '../../base/async/concurrently.ts'
 import { within } from '../../base/async/signals.ts'
 import type { AbortOptions, Logger } from '../../base/component.ts'
 import { errorText } from '../../base/component.ts'
@@ -19,11 +20,16 @@ import { isTab } from './peer-profile.ts'
 const maxIpfsAddresses = 32
 /** Timeout in ms of the ID request to the local IPFS. */
 const ipfsIdTimeout = 10_000
+/** In a large cluster, the number of peers that a response names, and the number of IPFS nodes that are connected. */
+const [maxNamed, maxSwarms] = [8, 24]
+const concurrentRequests = 128
 
-type Components = Pick<
-  PeerContext,
-  'self' | 'options' | 'transport' | 'connector' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'
->
+type Components =
+  & { readonly unreachable: () => ReadonlySet<string> }
+  & Pick<
+    PeerContext,
+    'self' | 'options' | 'transport' | 'connector' | 'consensus' | 'monitor' | 'scale' | 'rpc' | 'clock' | 'log'
+  >
 
 export class PeersService {
   readonly #components: Components
@@ -36,10 +42,15 @@ export class PeersService {
     this.#limitedLog = limitedLog(components.log)
   }
 
-  async id (options: AbortOptions = {}): Promise<PeerInfo> {
-    const { self, transport, consensus, options: { peername, lightPeer } } = this.#components
-    const clusterPeers = await consensus.peerset.peers()
-    const others = clusterPeers.filter((peer) => !peer.equals(self))
+  /**
+   * Describes this peer. In a large cluster, it gives the addresses of only a few peers. With `isBrief`, it also lists
+   * only those, because a list of all members from each member would grow with the square of their number.
+   */
+  async id (options: AbortOptions = {}, isBrief = false): Promise<PeerInfo> {
+    const { self, transport, consensus, scale, options: { peername, lightPeer } } = this.#components
+    const named = scale.isLarge ? [self, ...scale.neighbors(maxNamed)] : undefined
+    const clusterPeers = (isBrief ? named : undefined) ?? await consensus.peerset.peers()
+    const others = (named ?? clusterPeers).filter((peer) => !peer.equals(self))
     const [clusterPeersAddresses, ipfs] = await Promise.all([transport.addressesOf(others), this.#ipfsId(options)])
     return {
       id: self,
@@ -59,22 +70,19 @@ export class PeersService {
   /**
    * Yields information about each peer as soon as that peer responds. Peers that deny the request are left out. If the
    * local peer has no other cluster members, the list also includes peers that rejected the local peer's cluster
-   * secret.
+   * secret. In a large cluster, the peers that are not connected are described from their pings.
    */
   async *all (options: AbortOptions = {}): AsyncGenerator<PeerInfo> {
-    const members = await this.#components.consensus.peerset.peers()
-    const waiting = new Map(members.map((peer) => {
-      const key = peer.toString()
-      return [key, this.#idOf(peer, options).then((info) => ({ key, info }))]
-    }))
-    while (waiting.size > 0) {
-      const { key, info } = await Promise.race(waiting.values())
-      waiting.delete(key)
-      options.signal?.throwIfAborted()
-      if (info !== undefined) {
-        yield isTab(this.#components.monitor, info.id) ? { ...info, light: true } : info
-      }
-    }
+    const { self, transport, consensus, scale, unreachable } = this.#components
+    const members = await consensus.peerset.peers()
+    const connected = new Set([self, ...transport.connectedPeers()].map(String))
+    const { called = [], others = [] } = Object.groupBy(
+      members,
+      (peer) => !scale.isLarge || connected.has(peer.toString()) ? 'called' : 'others'
+    )
+    yield* this.#query(called, options)
+    const silent = unreachable()
+    for (const peer of others) yield this.#fromPing(peer, silent.has(peer.toString()))
     if (members.length < 2) {
       for (const peer of await this.#components.transport.refusals?.() ?? []) yield unreachablePeer(peer, otherSecret)
     }
@@ -111,8 +119,9 @@ export class PeersService {
 
   /** Connects the local IPFS to the IPFS nodes of the other peers, on a best-effort basis. */
   async connectSwarms (options: AbortOptions = {}): Promise<void> {
-    const { self, connector, log } = this.#components
-    for await (const { id, error, ipfs } of this.all(options)) {
+    const { self, connector, log, consensus, scale } = this.#components
+    const peers = scale.isLarge ? scale.neighbors(maxSwarms) : await consensus.peerset.peers()
+    for await (const { id, error, ipfs } of this.#query(peers, options)) {
       if (id.equals(self) || error !== '' || ipfs === undefined || ipfs.error !== '' || ipfs.addresses.length === 0) {
         continue
       }
@@ -122,6 +131,23 @@ export class PeersService {
         log.debug('failed to connect to the IPFS node of', id.toString(), errorText(failure))
       }
     }
+  }
+
+  /** Yields the responses in the order in which they arrive. */
+  async *#query (peers: readonly PeerId[], options: AbortOptions): AsyncGenerator<PeerInfo> {
+    const request = async (peer: PeerId): Promise<PeerInfo | undefined> => await this.#idOf(peer, options)
+    for await (const outcome of mapConcurrently(peers, concurrentRequests, request, 'completion')) {
+      options.signal?.throwIfAborted()
+      const info = 'value' in outcome ? outcome.value : undefined
+      if (info !== undefined) yield isTab(this.#components.monitor, info.id) ? { ...info, light: true } : info
+    }
+  }
+
+  /** Describes a peer without calling it. Its ping has neither its version nor its cluster addresses. */
+  #fromPing (peer: PeerId, isUnreachable: boolean): PeerInfo {
+    if (isUnreachable) return unreachablePeer(peer, 'the peer does not respond')
+    const { peerName = '', ipfsId: id, light } = this.#components.monitor.latestPing(peer) ?? {}
+    return { ...unreachablePeer(peer, ''), peerName, light, ipfs: { id, addresses: [], error: '' } }
   }
 
   async #idOf (peer: PeerId, options: AbortOptions): Promise<PeerInfo | undefined> {

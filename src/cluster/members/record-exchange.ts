@@ -8,11 +8,12 @@ import { backoffTime } from '../../base/async/backoff.ts'
 import { forEachConcurrently } from '../../base/async/concurrently.ts'
 import { LruMap } from '../../base/collections/bounded-map.ts'
 import { type AbortOptions, errorText, timeSince } from '../../base/component.ts'
+import { maxPeers } from '../../network/monitor/pace.ts'
 import type { PeerContext } from '../components.ts'
 import { isAuthorizationError } from '../errors.ts'
 import { onlinePeers, profileOf } from './peer-profile.ts'
 
-type Components = Pick<PeerContext, 'self' | 'options' | 'monitor' | 'clock' | 'log'>
+type Components = Pick<PeerContext, 'self' | 'options' | 'monitor' | 'scale' | 'clock' | 'log'>
 type Result = 'accepted' | 'refused' | 'failed'
 
 export interface ExchangedRecords {
@@ -36,13 +37,14 @@ interface Attempt {
 
 /** The number of concurrent calls, and the number of servers that one call of `catchUp` handles. */
 const maxCalls = 16
-const maxServers = 4096
+/** The number of servers that one call of `catchUp` handles in a large cluster. */
+const maxCallsOfHub = 256
 const longestBackoff = 3_600_000
 
 export class RecordExchange {
   readonly #components: Components
   readonly #records: ExchangedRecords
-  readonly #attempts = new LruMap<string, Attempt>(maxServers)
+  readonly #attempts = new LruMap<string, Attempt>(maxPeers)
 
   constructor (components: Components, records: ExchangedRecords) {
     this.#components = components
@@ -58,16 +60,21 @@ export class RecordExchange {
     return results.has('accepted') || !results.has('refused')
   }
 
-  /** Exchanges records with some of the servers that may lack one. */
+  /**
+   * Exchanges records with some of the servers that may lack one. In a large cluster, the hubs pass them on, so any other
+   * server calls only the main hubs.
+   */
   async catchUp (options: AbortOptions): Promise<void> {
-    const due = this.#servers().filter((peer) => this.#isDue(peer)).slice(0, maxCalls)
-    await Promise.all(due.map(async (peer) => await this.#exchange(peer, options)))
+    const { scale } = this.#components
+    const due = this.#servers(scale.pollsMembers ? undefined : scale.mainHubs).filter((peer) => this.#isDue(peer))
+      .slice(0, scale.isLarge ? maxCallsOfHub : maxCalls)
+    await forEachConcurrently(due, maxCalls, async (peer) => void await this.#exchange(peer, options))
   }
 
   /** Returns the other online servers that run pinswarm. */
-  #servers (): readonly PeerId[] {
+  #servers (among = onlinePeers(this.#components.monitor)): readonly PeerId[] {
     const { self, monitor } = this.#components
-    return onlinePeers(monitor).filter((peer) =>
+    return among.filter((peer) =>
       !peer.equals(self) && this.#records.isFor?.(peer) !== false && profileOf(monitor, peer).kind === 'server'
     )
   }

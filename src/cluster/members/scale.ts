@@ -3,8 +3,12 @@
  * hubs keep the regular ping interval, accept a connection from every member, and call every member.
  */
 import type { PeerId } from '@libp2p/interface'
+import { shuffled } from '../../base/collections/shuffle.ts'
 import { monotonicTime } from '../../base/component.ts'
-import { largeClusterSize } from '../../network/monitor/pace.ts'
+import type { Metric } from '../../network/monitor/metric.ts'
+import type { MetricPolicy } from '../../network/monitor/monitor.ts'
+import { largeClusterSize, paceOf } from '../../network/monitor/pace.ts'
+import type { NetworkScale } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
 import { onlinePeers } from './peer-profile.ts'
 
@@ -13,21 +17,38 @@ const mainHubCount = 3
 /** How long the members of a large cluster are not counted again, in ms. */
 const countLifetime = 5000
 
-interface Count {
-  readonly at: number
+/** How long the size that a trusted peer has reported stays valid, in ms. */
+const reportLifetime = 600_000
+/** The half-life in ms of the largest recent size. Members that pinged at that size keep its intervals for a while. */
+const peakHalfLife = 3_600_000
+/** The factor by which another peer may count more members than this one. */
+const countTolerance = 1.5
+/** The TTL in ms that any metric may have. It exceeds that of a hidden tab. */
+const alwaysAllowedTtl = 300_000
+
+export interface MemberCounts {
   readonly online: number
+  /** The number of online peers for which `isRecognized` is true. */
   readonly recognized: number
-  readonly candidates: readonly PeerId[]
 }
 
-type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'clock' | 'admission'>
+interface Count extends MemberCounts {
+  readonly at: number
+  readonly mainHubs: readonly PeerId[]
+}
+
+type Components = Pick<
+  PeerContext,
+  'self' | 'options' | 'transport' | 'consensus' | 'monitor' | 'clock' | 'random' | 'admission'
+>
 
 /** @internal */
-export class ClusterScale {
+export class ClusterScale implements NetworkScale, MetricPolicy {
   readonly #components: Components
   #count: Count | undefined
-  /** Whether other servers name this one in `trusted_peers`, although its own list does not. */
-  isNamedByOthers = false
+  #report = { online: 0, recognized: 0, at: -Infinity }
+  #peak = { size: 0, at: 0 }
+  #isNamedByOthers = false
 
   constructor (components: Components) {
     this.#components = components
@@ -43,34 +64,75 @@ export class ClusterScale {
 
   /** The number of online peers, including this one. It is 0 with Raft, whose clusters never count as large. */
   get size (): number {
-    return this.#counted().online
+    return this.#sizes().online
+  }
+
+  /** The numbers of peers whose ping this peer has. */
+  get counts (): MemberCounts {
+    const { online, recognized } = this.#counted()
+    return { online, recognized }
   }
 
   /**
-   * True if this peer publishes its metrics less often, and leaves the routine calls to all members to the hubs.
+   * True if this peer publishes its metrics less often.
    */
   get isPaced (): boolean {
     return this.sizeFor(this.#components.self) > largeClusterSize && !this.isHub
   }
 
+  /** False if this peer must not call every member, because it would have to dial them all. */
+  get pollsMembers (): boolean {
+    return !this.isLarge || this.isHub
+  }
+
   get isHub (): boolean {
     const { self, options, consensus: { trust }, admission } = this.#components
     if (options.lightPeer !== undefined) return false
-    return this.isNamedByOthers || trust.isNamed?.(self) === true || admission?.()?.isAuditor === true
+    return this.#isNamedByOthers || trust.isNamed?.(self) === true || admission?.()?.isAuditor === true
       || this.mainHubs.some((hub) => hub.equals(self))
   }
 
-  /** The hubs to which all members stay connected. They may include this peer. Empty unless the cluster is large. */
+  /**
+   * The hubs to which all members stay connected: the trusted, online servers that are first in line to become the
+   * reconciler or, without repair, the author of the replication report. They may include this peer. Empty unless the
+   * cluster is large.
+   */
   get mainHubs (): readonly PeerId[] {
-    return this.candidates.slice(0, mainHubCount)
+    return this.#counted().mainHubs
   }
 
-  /**
-   * The trusted, online servers in the order in which they become the reconciler or, without repair, the author of the
-   * replication report. Empty unless the cluster is large.
-   */
-  get candidates (): readonly PeerId[] {
-    return this.#counted().candidates
+  /** Returns up to `count` other peers that this peer reaches: the main hubs, and then random connected peers. */
+  neighbors (count: number): readonly PeerId[] {
+    const { self, transport, random } = this.#components
+    const peers = new Map(
+      [...this.mainHubs, ...shuffled(transport.connectedPeers(), random)].map((peer) => [peer.toString(), peer])
+    )
+    peers.delete(self.toString())
+    return [...peers.values()].slice(0, count)
+  }
+
+  /** Records the counts of a trusted peer. A peer that receives little gossip would otherwise count too few members. */
+  reported ({ online, recognized }: MemberCounts): void {
+    const at = monotonicTime(this.#components.clock)
+    // A hub that has just started reports too few members, so a lower count applies only when the last one is old.
+    if (online < this.#report.online && at - this.#report.at < reportLifetime / 2) return
+    this.#report = { online, recognized, at }
+    this.#count = undefined
+  }
+
+  /** Records that another peer names this one in `trusted_peers`. `init --peers` and `join` list only other peers. */
+  namedByOthers (): void {
+    this.#isNamedByOthers = !this.#components.options.followerMode
+  }
+
+  /** Limits the TTL of an untrusted peer's metrics to what the size of the cluster requires. */
+  longestTtl ({ name, peer }: Metric): number {
+    const { consensus: { trust }, clock } = this.#components
+    const at = monotonicTime(clock)
+    const size = Math.max(this.size, this.#peak.size * 0.5 ** (Math.abs(at - this.#peak.at) / peakHalfLife))
+    this.#peak = { size, at }
+    if (size <= largeClusterSize || trust.isTrusted(peer)) return Infinity
+    return Math.max(alwaysAllowedTtl, paceOf(name, countTolerance * size).ttl)
   }
 
   /**
@@ -78,7 +140,7 @@ export class ClusterScale {
    * count, so that invented peers cannot make it ping less often.
    */
   sizeFor (peer: PeerId): number {
-    const { online, recognized } = this.#counted()
+    const { online, recognized } = this.#sizes()
     return this.isRecognized(peer) ? recognized : online
   }
 
@@ -92,7 +154,18 @@ export class ClusterScale {
   /** Differs from `trust.isTrusted`, by which every peer trusts itself. */
   #isTrusted (peer: PeerId): boolean {
     const { self, consensus: { trust } } = this.#components
-    return peer.equals(self) ? this.isNamedByOthers || trust.includesSelf?.() !== false : trust.isTrusted(peer)
+    return peer.equals(self) ? this.#isNamedByOthers || trust.includesSelf?.() !== false : trust.isTrusted(peer)
+  }
+
+  #sizes (): MemberCounts {
+    const [own, report] = [this.#counted(), this.#report]
+    if (!this.#isReportedLarge()) return own
+    return { online: Math.max(own.online, report.online), recognized: Math.max(own.recognized, report.recognized) }
+  }
+
+  #isReportedLarge (): boolean {
+    const { online, at } = this.#report
+    return online > largeClusterSize && monotonicTime(this.#components.clock) - at < reportLifetime
   }
 
   #counted (): Count {
@@ -100,16 +173,20 @@ export class ClusterScale {
     const at = monotonicTime(clock)
     if (this.#count !== undefined && Math.abs(at - this.#count.at) < countLifetime) return this.#count
     const peers = consensus.name === 'raft' ? [] : onlinePeers(monitor)
-    if (peers.length <= largeClusterSize) return { at, online: peers.length, recognized: peers.length, candidates: [] }
+    const { length: online } = peers
+    if (online <= largeClusterSize && !this.#isReportedLarge()) return { at, online, recognized: online, mainHubs: [] }
     const candidates = peers.flatMap((peer) => {
       const ping = this.#isTrusted(peer) ? monitor.latestPing(peer) : undefined
       return ping?.verifies === true ? { peer, order: `${ping.reconciler === true ? 0 : 1}${peer.toString()}` } : []
     })
+    // A peer that lacks most pings would find itself among the first candidates, so it chooses only among the others.
+    const isInformed = !this.#isReportedLarge() || online >= this.#report.online / 2
     return this.#count = {
       at,
-      online: peers.length,
+      online,
       recognized: peers.filter((peer) => this.isRecognized(peer)).length,
-      candidates: candidates.sort((one, other) => one.order < other.order ? -1 : 1).map(({ peer }) => peer)
+      mainHubs: candidates.filter(({ peer }) => isInformed || !peer.equals(this.#components.self))
+        .sort((one, other) => one.order < other.order ? -1 : 1).slice(0, mainHubCount).map(({ peer }) => peer)
     }
   }
 }

@@ -2,6 +2,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { AbortOptions } from '../../base/component.ts'
 import { InsufficientAllocationsError, PinRefusedError } from '../../base/errors.ts'
+import { fit, type FitOf } from '../../model/pin/fit.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import { isEverywhere } from '../../model/pin/pin.ts'
 import type { AllocationRequest } from '../allocator/allocator.ts'
@@ -11,11 +12,13 @@ import { isTab } from '../members/peer-profile.ts'
 import { candidatesFor, exclusionOf, noSpace } from './candidates.ts'
 
 export interface AllocationComponents
-  extends Pick<PeerContext, 'options' | 'consensus' | 'monitor' | 'allocator' | 'admission'>
+  extends Pick<PeerContext, 'options' | 'consensus' | 'monitor' | 'allocator' | 'admission' | 'scale'>
 {
   readonly replicas: Pick<HolderService, 'mayHold'>
   /** Returns the IDs of the peers that are being drained. */
   readonly draining: () => ReadonlySet<string>
+  /** Returns the IDs of the peers that have probably stopped. */
+  readonly unreachable: () => ReadonlySet<string>
 }
 
 export type Holders = Pick<AllocationRequest, 'current' | 'full' | 'fitOf' | 'affinity'>
@@ -68,6 +71,21 @@ export class PinAllocation {
       && exclusionOf(this.#components, peer) === undefined
   }
 
+  /**
+   * Ranks unreachable peers after those with free space. The metrics of a stopped peer stay valid for a while, and an
+   * upload to it would fail. It is still chosen if the replication factors need it, and fetches its copy when it returns.
+   */
+  preferringReachable (fitOf: FitOf | undefined): FitOf | undefined {
+    const unreachable = this.#components.unreachable()
+    if (unreachable.size === 0) return fitOf
+    // A large cluster has enough other peers for the maximum number of copies, and a stopped one is listed for longer.
+    const lowered = this.#components.scale.isLarge ? fit.short : fit.reserved
+    return (peer) => {
+      const rank = fitOf?.(peer) ?? fit.free
+      return rank < lowered && unreachable.has(peer.toString()) ? lowered : rank
+    }
+  }
+
   /** Runs the allocator. Draining holders do not count, but stay listed until the reconciler has replaced them. */
   allocate (
     pin: Pin,
@@ -95,6 +113,7 @@ export class PinAllocation {
       replicationFactorMin: min,
       replicationFactorMax: pin.replicationFactorMax,
       ...holders,
+      ...this.#components.scale.isLarge && { fitOf: this.preferringReachable(holders.fitOf) },
       priority: pin.userAllocations,
       blacklist,
       metrics,

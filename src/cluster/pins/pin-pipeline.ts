@@ -40,14 +40,14 @@ interface Components
   readonly replicas: RepeatedAddComponents['replicas']
   /** Keeps the adds that cannot look up their CID. Only a tab has it. */
   readonly deferred: DeferredAdds | undefined
-  /** Returns the IDs of the peers that have probably stopped. */
-  readonly unreachable: () => ReadonlySet<string>
   /**
    * Returns the ledger that tracks the peers' free space. Without one, as in a browser tab, allocation ignores the size
    * of a pin.
    */
   readonly space?: (() => SpaceLedger | undefined) | undefined
 }
+
+const maxFirstHolders = 5
 
 /** Handles pin, update and unpin requests, and allocates pins to peers. */
 export class PinPipeline {
@@ -130,9 +130,9 @@ export class PinPipeline {
   allocateNew (options: Partial<PinOptions>, fitOf?: FitOf): readonly PeerId[] {
     this.#refuseFollower()
     const pin = this.#prepare(pinWith(unknownCid, options), undefined)
-    if (isEverywhere(pin)) return this.#livePeers(fitOf)
+    if (isEverywhere(pin)) return this.#firstHolders(this.#livePeers(fitOf))
     try {
-      return this.allocation.allocate(pin, { current: [], fitOf: this.#preferringReachable(fitOf) })
+      return this.allocation.allocate(pin, { current: [], fitOf: this.allocation.preferringReachable(fitOf) })
     } catch (error) {
       this.#logCandidates(pin, 'new content', error)
       throw error
@@ -140,16 +140,15 @@ export class PinPipeline {
   }
 
   /**
-   * Ranks unreachable peers after those with free space. The metrics of a stopped peer stay valid for a while, and an
-   * upload to it would fail. It is still chosen if the replication factors need it, and fetches its copy when it returns.
+   * Selects the peers that receive the blocks of an upload that is pinned everywhere. In a large cluster these are only
+   * this peer, the main hubs and a few neighbors. All others fetch the content once it is pinned.
    */
-  #preferringReachable (fitOf: FitOf | undefined): FitOf | undefined {
-    const unreachable = this.#components.unreachable()
-    if (unreachable.size === 0) return fitOf
-    return (peer) => {
-      const rank = fitOf?.(peer) ?? fit.free
-      return rank === fit.free && unreachable.has(peer.toString()) ? fit.reserved : rank
-    }
+  #firstHolders (peers: readonly PeerId[]): readonly PeerId[] {
+    const { self, scale, unreachable } = this.#components
+    if (!scale.isLarge) return peers
+    const [candidates, silent] = [new Set(peers.map(String)), unreachable()]
+    return union([self], scale.neighbors(Infinity), peers)
+      .filter((peer) => candidates.has(peer.toString()) && !silent.has(peer.toString())).slice(0, maxFirstHolders)
   }
 
   async unpin (cid: CID, { unlessChanged, ...abort }: ChangeOptions = {}): Promise<Pin> {

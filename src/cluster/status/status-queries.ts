@@ -17,7 +17,10 @@ import type { StatusOptions } from '../types.ts'
 import { reportedFailures } from './light-peer-filter.ts'
 import { GlobalInfoBuilder, placeholderInfo } from './pin-infos.ts'
 
-type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
+type Components = Pick<
+  PeerContext,
+  'self' | 'options' | 'consensus' | 'scale' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'
+>
 type Method = 'PinTracker.Status' | 'PinTracker.Recover'
 interface Query {
   readonly cid: CID
@@ -102,11 +105,14 @@ export class StatusQueries {
     members: readonly PeerId[],
     responses: ReadonlyArray<readonly [PeerId, PeerResponse]>
   ): GlobalPinInfo {
-    const { monitor, clock } = this.#components
+    const { monitor, scale, clock } = this.#components
     const now = clock.now()
     const builder = new GlobalInfoBuilder()
     const fillIn = (peer: PeerId, status: 'unpinned' | 'remote' | 'cluster_error', error?: unknown): void => {
-      builder.add(placeholderInfo(pin ?? cid, { peer, ping: monitor.latestPing(peer), status, error, now }))
+      const ping = monitor.latestPing(peer)
+      // The addresses of thousands of peers that do not hold the pin would take megabytes.
+      const brief = ping && scale.isLarge ? { peerName: ping.peerName, ipfsId: ping.ipfsId, ipfsAddresses: [] } : ping
+      builder.add(placeholderInfo(pin ?? cid, { peer, ping: brief, status, error, now }))
     }
     const wasQueried = ([peer]: readonly [PeerId, PeerResponse]): boolean =>
       pin !== undefined && this.#isHeldBy(pin, peer, members)

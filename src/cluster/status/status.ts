@@ -23,7 +23,10 @@ import { selectedLines } from './selected-status.ts'
 import type { LostPeers } from './status-queries.ts'
 import { StatusQueries } from './status-queries.ts'
 
-type Components = Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'>
+type Components = Pick<
+  PeerContext,
+  'self' | 'options' | 'consensus' | 'scale' | 'monitor' | 'tracker' | 'rpc' | 'clock' | 'log'
+>
 
 /**
  * Another peer's status list may always have this many entries. Longer lists are accepted only if the local pinset is

@@ -1,6 +1,6 @@
 /** Starts, cancels and awaits all background tasks of a peer. */
 import { TaskGroup } from '../../base/async/task-group.ts'
-import type { AbortOptions, Startable } from '../../base/component.ts'
+import { type AbortOptions, errorText, type Startable } from '../../base/component.ts'
 import type { Bootstrapping, PeerContext } from '../components.ts'
 import type { Informer } from '../informer/informer.ts'
 import type { KuboFeeder } from '../ipfs/kubo-feeder.ts'
@@ -87,8 +87,9 @@ export class Background implements Startable {
   async start (): Promise<void> {
     const { bootstrap, members, metrics, context: { transport, tracker, options } } = this.#components
     this.#undo.push(
-      transport.onConnect(() => {
-        this.#schedulePing()
+      transport.onConnect((peer) => {
+        members.connected(peer)
+        this.#schedulePing(transport.connectedPeers().length === 1)
       }),
       transport.onDisconnect((peer) => {
         this.tasks.spawn('peer liveness check', async (abort) => {
@@ -127,6 +128,9 @@ export class Background implements Startable {
     this.tasks.abort()
     this.#ready.reject(this.tasks.signal.reason)
     await this.tasks.idle()
+    await this.#components.metrics.withdrawAll().catch((error: unknown) => {
+      this.#components.context.log.warn('failed to announce the shutdown:', errorText(error))
+    })
     if (this.#components.bootstrap !== undefined) await this.#components.bootstrap.stop()
   }
 
@@ -163,6 +167,7 @@ export class Background implements Startable {
   async announce ({ isLeaving = false, ...options }: AnnounceOptions): Promise<void> {
     if (!this.#isReady) return
     if (isLeaving) return await this.#components.metrics.publishFinalPing(options)
+    this.#components.metrics.resend()
     await this.publishInformers(options)
     await this.#components.metrics.publishPing(options)
   }
@@ -289,13 +294,18 @@ export class Background implements Startable {
     }
   }
 
-  /** Publishes an extra ping, so that a newly connected peer need not wait for the next regular one. */
-  #schedulePing (): void {
-    if (this.#isPingScheduled || !this.#isReady) return
+  /**
+   * Publishes an extra ping, so that a newly connected peer need not wait for the next regular one. In a large cluster,
+   * that peer requests the metrics instead, and only the first connection after an outage causes a ping.
+   */
+  #schedulePing (isFirst: boolean): void {
+    const { isLarge } = this.#components.context.scale
+    if (this.#isPingScheduled || !this.#isReady || (isLarge && !isFirst)) return
     this.#isPingScheduled = true
     this.tasks.spawn('ping after connect', async (abort) => {
       await this.#components.context.clock.sleep(connectPingDelay, abort)
       this.#isPingScheduled = false
+      if (isLarge) return await this.announce(abort)
       await this.#components.metrics.publishPing(abort)
       if (this.#components.context.monitor.latestValid('ping').length <= smallCluster) {
         await this.publishInformers(abort)

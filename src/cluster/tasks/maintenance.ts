@@ -11,7 +11,10 @@ import { closestFor } from '../pins/closest-peer.ts'
 import type { PinPipeline } from '../pins/pin-pipeline.ts'
 
 type Components =
-  & Pick<PeerContext, 'self' | 'options' | 'consensus' | 'freshness' | 'monitor' | 'tracker' | 'clock' | 'log'>
+  & Pick<
+    PeerContext,
+    'self' | 'options' | 'consensus' | 'scale' | 'freshness' | 'monitor' | 'tracker' | 'clock' | 'log'
+  >
   & {
     readonly pipeline: PinPipeline,
     readonly members: Pick<Members, 'isClockReliable'>,

@@ -3,38 +3,39 @@ import type { PeerId } from '@libp2p/interface'
 import { pauseFor, within, withTimeout } from '../../base/async/signals.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText } from '../../base/component.ts'
+import { nanoseconds } from '../../network/monitor/metric-store.ts'
 import type { Metric, PingValue } from '../../network/monitor/metric.ts'
+import { isVital, regularInterval, regularTtl } from '../../network/monitor/pace.ts'
 import { encodePingValue } from '../../network/monitor/ping-value.ts'
 import { isReachable } from '../../network/transport/addresses.ts'
 import type { PeerContext } from '../components.ts'
 import type { Informer } from '../informer/informer.ts'
 import { positionOf } from '../members/known-changes.ts'
 import { isOnline } from '../members/peer-profile.ts'
+import { PacedMetrics, type Reading } from './paced-metrics.ts'
 
 /**
- * Fallback TTL in ms for an informer that has no metric TTL. It determines how often the informer's metrics are
- * published.
+ * TTL in ms of the ping that a peer sends when it shuts down, and of a metric that it withdraws. It must be long enough
+ * that a receiver whose clock is slightly off does not see the metric as expired.
  */
-const defaultInformerInterval = 30_000
-/**
- * TTL in ms of the ping that a peer sends when it shuts down. It must be long enough that a receiver whose clock is
- * slightly off does not see the ping as expired.
- */
-const finalPingTtl = 10_000
+const finalTtl = 10_000
 /** Timeout in ms of the ID request to the local IPFS node. On timeout, the last known IPFS identity is used. */
 const ipfsIdTimeout = 5_000
 /** Time in ms after which a storage that does not respond counts as failed. It is shorter than the TTL of a ping. */
 const storageTimeout = 10_000
 
+const pingReading: Reading = { source: 'ping', name: 'ping', value: '', summary: '', weight: 0n, partitionable: false }
+
 type Components = Pick<
   PeerContext,
-  'self' | 'options' | 'connector' | 'consensus' | 'freshness' | 'monitor' | 'clock' | 'log'
+  'self' | 'options' | 'connector' | 'consensus' | 'freshness' | 'monitor' | 'scale' | 'clock' | 'random' | 'log'
 >
 
 /** Publishes metrics, and caches the last known IPFS identity. */
 export class MetricsPublisher {
   readonly #components: Components
   readonly #instance = crypto.getRandomValues(new Uint32Array(2)).reduce((text, part) => text + part.toString(36), '')
+  readonly #paced: PacedMetrics
   #identity: PingValue
   #isIpfsUp = false
   #storageFailure = ''
@@ -48,6 +49,7 @@ export class MetricsPublisher {
 
   constructor (components: Components) {
     this.#components = components
+    this.#paced = new PacedMetrics(components)
     this.#identity = { ...this.#self(), ipfsAddresses: [] }
   }
 
@@ -117,7 +119,11 @@ export class MetricsPublisher {
     // A hanging IPFS node must not delay the ping until the last one has expired, because this peer would seem offline.
     await within(clock, monitorPingInterval / 2, options, async () => await refreshing).catch(() => {})
     options.signal?.throwIfAborted()
-    await this.#publishPing(Math.max(this.#defaultTtl, this.#components.options.leastMetricTtl()), options)
+    // The position and the member list change on all members at once, and addresses change often.
+    const state = { ...this.#pingValue(), ipfsAddresses: [], position: undefined, memberList: undefined }
+    const reading = { ...pingReading, summary: encodePingValue(state), alarm: state.storageFailed }
+    const ttl = this.#paced.ttlOf(reading, this.#defaultTtl, monitorPingInterval === regularInterval)
+    if (ttl !== undefined) await this.#publishPing(Math.max(ttl, this.#components.options.leastMetricTtl()), options)
   }
 
   /**
@@ -125,33 +131,55 @@ export class MetricsPublisher {
    * not refreshed first, because a browser tab that is closing has no time for that.
    */
   async publishFinalPing (options: AbortOptions = {}): Promise<void> {
-    await this.#publishPing(finalPingTtl, options)
+    await Promise.all([this.#publishPing(finalTtl, options), this.#withdraw(({ name }) => isVital(name), options)])
+  }
+
+  /**
+   * Announces that this peer is shutting down, if its metrics would otherwise stay valid for longer than the regular TTL.
+   */
+  async withdrawAll (options: AbortOptions = {}): Promise<void> {
+    if (this.#paced.withdraw(({ source }) => source === 'ping').length > 0) await this.publishFinalPing(options)
+    else await this.#withdraw(({ name }) => isVital(name), options)
+  }
+
+  /** Makes the next publication of each metric take place, even in a large cluster. */
+  resend (): void {
+    this.#paced.resend()
   }
 
   /** Stores a placeholder ping for a peer, so that the peer counts as live until its real ping arrives. */
   logFakePing (peer: PeerId): void {
     if (isOnline(this.#components.monitor, peer)) return
-    this.#components.monitor.log(this.#ping(peer, '', this.#defaultTtl))
+    this.#components.monitor.log(this.#metric(peer, pingReading, this.#defaultTtl))
   }
 
   async publishInformer (informer: Informer, options: AbortOptions = {}): Promise<void> {
-    const metrics = await informer.metrics(options)
-    // Compute the expiry after collecting the metrics, because a busy IPFS node may take a long time to report its free
-    // space.
-    const expire = this.#after(Math.max(informer.metricTtl, this.#components.options.leastMetricTtl()))
-    for (const { name, value, weight, partitionable, valid } of metrics) {
-      if (valid) {
-        await this.#components.monitor.publish({
-          name,
-          value,
-          weight,
-          partitionable,
-          valid,
-          peer: this.#components.self,
-          expire,
-          receivedAt: 0n
-        }, options)
-      } else this.#components.log.warn('not publishing invalid metric', name)
+    const { name: source, metricTtl } = informer
+    const valid = new Set<string>()
+    try {
+      for (const metric of await informer.metrics(options)) {
+        if (!metric.valid) {
+          this.#components.log.warn('not publishing invalid metric', metric.name)
+          continue
+        }
+        valid.add(metric.name)
+        const reading = { ...metric, source, summary: metric.partitionable ? metric.value : '' }
+        const ttl = this.#paced.ttlOf(reading, metricTtl, metricTtl === regularTtl)
+        if (ttl !== undefined) {
+          await this.#publish(reading, Math.max(ttl, this.#components.options.leastMetricTtl()), options)
+        }
+      }
+    } finally {
+      // A full or failed store reports no free space, and must stop receiving pins.
+      const isStale = (reading: Reading): boolean => reading.source === source && !valid.has(reading.name)
+      if (options.signal?.aborted !== true) await this.#withdraw(isStale, options)
+    }
+  }
+
+  /** Makes the selected metrics expire soon, if they were published with the long TTL of a large cluster. */
+  async #withdraw (isSelected: (reading: Reading) => boolean, options: AbortOptions): Promise<void> {
+    for (const reading of this.#paced.withdraw(isSelected)) {
+      if (reading.source !== 'ping') await this.#publish(reading, finalTtl, options)
     }
   }
 
@@ -172,7 +200,7 @@ export class MetricsPublisher {
    */
   async runInformer (informer: Informer, signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#components
-    const ttl = informer.metricTtl > 0 ? informer.metricTtl : defaultInformerInterval
+    const ttl = informer.metricTtl > 0 ? informer.metricTtl : regularTtl
     const stopped = (): boolean => signal.aborted
     let logged: string | undefined
     while (!stopped()) {
@@ -200,11 +228,10 @@ export class MetricsPublisher {
     return 2 * this.#components.options.monitorPingInterval
   }
 
-  async #publishPing (life: number, options: AbortOptions): Promise<void> {
+  #pingValue (): PingValue {
     const { consensus, freshness: { lag } } = this.#components
-    const value = {
+    return {
       ...this.#identity,
-      life: life === this.#defaultTtl ? undefined : life,
       reconciler: this.isReconciler,
       storageFailed: !this.#isIpfsUp,
       verifies: this.verifies,
@@ -216,23 +243,19 @@ export class MetricsPublisher {
       lag: lag?.state,
       lagCause: lag?.cause
     }
-    await this.#components.monitor.publish(this.#ping(this.#components.self, encodePingValue(value), life), options)
   }
 
-  #ping (peer: PeerId, value: string, life: number): Metric {
-    return {
-      name: 'ping',
-      peer,
-      value,
-      expire: this.#after(life),
-      valid: true,
-      weight: 0n,
-      partitionable: false,
-      receivedAt: 0n
-    }
+  async #publishPing (life: number, options: AbortOptions): Promise<void> {
+    const value = encodePingValue({ ...this.#pingValue(), life: life === this.#defaultTtl ? undefined : life })
+    await this.#publish({ ...pingReading, value }, life, options)
   }
 
-  #after (ms: number): bigint {
-    return BigInt(Math.trunc(this.#components.clock.now() + ms)) * 1_000_000n
+  async #publish (reading: Reading, ttl: number, options: AbortOptions): Promise<void> {
+    await this.#components.monitor.publish(this.#metric(this.#components.self, reading, ttl), options)
+  }
+
+  #metric (peer: PeerId, { name, value, weight, partitionable }: Reading, ttl: number): Metric {
+    const expire = nanoseconds(this.#components.clock.now() + ttl)
+    return { name, peer, value, expire, valid: true, weight, partitionable, receivedAt: 0n }
   }
 }

@@ -25,6 +25,12 @@ export interface AdderComponents {
   readonly reserve?:
     | ((options: PinOptions, size: number, choose: ChoosePeers, upload?: AbortSignal) => Promise<readonly PeerId[]>)
     | undefined
+  /**
+   * Returns a function that tests whether a peer responds, if the chosen peers must be tested before an upload. In a
+   * large cluster, the metrics of a dead machine stay valid for minutes.
+   * @internal
+   */
+  readonly probe?: (() => ((peer: PeerId) => Promise<boolean>) | undefined) | undefined
   /** The minimum replication factor of pins that set none. @default -1 */
   readonly replicationFactorMin?: number | undefined
   /**

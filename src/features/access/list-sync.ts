@@ -7,6 +7,7 @@ import { errorText, type Startable } from '../../base/component.ts'
 import { peerIdFromText } from '../../base/encoding/peer-ids.ts'
 import { DecodeError } from '../../base/errors.ts'
 import type { PeerContext } from '../../cluster/components.ts'
+import { onlinePeers } from '../../cluster/members/peer-profile.ts'
 import type { ByteStream } from '../../network/transport/transport.ts'
 import type { MemberList } from './member-list.ts'
 import { exchangeLists, membersProtocol } from './protocol.ts'
@@ -33,7 +34,7 @@ export class ListSync implements Startable {
   }
 
   async start (): Promise<void> {
-    const { self, transport, monitor, random, options } = this.#context
+    const { self, transport, monitor, scale, random, options } = this.#context
     const [list, tasks] = [this.#list, this.#tasks]
     await transport.handle(membersProtocol, (stream) => void tasks.track(this.#exchange(stream.remotePeer, stream)), {
       maxInboundStreams: 4
@@ -44,11 +45,13 @@ export class ListSync implements Startable {
     this.#withConnected()
     tasks.repeat('comparing member lists', options.monitorPingInterval, () => {
       if (list.key === undefined) return
-      const differing = monitor.latestValid('ping').filter(({ peer }) => {
-        const version = monitor.latestPing(peer)?.memberList
+      // In a large cluster, a ping shows an old version for minutes after each change. The list spreads over the
+      // connections there.
+      const differing = (scale.isLarge ? transport.connectedPeers() : onlinePeers(monitor)).filter((peer) => {
+        const version = scale.isLarge ? this.versionOf(peer) : monitor.latestPing(peer)?.memberList
         return !peer.equals(self) && version !== list.version && list.sharesKeyWith(version)
       })
-      for (const { peer } of shuffled(differing, random).slice(0, callsPerInterval)) void this.with(peer)
+      for (const peer of shuffled(differing, random).slice(0, callsPerInterval)) void this.with(peer)
     })
   }
 

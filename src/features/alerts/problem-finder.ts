@@ -3,16 +3,19 @@ import type { PeerId } from '@libp2p/interface'
 import { raceSignal } from '../../base/async/signals.ts'
 import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../base/component.ts'
-import { errorText } from '../../base/component.ts'
+import { errorText, timeSince } from '../../base/component.ts'
+import { RpcError } from '../../base/errors.ts'
 import type { PeerContext } from '../../cluster/components.ts'
 import { isAuthorizationError } from '../../cluster/errors.ts'
 import { wrongClocks } from '../../cluster/members/clock-skew.ts'
 import { ipfsNodeOf, sharingNodes } from '../../cluster/members/ipfs-nodes.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
+import { validMetric } from '../../cluster/members/peer-profile.ts'
 import type { Member } from '../../cluster/types.ts'
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
 import type { RepoStat } from '../../model/blocks/connector.ts'
 import { items, problemText } from '../../model/problem.ts'
+import { maxPeers } from '../../network/monitor/pace.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
 import { isOutdated, type ReplicationReport } from '../repair/reconciler/report.ts'
 import type { Finding, Survey } from './alerts.ts'
@@ -24,7 +27,7 @@ import { type AnnouncedSpace, StorageReadings } from './storage-readings.ts'
 import { type AlertName, alertNames } from './types.ts'
 
 export interface ProblemComponents
-  extends Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'rpc' | 'clock'>
+  extends Pick<PeerContext, 'self' | 'options' | 'consensus' | 'monitor' | 'scale' | 'rpc' | 'clock'>
 {
   readonly members: () => readonly Member[]
   readonly sources: readonly LocalSource[]
@@ -34,6 +37,8 @@ export interface ProblemComponents
 
 /** The number of surveys that request a fresh report after a peer has failed or recovered. */
 const freshReports = 8
+/** How long the statistics of a full server are reused in a large cluster, in ms. */
+const fullStatLifetime = 300_000
 
 const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   offline: (peer) => `${peer} is online again`,
@@ -55,6 +60,7 @@ const resolutions: Readonly<Record<AlertName, (peer: string) => string>> = {
   unclaimed: (peer) => `${peer} has no unclaimed content any longer`,
   pinset_lost: (peer) => `The lost changes of ${peer} were received again, or given up`,
   shared_node: (peer) => `${peer} no longer shares its IPFS node with an online server`,
+  member_limit: (peer) => `${peer} keeps track of all machines again`,
   retention: (peer) => `${peer} is no longer kept from removing old versions`
 }
 
@@ -88,7 +94,8 @@ export class ProblemFinder {
   readonly #components: ProblemComponents
   readonly #readings: StorageReadings
   /** The names of the offline servers, for the message that ends their alerts after a removal. */
-  readonly #offlineNames = new LruMap<string, string>(1000)
+  readonly #offlineNames = new LruMap<string, string>(maxPeers)
+  readonly #fullStats = new LruMap<string, { readonly stat: RepoStat, readonly at: number }>(maxPeers)
   #peerProblems = ''
   #freshLeft = 0
 
@@ -174,7 +181,7 @@ export class ProblemFinder {
       return typeof stat === 'object' ? withSpace(stat) : { state: 'online', isChecked: true }
     }
     try {
-      const stat = await this.#repoStat(id, options)
+      const stat = await (hasFailed ? this.#repoStat(id, options) : this.#statOfFull(id, options))
       if (hasFailed) throw new Error('its log gives the cause')
       return withSpace(stat)
     } catch (error) {
@@ -185,7 +192,19 @@ export class ProblemFinder {
     }
   }
 
+  /** Queries a server that announces no free space. A large cluster may have thousands, so it reuses the responses. */
+  async #statOfFull (peer: PeerId, options: AbortOptions): Promise<RepoStat> {
+    const { scale, clock } = this.#components
+    const last = scale.isLarge ? this.#fullStats.get(peer.toString()) : undefined
+    if (last !== undefined && timeSince(clock, last.at) < fullStatLifetime) return last.stat
+    const stat = await this.#repoStat(peer, options)
+    this.#fullStats.set(peer.toString(), { stat, at: clock.now() })
+    return stat
+  }
+
   async #repoStat (peer: PeerId, options: AbortOptions): Promise<RepoStat> {
+    const { self, scale } = this.#components
+    if (!scale.pollsMembers && !peer.equals(self)) throw new RpcError('only hubs query the members', 'authorization')
     return await timedCall(this.#components, peer, 'IPFSConnector.RepoStat', {}, options)
   }
 
@@ -204,7 +223,7 @@ export class ProblemFinder {
   /** A failed request alone may be a network problem. A peer whose storage has failed also stops its disk metric. */
   #hasStoppedAnnouncing (peer: PeerId): boolean {
     const { monitor } = this.#components
-    return !['freespace', 'reposize'].some((name) => monitor.latestValid(name).some((each) => each.peer.equals(peer)))
+    return !['freespace', 'reposize'].some((name) => validMetric(monitor, name, peer) !== undefined)
   }
 
   async #local (options: AbortOptions): Promise<readonly Finding[]> {
@@ -221,6 +240,6 @@ export class ProblemFinder {
     const problems = failures.map(({ name, peer = '' }) => name + peer).join()
     this.#freshLeft = problems === this.#peerProblems ? Math.max(0, this.#freshLeft - 1) : freshReports
     this.#peerProblems = problems
-    return await this.#components.report(this.#freshLeft > 0)
+    return await this.#components.report(this.#freshLeft > 0 && this.#components.scale.pollsMembers)
   }
 }

@@ -37,6 +37,7 @@ export type HistoryKind = typeof historyKinds[number]
  * - `pinset_lost`: this peer's pinset has lost changes that no other server has supplied.
  * - `shared_node`: two servers use the same IPFS node.
  * - `retention`: this peer could not remove old versions for a day.
+ * - `member_limit`: this peer ignores some machines, because there are too many or their metrics are too large.
  */
 export const alertNames = [
   'offline',
@@ -58,7 +59,8 @@ export const alertNames = [
   'behind',
   'pinset_lost',
   'shared_node',
-  'retention'
+  'retention',
+  'member_limit'
 ] as const
 export type AlertName = typeof alertNames[number]
 

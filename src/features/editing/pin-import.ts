@@ -8,6 +8,7 @@ import { requireSynced } from '../../cluster/pins/bulk.ts'
 import { preparePin } from '../../cluster/pins/pin-rules.ts'
 import { partsOf } from '../../cluster/pins/shards.ts'
 import type { AdderComponents, ChoosePeers } from '../../content/adder/components.ts'
+import { choosingResponsive } from '../../content/adder/sinks/responsive-peers.ts'
 import { streamTo } from '../../content/adder/sinks/sink.ts'
 import { hasPbLinks, inlineBlock } from '../../model/blocks/block.ts'
 import type { Block } from '../../model/blocks/connector.ts'
@@ -107,7 +108,7 @@ async function deliver (
   const unlink = abortWith(transfer, signal)
   try {
     const allocate = await components.placement.allocatorFor(existing ?? pin, { signal }) ?? upload.allocate
-    const choose = chooser(allocate, existing ?? pin)
+    const choose = choosingResponsive(upload, chooser(allocate, existing ?? pin))
     const peers = existing === undefined || isEverywhere(existing)
       ? await (upload.reserve?.(existing ?? pin, size, choose, transfer.signal) ?? choose())
       : existing.allocations

@@ -9,7 +9,8 @@ import type { Timing } from '../../cluster/holders/timing.ts'
 import type { RpcHandlers } from '../../network/rpc/rpc.ts'
 import { checkFiles } from './inventory/check-files.ts'
 import { FileTable } from './inventory/file-table.ts'
-import type { FileCheck, FileCheckRequest, Inventory, InventoryFile } from './inventory/report.ts'
+import { forwardedInventory } from './inventory/forwarded.ts'
+import type { FileCheck, FileCheckRequest, Inventory, InventoryFile, InventorySource } from './inventory/report.ts'
 import type { PeerHost } from './peer-host.ts'
 import type { ReplicationCaveat } from './reconciler/report.ts'
 import { maxTableAge, type Survey } from './reconciler/survey.ts'
@@ -34,6 +35,9 @@ export class InventoryService {
   readonly #host: PeerHost
   readonly #timing: Timing
   readonly #signal: AbortSignal
+  readonly #ofHub: InventorySource
+  /** True if the last summary came from a hub, to which its version then refers. */
+  #isForwarded = false
   #table: FileTable | undefined
   /** The number of requests that wait for a scan, even if they have already been served from the previous one. */
   #waiting = 0
@@ -48,13 +52,14 @@ export class InventoryService {
     this.#host = host
     this.#timing = timing
     this.#signal = signal
+    this.#ofHub = forwardedInventory(components, components.members, () => new Error('no hub shares its inventory'))
   }
 
   get handlers (): RpcHandlers {
-    const files = (since: number): AsyncIterable<InventoryFile> => this.files(since)
+    const files = (since: number): AsyncIterable<InventoryFile> => this.#ownFiles(since)
     return {
       'Replication.Sizes': async (cids, { signal }) => await this.#host.sizes.describe(cids, { signal }),
-      'Replication.Inventory': async () => JSON.stringify(await this.summary()),
+      'Replication.Inventory': async () => JSON.stringify(await this.#ownSummary()),
       'Replication.Check': async (cids, { signal }) =>
         JSON.stringify(await this.check({ cids, sizes: true }, { signal })),
       'Replication.Files': async function* (versions) {
@@ -66,7 +71,15 @@ export class InventoryService {
     }
   }
 
-  async summary (): Promise<Inventory> {
+  async summary (options: AbortOptions = {}): Promise<Inventory> {
+    const ofHub = this.#components.scale.pollsMembers
+      ? undefined
+      : await this.#ofHub.summary(options).catch(() => undefined)
+    this.#isForwarded = ofHub !== undefined
+    return ofHub ?? await this.#ownSummary()
+  }
+
+  async #ownSummary (): Promise<Inventory> {
     const { survey, checkPinset, caveats, membership } = this.#components
     await checkPinset()
     const table = await this.#current()
@@ -100,7 +113,11 @@ export class InventoryService {
   }
 
   /** Lists the entries that have changed after a version of the summary. Scans only if there is no table. */
-  async *files (since: number): AsyncGenerator<InventoryFile> {
+  files (since: number, options: AbortOptions = {}): AsyncIterable<InventoryFile> {
+    return this.#isForwarded ? this.#ofHub.files(since, options) : this.#ownFiles(since)
+  }
+
+  async *#ownFiles (since: number): AsyncGenerator<InventoryFile> {
     const table = this.#components.survey.filledAt === undefined ? undefined : this.#table
     yield* (table ?? await this.#current()).changedSince(since)
   }

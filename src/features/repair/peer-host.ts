@@ -11,7 +11,7 @@ import type { StatusRequests, StatusResponse } from '../../cluster/holders/holde
 import { statusRequests } from '../../cluster/holders/status-requests.ts'
 import { clockLead } from '../../cluster/members/clock-skew.ts'
 import { outlasting } from '../../cluster/members/ipfs-nodes.ts'
-import { profileOf } from '../../cluster/members/peer-profile.ts'
+import { profileOf, validMetric } from '../../cluster/members/peer-profile.ts'
 import { exclusionOf } from '../../cluster/pins/candidates.ts'
 import type { Member } from '../../cluster/types.ts'
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
@@ -279,7 +279,7 @@ export class PeerHost implements ReconcilerHost {
       // For other peers, use `RepoStat` alone. The metric is older than `RepoStat`, so a capacity computed from both
       // fluctuates with every transfer, and so does the peer's quota.
       const mayHaveBudget = monitor.latestPing(id)?.partial === true || !profileOf(monitor, id).verifies
-      const free = mayHaveBudget ? monitor.latestValid('freespace').find((metric) => metric.peer.equals(id)) : undefined
+      const free = mayHaveBudget ? validMetric(monitor, 'freespace', id) : undefined
       const available = freeSpaceOf(stat)
       const budget = free === undefined ? Infinity : Number(stat.storageMax - available) + bytesOf(free)
       this.#spaces.set(peer, { capacity: Math.min(Number(stat.storageMax), budget), available: Number(available) })

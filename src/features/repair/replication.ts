@@ -112,7 +112,13 @@ export class Replication implements ReplicationService {
       isGapOverdue: () => this.gaps.overdue > 0,
       isStarting: () => this.#isStarting()
     })
-    const survey = new Survey(host.survey, this.#timing, this.#tasks.signal, statusRequests(components))
+    const requests = statusRequests(components)
+    const survey = new Survey(host.survey, this.#timing, this.#tasks.signal, {
+      ...requests,
+      // In a large cluster, only hubs poll the members. Any other peer proceeds as if it were not trusted.
+      unfinished: async (peer, ...rest) =>
+        components.scale.pollsMembers || peer === host.self ? await requests.unfinished(peer, ...rest) : 'refused'
+    })
     this.#reporter = new Reporter(
       followerMode ? undefined : survey,
       new Survey(host.survey, this.#timing, this.#tasks.signal)
@@ -307,11 +313,13 @@ export class Replication implements ReplicationService {
     return followerMode ? 'follower' : replicationRepair ? 'on' : 'off'
   }
 
-  /** Requests another peer's report. Periodic checks do so every minute, or every 5 minutes while it fails. */
+  /** Requests another peer's report. Periodic checks do so every minute, or every 5 minutes while it fails, and in a large cluster. */
   async #fetch (from: string | undefined, isFresh: boolean): Promise<ReplicationReport | undefined> {
     if (from === undefined) return undefined
     const [last, at, { signal }] = [this.#fetched, this.#host.monotonic(), this.#tasks]
-    const maxAge = last?.report === undefined ? this.#timing.scan : this.#timing.scan / 5
+    const maxAge = last?.report === undefined || !this.#components.scale.pollsMembers
+      ? this.#timing.scan
+      : this.#timing.scan / 5
     if (!isFresh && last?.from === from && at - last.at < maxAge) return last.report
     let report: ReplicationReport | undefined
     try {

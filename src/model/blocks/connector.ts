@@ -93,6 +93,8 @@ export interface ResolveOptions extends AbortOptions {
    * root is pinned locally and the block is missing, that pin is damaged.
    */
   root?: CID | undefined
+  /** The cluster peers to ask first, even if they are not connected. @internal */
+  from?: readonly PeerId[] | undefined
   /** Called while a slow fetch makes progress, if the connector can observe that. */
   onBytes?: (() => void) | undefined
   /** Returns true if a browser tab that is offline should fail at once, instead of waiting for a missing block. */

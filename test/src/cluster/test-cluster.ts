@@ -26,6 +26,8 @@ export interface MemberOptions extends Partial<PeerOptions> {
   readonly tags?: Readonly<Record<string, string>> | undefined
   readonly storageMax?: bigint | undefined
   readonly store?: Store | undefined
+  /** @default a new member of the cluster's network */
+  readonly transport?: Transport | undefined
   readonly components?: Partial<PeerComponents> | undefined
   /** Wraps the hooks that the consensus calls. */
   readonly hooks?: ((inner: PinsetHooks) => PinsetHooks) | undefined
@@ -60,13 +62,13 @@ export class TestCluster {
 
   /** Creates a peer without starting it. Its peer ID is derived from its position in `members`. */
   create (
-    { crdt, tags, storageMax, store = new MemoryStore(), components, fetch, hooks: wrap, ...options }: MemberOptions =
-      {}
+    { crdt, tags, storageMax, store = new MemoryStore(), components, fetch, hooks: wrap, transport: given, ...options }:
+      MemberOptions = {}
   ): Member {
     const number = this.members.length + 1
-    const id = testPeer(number)
+    const id = given?.peerId ?? testPeer(number)
     const ipfsId = testPeer(1000 + number)
-    const transport = this.network.join(id)
+    const transport = given ?? this.network.join(id)
     const connector = new MemoryConnector({ id: ipfsId, storageMax, fetch })
     const { clock } = this
     const exchange = this.#exchange

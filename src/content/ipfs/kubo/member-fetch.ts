@@ -216,7 +216,7 @@ class Feeder {
    * Returns a block from whichever finds it first: IPFS's own network search or the cluster peers. The peers are
    * queried repeatedly for as long as IPFS is searching.
    */
-  async blockGet (cid: CID, { signal, root, onBytes }: ResolveOptions = {}): Promise<Uint8Array> {
+  async blockGet (cid: CID, { signal, root, from, onBytes }: ResolveOptions = {}): Promise<Uint8Array> {
     const local = await this.#read(cid, { signal }) ?? await this.#connector.replacementOf?.(cid)
     if (local !== undefined) return local
     if (root !== undefined) await this.noteMissing(root, cid, { signal })
@@ -228,7 +228,7 @@ class Feeder {
       const found = this.#connector.blockGet(cid, options).finally(() => {
         searching.abort(new BlockNotFoundError(cid))
       })
-      return await Promise.any([found, this.#fromMembers(cid, { ...options, onBytes }, searching.signal)])
+      return await Promise.any([found, this.#fromMembers(cid, { ...options, from, onBytes }, searching.signal)])
     } catch (error) {
       signal?.throwIfAborted()
       throw error instanceof AggregateError ? error.errors[0] : error
@@ -261,6 +261,6 @@ class Feeder {
     const bytes = await this.#members.fetchNow(cid, options)
     if (bytes !== undefined) return bytes
     searching.throwIfAborted()
-    return await this.#members.fetch(cid, { signal: searching })
+    return await this.#members.fetch(cid, { from: options.from, signal: searching })
   }
 }

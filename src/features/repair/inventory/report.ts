@@ -1,4 +1,5 @@
 /** The inventory: the size and the reachable copies of every file, with totals. These types are also its JSON form. */
+import type { AbortOptions } from '../../../base/component.ts'
 import type { FileKind, FileState, MissingReason } from '../reconciler/assessment.ts'
 import type { ReplicationCaveat } from '../reconciler/report.ts'
 
@@ -139,4 +140,10 @@ export interface FileCheck extends Pick<Inventory, 'caveats'> {
   readonly files: readonly InventoryFile[]
   /** The known names of the holders whose copies are missing, by peer ID. */
   readonly peernames: Readonly<Record<string, string>>
+}
+
+export interface InventorySource {
+  summary: (options: AbortOptions) => Promise<Inventory>
+  files: (since: number, options: AbortOptions) => AsyncIterable<InventoryFile>
+  check: (request: FileCheckRequest, options: AbortOptions) => Promise<FileCheck>
 }

@@ -10,7 +10,7 @@ import type { LogPosition, PingValue } from '../../../network/monitor/metric.ts'
 import { maxPositionHeads } from '../../../network/monitor/ping-value.ts'
 import { decodeBroadcast } from '../../../pinset/crdt/broadcast.ts'
 
-export type PositionComponents = Pick<PeerContext, 'self' | 'transport' | 'consensus' | 'monitor' | 'clock'>
+export type PositionComponents = Pick<PeerContext, 'self' | 'transport' | 'consensus' | 'monitor' | 'scale' | 'clock'>
 
 export interface ServerPosition extends LogPosition {
   readonly peer: PeerId
@@ -60,7 +60,7 @@ export class Positions {
 
   /** Returns the positions of the online, trusted servers. `cannotWrite` is true if this peer's last write failed. */
   ofServers (cannotWrite: boolean): readonly ServerPosition[] {
-    const { self, transport, consensus, consensus: { trust }, monitor } = this.#components
+    const { self, transport, consensus, consensus: { trust }, monitor, scale: { isLarge } } = this.#components
     const { log } = positionOf(consensus)
     const { synced, known } = consensus.progress()
     // Go peers report no Raft position, so assume that they have every entry that this peer knows of. After a failed
@@ -76,7 +76,9 @@ export class Positions {
       if (peer.equals(self) || !isTrusted || isTab(monitor, peer) || consensus.peerset.has?.(peer) === false) return []
       const reported = pinging.has(id) && ping?.position?.log === log ? ping.position : assumed
       const announced = this.#announced(id, ping)
-      if (reported === undefined && announced.length === 0) return []
+      // A member of a large cluster pings so rarely that a hub's position includes the changes in its own.
+      const isOld = isLarge && ping?.life !== undefined
+      if ((reported === undefined || isOld) && announced.length === 0) return []
       return { peer, log, applied: reported?.applied ?? 0, heads: [...reported?.heads ?? [], ...announced] }
     })
   }

@@ -47,6 +47,7 @@ function setUp (
         light: options.light?.some((other) => other.equals(peer)) === true
       })
     },
+    scale: { isLarge: false },
     rpc: {
       call: async (peer: PeerId) => {
         queried.push(peer.toString())

@@ -48,6 +48,7 @@ function placing (
       monitor: { latestValid, latestPing: () => undefined, newest: () => latestValid('ping') },
       consensus: { trust: { isTrusted: (id: unknown) => peers[indexOf(id)]?.is !== 'untrusted' } },
       replicas: { mayHold: async () => true },
+      scale: { isLarge: false },
       draining: () => new Set(peers.filter(({ is }) => is === 'draining').map(({ peer }) => peer.toString()))
     } as unknown as AllocationComponents
   )

@@ -5,6 +5,7 @@ import { expect, it, vi } from 'vitest'
 import { createApi } from '../../../../src/api/api.ts'
 import { ClusterClient, type InventoryFile, localTransport } from '../../../../src/api/client.ts'
 import { nameCalls } from '../../../../src/api/client/names.ts'
+import { ApiError } from '../../../../src/api/errors.ts'
 import { headlineOf } from '../../../../src/api/overview/headline.ts'
 import { inventoryRoutes } from '../../../../src/api/routes/inventory.ts'
 import { nameRoutes } from '../../../../src/api/routes/names.ts'
@@ -13,8 +14,8 @@ import { prefixRange } from '../../../../src/base/store/store.ts'
 import type { ClusterPeer } from '../../../../src/cluster/peer.ts'
 import { keepWithin } from '../../../../src/cluster/tracker/budget/budget-keeper.ts'
 import type { AddEntry } from '../../../../src/content/adder/adder.ts'
+import { forwardedInventory } from '../../../../src/features/repair/inventory/forwarded.ts'
 import { defaultPinOptions, pinWith } from '../../../../src/model/pin/pin.ts'
-import { forwardedInventory } from '../../../../web/forwarded-inventory.ts'
 import { collect, testCid, testPeer } from '../../../contract/values.ts'
 import { type Member, runningCluster, TestCluster } from '../../cluster/test-cluster.ts'
 import { EditingCluster } from '../editing/editing-cluster.ts'
@@ -231,7 +232,10 @@ it('a tab gets the inventory from a server, and fails if none responds', async (
   const server = cluster.create(serving)
   const tab = cluster.create({ lightPeer: { keepEverywhere: true } })
   await cluster.start()
-  const routes = inventoryRoutes(forwardedInventory(tab.peer as ClusterPeer))
+  const peer = tab.peer as ClusterPeer
+  const routes = inventoryRoutes(
+    forwardedInventory(peer.context, () => peer.members(), () => new ApiError(503, 'no server'))
+  )
   const client = new ClusterClient({ transport: localTransport(createApi(tab.peer, { routes })) })
   await tab.peer.pin(testCid(1))
   await cluster.clock.advance(minute)

@@ -1,22 +1,27 @@
-/** Gets the inventory from a server, because a tab does not survey the holders itself. */
+/**
+ * Gets the inventory from another server. A tab does not survey the holders itself, and in a large cluster only hubs do.
+ */
 import type { PeerId } from '@libp2p/interface'
-import { ApiError } from '../src/api/errors.ts'
-import type { InventorySource } from '../src/api/routes/inventory.ts'
-import type { AbortOptions } from '../src/base/component.ts'
-import type { ClusterPeer } from '../src/cluster/peer.ts'
-import type { FileCheck, Inventory, InventoryFile } from '../src/features/repair/inventory/report.ts'
-import { timedCall } from '../src/network/rpc/timed-call.ts'
+import type { AbortOptions } from '../../../base/component.ts'
+import type { PeerContext } from '../../../cluster/components.ts'
+import type { Member } from '../../../cluster/types.ts'
+import { timedCall } from '../../../network/rpc/timed-call.ts'
+import type { FileCheck, Inventory, InventoryFile, InventorySource } from './report.ts'
 
-export function forwardedInventory (peer: ClusterPeer): InventorySource {
-  const { context } = peer
+/** `unavailable` creates the error for a request to which no server responds. */
+export function forwardedInventory (
+  context: Pick<PeerContext, 'consensus' | 'monitor' | 'scale' | 'rpc' | 'clock'>,
+  members: () => readonly Member[],
+  unavailable: () => Error
+): InventorySource {
   /** The server that responded last. It is asked first, because versions are valid only on one server. */
   let source: PeerId | undefined
-  const unavailable = (): ApiError =>
-    new ApiError(503, 'no reachable pinswarm server shares its inventory with this tab')
   const lags = (id: PeerId): number => Number(context.monitor.latestPing(id)?.lag !== undefined)
   /** Sends a request to each trusted server in turn. Returns the first response, with the server that gave it. */
   async function ask (call: (id: PeerId) => Promise<string>, { signal }: AbortOptions): Promise<[unknown, PeerId]> {
-    const servers = peer.members()
+    const { isLarge, mainHubs } = context.scale
+    const servers = members()
+      .filter(({ id }) => !isLarge || mainHubs.some((hub) => hub.equals(id)))
       .filter(({ id, kind, state }) => kind !== 'tab' && state === 'present' && context.consensus.trust.isTrusted(id))
       .sort((one, other) =>
         lags(one.id) - lags(other.id) || Number(other.id.equals(source)) - Number(one.id.equals(source))

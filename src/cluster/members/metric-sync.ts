@@ -1,0 +1,276 @@
+/**
+ * Fetches the metrics that pubsub does not deliver in time in a large cluster:
+ *
+ * - After a start or an outage, a peer requests all metrics from a neighbor, because most members ping only every few
+ *   minutes.
+ * - A peer that is in no gossip mesh, because it reaches only a hub whose mesh is full, polls that hub for its ping. The
+ *   response tells it the size of the cluster and the heads of the pinset.
+ */
+import type { PeerId } from '@libp2p/interface'
+import { Backoff } from '../../base/async/backoff.ts'
+import { onAbort, within } from '../../base/async/signals.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
+import { shuffled } from '../../base/collections/shuffle.ts'
+import { type AbortOptions, errorText, type Startable } from '../../base/component.ts'
+import { concat } from '../../base/encoding/bytes.ts'
+import { framesOf } from '../../base/encoding/frames.ts'
+import { DecodeError } from '../../base/errors.ts'
+import { isExpired, milliseconds, nanoseconds } from '../../network/monitor/metric-store.ts'
+import {
+  decodeEntry,
+  decodeHeader,
+  decodeScope,
+  encodeEntry,
+  encodeHeader,
+  encodeScope,
+  maxSyncFrame,
+  metricSyncProtocol,
+  type Scope,
+  type SyncEntry,
+  type SyncHeader
+} from '../../network/monitor/metric-sync-protocol.ts'
+import type { MetricExchange } from '../../network/monitor/monitor.ts'
+import { maxPeers, regularInterval, regularTtl } from '../../network/monitor/pace.ts'
+import { metricsTopic } from '../../network/monitor/pubsub-monitor.ts'
+import { isSignedFor } from '../../network/transport/signed-message.ts'
+import type { ByteStream } from '../../network/transport/transport.ts'
+import type { PeerContext } from '../components.ts'
+import { isCrdt, positionOf } from './known-changes.ts'
+import { onlinePeers, profileOf, validMetric } from './peer-profile.ts'
+
+/** The interval in ms at which a peer checks whether it lacks metrics. */
+const checkInterval = 5000
+/** The age in ms at which a hub's ping counts as missed. It is also the shortest time between two requests to a peer. */
+const missedAfter = 25_000
+const longestBackoff = 300_000
+/** The time limits for a request, in ms. All metrics of 4,096 members can take 20 MB. */
+const timeouts: Readonly<Record<Scope, number>> = { hubs: 10_000, all: 120_000 }
+/** The number of neighbors that are asked for all metrics, unless the responses of fewer are complete. */
+const maxSources = 6
+/** The share of the reported members that a peer must know for its list to count as complete. */
+const completeShare = 0.9
+/** The number of requests for all metrics that are served at the same time. */
+const maxServed = 4
+const maxEntries = 16 * maxPeers
+const entriesPerWrite = 64
+const requestEnded = new Error('the request has ended')
+
+type Components = Pick<
+  PeerContext,
+  'self' | 'transport' | 'consensus' | 'monitor' | 'scale' | 'clock' | 'random' | 'log'
+>
+
+export class MetricSync implements Startable {
+  readonly #components: Components
+  readonly #exchange: MetricExchange
+  readonly #tasks: TaskGroup
+  /** Delays the next request to a peer, and the next full response to it. */
+  readonly #asked: Backoff
+  readonly #served: Backoff
+  #serving = 0
+  /** The IDs of the neighbors that have sent all their metrics since this peer last had no connection. */
+  readonly #sources = new Set<string>()
+  #isComplete = false
+
+  constructor (components: Components, exchange: MetricExchange) {
+    this.#components = components
+    this.#exchange = exchange
+    this.#tasks = new TaskGroup(components, 'debug')
+    this.#asked = new Backoff(components.clock, missedAfter, longestBackoff)
+    this.#served = new Backoff(components.clock, missedAfter, missedAfter)
+  }
+
+  async start (): Promise<void> {
+    const { transport } = this.#components
+    await transport.handle(metricSyncProtocol, (stream) => {
+      this.#tasks.spawn('sending metrics', async () => await this.#use(stream, 'all', this.#respond))
+    }, { maxInboundStreams: 2 })
+    onAbort(
+      this.#tasks.signal,
+      transport.onDisconnect((peer) => {
+        this.#asked.succeeded(peer.toString())
+        if (transport.connectedPeers().length > 0) return
+        this.#sources.clear()
+        this.#isComplete = false
+      })
+    )
+    this.#tasks.repeat('requesting metrics', checkInterval, async () => await this.#check())
+  }
+
+  async stop (): Promise<void> {
+    this.#tasks.abort()
+    await this.#components.transport.unhandle(metricSyncProtocol)
+    await this.#tasks.idle()
+  }
+
+  async #check (): Promise<void> {
+    const { transport, random } = this.#components
+    const unheard = shuffled(transport.connectedPeers().filter((peer) => this.#isUnheardHub(peer)), random)[0]
+    if (!this.#lacksMembers() && unheard !== undefined) await this.#request(unheard, 'hubs')
+    if (this.#lacksMembers()) await this.#fetchAll(unheard)
+  }
+
+  /** Returns true if the cluster is large, or some server pings as if it were, and this peer has not fetched all metrics. */
+  #lacksMembers (): boolean {
+    const { monitor, scale } = this.#components
+    const isPaced = (peer: PeerId): boolean =>
+      profileOf(monitor, peer).kind === 'server' && (monitor.latestPing(peer)?.life ?? 0) > regularTtl
+    return !this.#isComplete && (scale.isLarge || onlinePeers(monitor).some(isPaced))
+  }
+
+  /** Returns true if a peer is trusted and pings at the regular interval, as far as is known, but its ping is overdue. */
+  #isUnheardHub (peer: PeerId): boolean {
+    const { consensus: { trust }, monitor, clock } = this.#components
+    if (!trust.isTrusted(peer) || monitor.latestPing(peer)?.life !== undefined || !this.#mayAsk(peer)) return false
+    const ping = validMetric(monitor, 'ping', peer)
+    return ping === undefined || monitor.latestPing(peer) === undefined
+      || (clock.now() - milliseconds(ping.receivedAt) > missedAfter && isExpired(ping, clock.now() + regularInterval))
+  }
+
+  #mayAsk (peer: PeerId): boolean {
+    const { kind } = profileOf(this.#components.monitor, peer)
+    return kind !== 'go' && kind !== 'tab' && !this.#asked.isWaiting(peer.toString())
+  }
+
+  /** Asks one neighbor after another. An untrusted neighbor could withhold metrics, so its response is not enough. */
+  async #fetchAll (unheard: PeerId | undefined): Promise<void> {
+    const { transport, consensus: { trust }, monitor, random } = this.#components
+    const rank = (peer: PeerId): number =>
+      !trust.isTrusted(peer) ? 2 : monitor.latestPing(peer)?.life === undefined ? 0 : 1
+    const neighbors = shuffled(transport.connectedPeers(), random)
+      .filter((peer) => !this.#sources.has(peer.toString()) && this.#mayAsk(peer))
+      .sort((one, other) => rank(one) - rank(other))
+    for (const peer of neighbors.slice(0, maxSources)) {
+      const header = await this.#request(peer, 'all')
+      if (header === undefined) continue
+      this.#sources.add(peer.toString())
+      const isBelieved = this.#sources.size > 1 || (trust.isTrusted(peer) && this.#components.scale.isLarge)
+      this.#isComplete = this.#sources.size >= maxSources
+        || (isBelieved && onlinePeers(monitor).length >= completeShare * header.online)
+      if (this.#isComplete) return
+    }
+    if (unheard !== undefined && this.#isUnheardHub(unheard)) await this.#request(unheard, 'hubs')
+  }
+
+  /** Returns undefined if the request fails, as it does with Go peers and earlier releases. */
+  async #request (peer: PeerId, scope: Scope): Promise<SyncHeader | undefined> {
+    const { transport, clock, log } = this.#components
+    try {
+      const stream = await within(
+        clock,
+        timeouts.hubs,
+        this.#tasks,
+        async (limited) => await transport.openStream(peer, metricSyncProtocol, limited)
+      )
+      const header = await this.#use(stream, scope, async (_, limited) => await this.#read(stream, scope, limited))
+      this.#asked.succeeded(peer.toString())
+      // A hub of a small cluster sends no metrics, so it would otherwise be asked at every check.
+      if (this.#isUnheardHub(peer)) this.#asked.failed(peer.toString())
+      return header
+    } catch (error) {
+      this.#tasks.signal.throwIfAborted()
+      this.#asked.failed(peer.toString())
+      if (error instanceof DecodeError) transport.penalize(peer, `list of metrics: ${error.message}`, 10)
+      log.debug('failed to get the metrics of %s: %s', peer, errorText(error))
+      return undefined
+    }
+  }
+
+  async #read (stream: ByteStream, scope: Scope, options: AbortOptions): Promise<SyncHeader> {
+    const { consensus: { trust }, scale } = this.#components
+    const { remotePeer } = stream
+    await stream.write(encodeScope(scope), options)
+    const frames = framesOf(stream.source, maxSyncFrame)
+    const first = await frames.next()
+    if (first.done === true) throw new Error('the peer is busy')
+    const header = decodeHeader(first.value)
+    if (trust.isTrusted(remotePeer)) scale.reported(header)
+    if (header.isNamed) scale.namedByOthers()
+    let count = 0
+    for await (const bytes of frames) {
+      if (++count > maxEntries) throw new DecodeError('too many metrics')
+      await this.#adopt(decodeEntry(bytes, remotePeer))
+      // Verifying signatures needs no I/O, so it would otherwise block all other work.
+      if (count % entriesPerWrite === 0) await this.#components.clock.sleep(0, options)
+    }
+    this.#fetchHeads(remotePeer)
+    return header
+  }
+
+  async #adopt ({ metric, message }: SyncEntry): Promise<void> {
+    const { self, consensus: { trust } } = this.#components
+    const { name, peer, expire } = metric
+    if (peer.equals(self) || trust.policy?.refuses(peer) === true) return
+    if (message !== undefined) {
+      if (!this.#exchange.isNew(metric, message)) return
+      if (!await isSignedFor(message, metricsTopic)) throw new DecodeError('a metric has an invalid signature')
+      // A later message may have arrived during the verification.
+      if (!this.#exchange.isNew(metric, message)) return
+    }
+    // The regular ping of a hub must last until the next poll.
+    const now = this.#components.clock.now()
+    const isPolled = name === 'ping' && trust.isTrusted(peer) && !isExpired(metric, now)
+      && isExpired(metric, now + 2 * regularTtl)
+    this.#exchange.adopt(isPolled ? { ...metric, expire: expire + nanoseconds(regularTtl) } : metric, message)
+  }
+
+  /** Fetches the changes that a hub's ping names, because this peer may have missed their announcements too. */
+  #fetchHeads (hub: PeerId): void {
+    const { consensus, monitor } = this.#components
+    const position = monitor.latestPing(hub)?.position
+    if (isCrdt(consensus) && position?.log === positionOf(consensus).log) consensus.fetchHeads(position.heads, hub)
+  }
+
+  readonly #respond = async (stream: ByteStream, options: AbortOptions): Promise<void> => {
+    const frames = framesOf(stream.source, maxSyncFrame)
+    const request = await frames.next()
+    if (request.done === true) return
+    const caller = stream.remotePeer.toString()
+    if (decodeScope(request.value) === 'hubs') await this.#send(stream, 'hubs', options)
+    else if (this.#serving < maxServed && !this.#served.isWaiting(caller)) {
+      this.#served.failed(caller)
+      this.#serving++
+      await this.#send(stream, 'all', options).finally(() => this.#serving--)
+    }
+    await stream.closeWrite(options)
+    // Wait for the requester to close the stream, which it does after reading the response.
+    await frames.next().catch(() => {})
+  }
+
+  async #send (stream: ByteStream, scope: Scope, options: AbortOptions): Promise<void> {
+    const { consensus: { trust }, scale } = this.#components
+    const isNamed = trust.isNamed?.(stream.remotePeer) === true
+    await stream.write(encodeHeader({ ...scale.counts, isNamed }), options)
+    const entries = scale.isLarge ? this.#entries(scope) : []
+    while (entries.length > 0) await stream.write(concat(entries.splice(0, entriesPerWrite).map(encodeEntry)), options)
+  }
+
+  #entries (scope: Scope): SyncEntry[] {
+    const { self, monitor, scale, clock } = this.#components
+    const metrics = scope === 'all'
+      ? [...monitor.newest()]
+      : [self, ...scale.mainHubs.filter((hub) => !hub.equals(self))].flatMap((hub) =>
+        validMetric(monitor, 'ping', hub) ?? []
+      )
+    return metrics.flatMap((metric) => {
+      const message = this.#exchange.messageOf(metric)
+      const isProven = message !== undefined || metric.peer.equals(self)
+      return isProven && !isExpired(metric, clock.now()) ? { metric, message } : []
+    })
+  }
+
+  /** Runs `work`, and closes the stream when it ends or takes too long. */
+  async #use<T> (
+    stream: ByteStream,
+    scope: Scope,
+    work: (stream: ByteStream, options: AbortOptions) => Promise<T>
+  ): Promise<T> {
+    return await within(
+      this.#components.clock,
+      timeouts[scope],
+      this.#tasks,
+      async (limited) => await work(stream, limited)
+    )
+      .finally(() => stream.abort(requestEnded))
+  }
+}
