@@ -54,7 +54,9 @@ export class History {
   add (content: NewEntry, previous?: HistoryEntry): HistoryEntry {
     const { id, time } = previous ?? { id: ++this.#lastId, time: new Date(this.#clock.now()).toISOString() }
     const entry = { id, time, ...content }
+    const isNew = !this.#records.has(entryKey(id))
     this.set(entryKey(id), entry)
+    if (!isNew) return entry
     const similar = this.entries().filter((other) => subjectOf(other) === subjectOf(entry))
     for (const old of similar.slice(maxPerSubject)) this.set(entryKey(old.id), undefined)
     return entry

@@ -14,6 +14,7 @@ import type { Member } from '../../cluster/types.ts'
 import { versionPrefix } from '../../content/versions/syntax.ts'
 import type { Pin } from '../../model/pin/pin.ts'
 import type { PinsetHooks } from '../../pinset/consensus/consensus.ts'
+import { isLarge, maxNamed, someNames } from './groups.ts'
 import { History } from './history.ts'
 import type { HistoryEntry } from './types.ts'
 
@@ -23,7 +24,7 @@ export interface RecorderComponents {
   readonly store: Store
   readonly clock: Clock
   readonly log: Logger
-  /** Returns the bytes that all peers store. If omitted, only this peer is measured. */
+  /** Returns the bytes that all peers store. If omitted, or if the cluster is large, only this peer is measured. */
   readonly clusterUsed?: ((options: AbortOptions) => Promise<number>) | undefined
 }
 
@@ -37,12 +38,20 @@ interface Pins {
   cid?: string | undefined
 }
 
+/** Describes the changes of members. `names` is the name of one machine, or a list. */
+const memberTexts = {
+  joined: (names: string) => `Saw ${names} in the cluster for the first time`,
+  left: (names: string, count: number) => `${names} ${count === 1 ? 'is' : 'are'} no longer in the cluster`
+}
+type MemberChange = keyof typeof memberTexts
+
 const saveInterval = 2_000
 const retryInterval = 60_000
 /** Changes of one kind share an entry if they are at most this many ms apart, for an hour at most. */
 const mergeGap = 30_000
 const maxMergeTime = 3_600_000
-const maxNames = 3
+/** In a large cluster, the servers that join or leave within this many ms share an entry. */
+const memberMergeTime = 600_000
 
 const noPins = (): Pins => ({ count: 0, names: [] })
 
@@ -60,6 +69,7 @@ export class Recorder implements Startable {
   readonly #components: RecorderComponents
   readonly #tasks: TaskGroup
   readonly #merged = new Map<Change, { entry: HistoryEntry, pins: Pins, at: number }>()
+  readonly #mergedMembers = new Map<MemberChange, { entry: HistoryEntry, names: readonly string[] }>()
   /** The names of the servers that have sent a ping. */
   readonly #names = new Map<string, string>()
   /** Whether the last save failed. */
@@ -79,7 +89,7 @@ export class Recorder implements Startable {
   hooks (inner: PinsetHooks): PinsetHooks {
     const note = (pins: Pins, cid: CID, pin: Pin | undefined): void => {
       if (pins.count++ === 0) pins.cid = cid.toString()
-      if (pins.names.length < maxNames && pin !== undefined && pin.name !== '') {
+      if (pins.names.length < maxNamed && pin !== undefined && pin.name !== '') {
         pins.names = [...pins.names, titleOf(pin)]
       }
     }
@@ -167,7 +177,7 @@ export class Recorder implements Startable {
       : undefined
     const pins: Pins = last === undefined ? more : {
       count: last.pins.count + more.count,
-      names: [...new Set([...last.pins.names, ...more.names])].slice(0, maxNames)
+      names: [...new Set([...last.pins.names, ...more.names])].slice(0, maxNamed)
     }
     const { count, names, cid } = pins
     const text = `${verbs[change]} ${names.length === 0 ? plural(count, 'item') : listText(names, count)}`
@@ -186,23 +196,31 @@ export class Recorder implements Startable {
     const before = this.#names.get(peer)
     if (state === 'gone') {
       this.#names.delete(peer)
-      this.history.add({ kind: 'peer:left', peer, text: `${shown} is no longer in the cluster` })
-      return
+      return this.#recordMembership('left', peer, shown)
     }
     if (name === '' || name === before) return
     this.#names.set(peer, name)
     if (state !== 'present') return
-    this.history.add(
-      before === undefined
-        ? { kind: 'peer:joined', peer, text: `Saw ${shown} in the cluster for the first time` }
-        : { kind: 'peer:renamed', peer, text: `${before.slice(0, 80)} is now called ${shown}` }
-    )
+    if (before === undefined) return this.#recordMembership('joined', peer, shown)
+    this.history.add({ kind: 'peer:renamed', peer, text: `${before.slice(0, 80)} is now called ${shown}` })
+  }
+
+  #recordMembership (change: MemberChange, peer: string, name: string): void {
+    const found = isLarge(this.#names.size) ? this.#mergedMembers.get(change) : undefined
+    const isRecent = found && timeSince(this.#components.clock, Date.parse(found.entry.time)) <= memberMergeTime
+    const last = isRecent === true ? found : undefined
+    const names = [...last?.names ?? [], name].slice(0, maxNamed)
+    const count = last === undefined ? 1 : (last.entry.count ?? 1) + 1
+    const text = memberTexts[change](someNames(names, count), count)
+    const entry = this.history.add({ kind: `peer:${change}`, text, ...count === 1 ? { peer } : { count } }, last?.entry)
+    this.#mergedMembers.set(change, { entry, names })
   }
 
   async #measure (options: AbortOptions): Promise<void> {
     const { cluster, clock, clusterUsed } = this.#components
     const { repoSize, storageMax, reclaimable = 0n } = await raceSignal(cluster().storage(options), options.signal)
-    const total = await clusterUsed?.(options)
+    // The total takes a request to every member.
+    const total = isLarge(cluster().members?.().length ?? 0) ? undefined : await clusterUsed?.(options)
     const date = new Date(clock.now()).toISOString().slice(0, 10)
     const highest = this.history.days().find((day) => day.date === date)?.cluster_used ?? 0
     this.history.setDay({

@@ -1,7 +1,8 @@
 /** Decodes the stored records of the history. A malformed record decodes to undefined, and is skipped. */
 import { isObject } from '../../base/encoding/object-fields.ts'
 
-const maxRecordSize = 1024 * 1024
+/** The largest record is that of the alerts, which can have several for each member. */
+const maxRecordSize = 16 * 1024 * 1024
 
 /** Maps each required property of a record to its `typeof`. */
 export type Shape = Readonly<Record<string, 'string' | 'number' | 'object'>>

@@ -19,7 +19,7 @@ export interface WebhookComponents extends DeliveryComponents {
   readonly log: Logger
 }
 
-type WebhookEvent = Pick<HistoryEntry, 'id' | 'time' | 'text' | 'alert' | 'peer'> & {
+type WebhookEvent = Pick<HistoryEntry, 'id' | 'time' | 'text' | 'alert' | 'peer' | 'count'> & {
   readonly status: keyof typeof labels
 }
 
@@ -92,9 +92,9 @@ export class Webhook {
   #pending (): readonly WebhookEvent[] {
     const { history } = this.#components
     const cursor = this.#cursor()
-    return history.entries().flatMap(({ id, time, kind, text, alert, peer }) => {
+    return history.entries().flatMap(({ id, time, kind, text, alert, peer, count }) => {
       const status = statuses[kind]
-      return status === undefined || id <= cursor ? [] : [{ id, time, status, alert, peer, text }]
+      return status === undefined || id <= cursor ? [] : [{ id, time, status, alert, peer, count, text }]
     }).reverse()
   }
 

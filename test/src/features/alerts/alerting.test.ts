@@ -10,7 +10,7 @@ import { History } from '../../../../src/features/alerts/history.ts'
 import { type LocalSource, localSources } from '../../../../src/features/alerts/local-problems.ts'
 import { repairRecorder } from '../../../../src/features/alerts/repairs.ts'
 import { Webhook, type WebhookComponents } from '../../../../src/features/alerts/webhook.ts'
-import { ManualClock, testCid } from '../../../contract/values.ts'
+import { ManualClock, testCid, testPeers } from '../../../contract/values.ts'
 import { type MemberOptions, repinning, TestCluster } from '../../cluster/test-cluster.ts'
 import { watched } from '../repair/watched.ts'
 
@@ -248,6 +248,38 @@ it('a short outage raises no alert, a flapping peer raises few, and a restart re
   isDown = false
   await clock.advance(10 * minute)
   expect(second.texts()).toBe('up down up down up down')
+})
+
+it('in a large cluster, machines that fail or return at about the same time share an entry', async () => {
+  const clock = new ManualClock()
+  const history = new History({ store: new MemoryStore(), clock })
+  const members = testPeers(2000).map((id, number) => ({ id, name: `home-${number}` }))
+  const all = members.map((
+    { id, name }
+  ) => ({ name: 'offline', peer: id.toString(), text: `${name} is down` } as const))
+  let down = 0
+  const survey = async () => ({ problems: all.slice(0, down), resolution: () => 'up' })
+  const alerts = new Alerts({ history, clock, log, survey, members: () => members }, 15_000)
+  running(alerts)
+  // The pings of 100 machines expire over nine minutes.
+  while (down < 100) {
+    down++
+    await clock.advance(5_400)
+  }
+  await clock.advance(6 * minute)
+  const entries = history.entries()
+  expect([entries.length, alerts.active().length]).toEqual([3, 100])
+  expect(entries.reduce((sum, { count = 1 }) => sum + count, 0)).toBe(100)
+  expect(entries[0]?.text).toMatch(/^\d+ machines are offline: home-\d+, home-\d+, home-\d+ and \d+ more\. For/)
+  down = 1500
+  await clock.advance(5 * minute)
+  expect(alerts.active()).toHaveLength(1500)
+  down = 0
+  await clock.advance(2 * minute)
+  expect([history.entries().length, history.entries()[0]?.text]).toEqual([
+    5,
+    'The alert "offline" has ended for 1,500 machines: home-0, home-1, home-2 and 1,497 more'
+  ])
 })
 
 it('the webhook retries with backoff and after a restart, escapes names, and keeps its URL out of errors', async () => {

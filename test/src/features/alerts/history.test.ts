@@ -4,7 +4,8 @@ import { silentLogger } from '../../../../src/base/component.ts'
 import { MemoryStore } from '../../../../src/base/store/memory.ts'
 import { History, maxDays, maxPerSubject } from '../../../../src/features/alerts/history.ts'
 import { Recorder } from '../../../../src/features/alerts/recorder.ts'
-import { ManualClock, testCid } from '../../../contract/values.ts'
+import { ManualClock, testCid, testPeers } from '../../../contract/values.ts'
+import { MemoryCluster } from '../../api/memory-cluster.ts'
 import { TestCluster } from '../../cluster/test-cluster.ts'
 
 async function recording () {
@@ -54,6 +55,20 @@ it('records new and removed servers and the storage use, and keeps both across a
   expect(reopened.entries()).toMatchObject([{ id: 2, text: 'peer-2 is no longer in the cluster' }, { id: 1 }])
   expect(reopened.days()).toEqual([{ date: expect.any(String) as string, used: 0, capacity: 10 * 1024 ** 3, pins: 0 }])
   expect(reopened.add({ kind: 'settings:changed', text: '' }).id).toBe(3)
+})
+
+it('records the servers that join a large cluster in one entry', async () => {
+  const cluster = new MemoryCluster()
+  const log = silentLogger.forComponent('')
+  const recorder = new Recorder({ cluster: () => cluster, store: new MemoryStore(), clock: new ManualClock(), log })
+  await recorder.start()
+  onTestFinished(async () => await recorder.stop())
+  for (const [number, id] of testPeers(2000).entries()) {
+    cluster.emitter.emit('member:changed', { id, name: `home-${number}`, kind: 'server', state: 'present' })
+  }
+  const texts = (): readonly string[] => recorder.entries().map(({ text }) => text)
+  expect(texts().length).toBeLessThanOrEqual(60)
+  expect(texts()[0]).toMatch(/^Saw (home-\d+,? ){3}and 1,9\d\d more in the cluster for the first time$/)
 })
 
 it('leaves reclaimable content out of the daily storage use', async () => {
