@@ -5,6 +5,7 @@ import { peersApi } from '../../../src/api/definitions/peers.ts'
 import { replicationApi } from '../../../src/api/definitions/replication.ts'
 import { hasStatus } from '../../../src/api/errors.ts'
 import { type Machine, machinesOf, type Member, spacesOf } from '../../../src/api/overview/machines.ts'
+import { isLarge } from '../../../src/api/overview/triage.ts'
 import { asObject, asText } from '../../../src/base/encoding/go/json.ts'
 import type { Inventory } from '../../../src/features/repair/inventory/report.ts'
 import type { CtlContext } from './command.ts'
@@ -29,23 +30,28 @@ export async function loadMembers ({ client, signal }: Context): Promise<readonl
   )
 }
 
+/** Returns the number of members, or 0 if the contacted peer cannot list them. */
+export const loadSize = async (context: Context): Promise<number> => (await loadMembers(context))?.length ?? 0
+
 /** Loads the machines of the cluster with their storage space. Returns undefined if the contacted peer is a Go peer. */
 export async function loadMachines (
   context: Context,
   inventory: Inventory | undefined
 ): Promise<readonly Machine[] | undefined> {
   const { client, signal } = context
-  const [members, metrics, storage] = await Promise.all([
-    loadMembers(context),
+  const members = await loadMembers(context)
+  if (members === undefined) return undefined
+  const self = members[0]?.id ?? ''
+  const [metrics, storage] = await Promise.all([
     client.metrics('freespace', { signal }),
     // Ignore errors: this request fails while the peer's own IPFS node is down, but the `freespace` metrics still show
-    // the free space of the other machines.
-    clientOf(healthApi, client, { signal }).storage({ peers: true }).catch(() => undefined)
+    // the free space of the other machines. In a large cluster, they replace a request to every member.
+    clientOf(healthApi, client, { signal }).storage({ peers: !isLarge(members.length) }).catch(() => undefined)
   ])
   const spaces = spacesOf(
     metrics.map((each) => asObject(each, 'metric'))
       .map(({ peer, value }) => ({ peer: asText(peer, 'peer'), value: asText(value, 'value') })),
-    storage?.peers?.map(({ peer, ...stat }) => [peer, stat])
+    storage && (storage.peers?.map(({ peer, ...stat }) => [peer, stat]) ?? [[self, storage]])
   )
-  return members && machinesOf({ self: members[0]?.id ?? '', members, inventory, spaces })
+  return machinesOf({ self, members, inventory, spaces })
 }

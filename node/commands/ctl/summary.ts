@@ -6,13 +6,15 @@ import { replicationApi } from '../../../src/api/definitions/replication.ts'
 import { settingsApi } from '../../../src/api/definitions/settings.ts'
 import { roleText, statusNotes } from '../../../src/api/overview/access.ts'
 import { activitiesOf } from '../../../src/api/overview/activities.ts'
+import { machineCriteria } from '../../../src/api/overview/criteria.ts'
 import { formatBytes, formatCount } from '../../../src/api/overview/format.ts'
 import { type Headline, headlineOf } from '../../../src/api/overview/headline.ts'
-import type { Machine } from '../../../src/api/overview/machines.ts'
+import { type Machine, totalSpaceText } from '../../../src/api/overview/machines.ts'
 import { notificationProblems } from '../../../src/api/overview/notifications.ts'
 import type { Noun } from '../../../src/api/overview/phrases.ts'
 import { readmitCommand, type Situation, situationHeadline, situationOf } from '../../../src/api/overview/situation.ts'
 import { tasksOf } from '../../../src/api/overview/tasks.ts'
+import { type Criteria, isLarge } from '../../../src/api/overview/triage.ts'
 import type { ActiveAlert } from '../../../src/features/alerts/types.ts'
 import type { Inventory } from '../../../src/features/repair/inventory/report.ts'
 import type { ReplicationReport } from '../../../src/features/repair/reconciler/report.ts'
@@ -20,6 +22,7 @@ import type { Problem } from '../../../src/model/problem.ts'
 import { quoted } from '../invocation.ts'
 import { type CtlContext, isForPerson, nounOf } from './command.ts'
 import { problemLines } from './format/problem.ts'
+import { maxShown, shortlist } from './format/shortlist.ts'
 import { table, wrapped } from './format/table.ts'
 import { machineSelectors, stateText, withListed } from './lookup/machines.ts'
 import { loadInventory, loadMachines, unlessUnsupported } from './overview.ts'
@@ -28,6 +31,8 @@ interface Summary {
   readonly headline: Headline
   readonly situation: Situation | undefined
   readonly machines: readonly Machine[]
+  /** Set if only the machines that need attention are listed. */
+  readonly criteria: Criteria<Machine> | undefined
   readonly activities: readonly string[]
   readonly tasks: readonly Problem[]
   /** The problems of the webhook and the heartbeat. Only a terminal shows them. */
@@ -36,17 +41,14 @@ interface Summary {
   readonly lacksScrub: boolean
 }
 
-/** The maximum number of entries in each list of the summary. Problems come first. */
-const maxShown = 12
-
 /** Loads the summary of the cluster. Returns undefined if the peer cannot count copies. */
 async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | undefined> {
   const inventory = await loadInventory(context)
   if (inventory === undefined) return undefined
-  const { client, signal } = context
+  const { client, out, signal } = context
   const [machines = [], report, alerts = [], raft, list, settings] = await Promise.all([
     loadMachines(context, inventory),
-    unlessUnsupported(clientOf(replicationApi, client, { signal }).replication()),
+    loadReport(context),
     loadAlerts(context),
     unlessUnsupported(client.raft({ signal })),
     loadMemberList(context),
@@ -54,15 +56,17 @@ async function loadSummary (context: CtlContext, noun: Noun): Promise<Summary | 
   ])
   const situation = ownSituation(machines, list, inventory)
   const headline = headlineOf({ kind: 'loaded', inventory }, machines, { noun })
+  const merges = out.isPlain && isLarge(machines.length)
   return {
     headline: situation === undefined ? headline : situationHeadline(situation, headline),
     situation,
     machines,
-    activities: situation === undefined ? activitiesOf(inventory, report, noun) : [],
+    criteria: merges ? machineCriteria(report, alerts) : undefined,
+    activities: situation === undefined ? activitiesOf(inventory, report, noun, merges) : [],
     notifications: settings === undefined ? [] : notificationProblems(settings),
     lacksScrub: settings?.scrubs === false && inventory.files > 0,
     tasks: tasksOf(
-      { machines, inventory, report, alerts, raft, situation, selectorOf: quotedSelectors(machines) },
+      { machines, inventory, report, alerts, raft, situation, merges, selectorOf: quotedSelectors(machines) },
       noun
     )
   }
@@ -76,9 +80,19 @@ export async function loadTasks (context: CtlContext, report: ReplicationReport)
   const inventory = await loadInventory(context)
   const [machines = [], alerts = []] = await Promise.all([loadMachines(context, inventory), loadAlerts(context)])
   const isIsolated = report.caveats.includes('isolated')
-  return tasksOf({ machines, inventory, report, alerts, selectorOf: quotedSelectors(machines) })
+  return tasksOf({
+    machines,
+    inventory,
+    report,
+    alerts,
+    merges: context.out.isPlain,
+    selectorOf: quotedSelectors(machines)
+  })
     .map((task) => isIsolated && task.action === 'replace' ? { ...task, commands: [] } : task)
 }
+
+const loadReport = async ({ client, signal }: CtlContext): Promise<ReplicationReport | undefined> =>
+  await unlessUnsupported(clientOf(replicationApi, client, { signal }).replication())
 
 const loadAlerts = async ({ client, signal }: CtlContext): Promise<readonly ActiveAlert[] | undefined> =>
   await unlessUnsupported(clientOf(historyApi, client, { signal }).activeAlerts())
@@ -88,16 +102,28 @@ function quotedSelectors (machines: readonly Machine[]): (machine: Machine) => s
   return (machine) => quoted(selectorOf(machine))
 }
 
-function formatMachines (machines: readonly Machine[], noun: Noun, limit = Infinity, list?: MemberListStatus): string {
+interface MachineFormat {
+  readonly noun: Noun
+  readonly list?: MemberListStatus | undefined
+  /** Set in a large cluster. The table then shows these states. */
+  readonly criteria?: Criteria<Machine> | undefined
+}
+
+/** Formats a table of `shown`. Their names are distinct among all `machines`. */
+function formatMachines (
+  machines: readonly Machine[],
+  { noun, list, criteria }: MachineFormat,
+  shown = machines
+): string {
   const roles = list && new Map(list.peers.map((peer) => [peer.id, roleText(peer)]))
   const selectorOf = machineSelectors(machines)
-  const rows = machines.slice(0, limit).map((machine) => {
+  const rows = shown.map((machine) => {
     const { isSelf, isTab, isMember, holdings, space, state } = machine
     const held = holdings?.held ?? holdings
     return [
       selectorOf(machine) + (isSelf ? ' (this one)' : isTab ? ' (browser)' : isMember ? '' : ' (removed)'),
       ...roles === undefined ? [] : [roles.get(machine.id) ?? 'unlisted'],
-      stateText(machine),
+      isTab || state === 'offline' ? stateText(machine) : criteria?.stateOf(machine) ?? stateText(machine),
       ...held === undefined ? ['-', '-'] : [formatCount(held.files), formatBytes(held.bytes)],
       space === undefined || state === 'offline' ? '-' : formatBytes(space.free)
     ]
@@ -106,28 +132,39 @@ function formatMachines (machines: readonly Machine[], noun: Noun, limit = Infin
   return [...table(header, rows)].join('')
 }
 
+/** Formats the totals of a large cluster, and the machines that need attention. */
+const formatAttention = (machines: readonly Machine[], criteria: Criteria<Machine>, format: MachineFormat): string =>
+  shortlist(
+    machines,
+    true,
+    { ...criteria, note: totalSpaceText(machines), command: 'pinswarm peers ls --all' },
+    (shown) => formatMachines(machines, { ...format, criteria }, shown)
+  )
+
 /** Formats the machines with their roles. Closed browsers accumulate, so they are only counted once there are many. */
-export function formatListed (machines: readonly Machine[], list: MemberListStatus, noun: Noun): string {
+export function formatListed (machines: readonly Machine[], list: MemberListStatus, format: MachineFormat): string {
   const all = withListed(machines, list)
   const others = all.filter(({ isTab, state }) => !isTab || state !== 'offline')
   const closed = all.length - others.length
   return closed <= maxShown
-    ? formatMachines(all, noun, Infinity, list)
-    : `${formatMachines(others, noun, Infinity, list)}and ${
+    ? formatMachines(all, { ...format, list })
+    : `${formatMachines(others, { ...format, list })}and ${
       formatCount(closed)
-    } closed browsers. To list them, run: pinswarm peers mode\n`
+    } closed browsers. To list them, run: pinswarm peers mode${format.criteria === undefined ? '' : ' --all'}\n`
 }
 
 const more = ({ length }: readonly unknown[]): string =>
   length > maxShown ? `and ${formatCount(length - maxShown)} more\n` : ''
 
 function formatSummary (
-  { headline: { sentence, cause, notes }, machines, activities, tasks, notifications, lacksScrub }: Summary,
+  { headline: { sentence, cause, notes }, machines, criteria, activities, tasks, notifications, lacksScrub }: Summary,
   noun: Noun
 ): string {
   return [
     wrapped(`${sentence}${cause === undefined ? '' : `: ${cause}`}${sentence.endsWith('…') ? '' : '.'}`, ...notes),
-    formatMachines(machines, noun, maxShown) + more(machines),
+    criteria === undefined
+      ? formatMachines(machines, { noun }, machines.slice(0, maxShown)) + more(machines)
+      : formatAttention(machines, criteria, { noun }),
     wrapped(...activities.slice(0, maxShown)) + more(activities),
     tasks.length === 0
       ? ''
@@ -170,17 +207,21 @@ export async function printSummary (context: CtlContext): Promise<boolean> {
 }
 
 /** Prints the table of machines. Returns false, and prints nothing, if the peer cannot provide it. */
-export async function printMachines (context: CtlContext): Promise<boolean> {
+export async function printMachines (context: CtlContext, listsAll: boolean): Promise<boolean> {
   const machines = await loadMachines(context, await loadInventory(context))
   if (machines === undefined) return false
-  const list = await loadMemberList(context)
-  const noun = nounOf(context)
-  await context.out.text(
-    list?.key === undefined
-      ? formatMachines(machines, noun)
-      : `${formatListed(machines, list, noun)}\n${
-        lostAccessNotice(ownSituation(machines, list)) ?? wrapped(...statusNotes(list))
-      }`
-  )
+  const loaded = await loadMemberList(context)
+  const list = loaded?.key === undefined ? undefined : loaded
+  const criteria = isLarge(machines.length)
+    ? machineCriteria(await loadReport(context), await loadAlerts(context) ?? [])
+    : undefined
+  const format = { noun: nounOf(context), list, criteria }
+  const rows = criteria !== undefined && !listsAll
+    ? formatAttention(machines, criteria, format)
+    : list === undefined
+    ? formatMachines(machines, format)
+    : formatListed(machines, list, format)
+  const notes = list && (lostAccessNotice(ownSituation(machines, list)) ?? wrapped(...statusNotes(list)))
+  await context.out.text(notes === undefined ? rows : `${rows}\n${notes}`)
   return true
 }

@@ -1,6 +1,7 @@
 /** Describes the copies that the cluster is making, or waiting to make. */
 import { timingFor } from '../../cluster/holders/timing.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
+import { maxNamed } from '../../features/alerts/groups.ts'
 import type { Inventory } from '../../features/repair/inventory/report.ts'
 import type { OfflineHolder, ReplicationReport } from '../../features/repair/reconciler/report.ts'
 import { plural } from './format.ts'
@@ -52,14 +53,23 @@ export function repairStarts (inventory: Inventory, report: ReplicationReport): 
   return new Map(awaited.map((holder) => [holder.id, startOf(holder)]))
 }
 
-/** Returns one sentence for each thing that is in progress. */
+/**
+ * Returns one sentence for each thing that is in progress. With `merges`, the machines that fetch copies share one if
+ * they are many.
+ */
 export function activitiesOf (
   inventory: Inventory,
   report: ReplicationReport | undefined,
-  noun: Noun = 'item'
+  noun: Noun = 'item',
+  merges = false
 ): readonly string[] {
-  const fetching = inventory.peers.filter((peer) => peer.fetching > 0)
-    .map(({ id, peername, fetching }) => `${machineName(id, peername)} is fetching ${plural(fetching, noun)}.`)
+  const fetchers = inventory.peers.filter((peer) => peer.fetching > 0)
+  const copies = fetchers.reduce((sum, peer) => sum + peer.fetching, 0)
+  const fetching = merges && fetchers.length > maxNamed
+    ? [`${plural(fetchers.length, 'machine')} are fetching ${plural(copies, 'copy', 'copies')}.`]
+    : fetchers.map(({ id, peername, fetching }) =>
+      `${machineName(id, peername)} is fetching ${plural(fetching, noun)}.`
+    )
   if (report?.reconciler === undefined) return fetching
   const { queued, draining } = report
   return [

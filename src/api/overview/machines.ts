@@ -7,6 +7,7 @@ import { isFull, type MachineState } from '../../features/alerts/machines.ts'
 import type { Inventory, InventoryPeer } from '../../features/repair/inventory/report.ts'
 import type { RepoStat } from '../../model/blocks/connector.ts'
 import type { Identifier } from '../../model/pin/pin.ts'
+import { formatBytes } from './format.ts'
 
 /** A server's storage in bytes. If the server refuses to report it, only `free` is known, from its metric. */
 export interface Space {
@@ -55,6 +56,14 @@ export interface MachineSources {
   readonly members: readonly Member[]
   readonly inventory: Inventory | undefined
   readonly spaces: ReadonlyMap<string, Space>
+}
+
+/** Describes the total space of the servers that are online. */
+export function totalSpaceText (machines: readonly Machine[]): string {
+  const online = machines.filter(({ isTab, state }) => !isTab && state === 'online')
+  const stored = online.reduce((sum, { holdings }) => sum + ((holdings?.held ?? holdings)?.bytes ?? 0), 0)
+  const free = online.reduce((sum, { space }) => sum + (space?.free ?? 0), 0)
+  return `The online machines store ${formatBytes(stored)}, and have ${formatBytes(free)} free.`
 }
 
 const needsAttention = (machine: Machine): boolean =>

@@ -1,5 +1,8 @@
 /** Lists the problems that the user must resolve, for the dashboard and for `pinswarm status`. */
+import { machineName } from '../../cluster/members/machine-name.ts'
+import { groupTitle, isLarge, maxNamed } from '../../features/alerts/groups.ts'
 import { type ClusterFacts, problemSources } from '../../features/alerts/problem-sources.ts'
+import type { ServerFacts } from '../../features/alerts/server-problems.ts'
 import type { ActiveAlert } from '../../features/alerts/types.ts'
 import type { Inventory } from '../../features/repair/inventory/report.ts'
 import type { ReplicationReport } from '../../features/repair/reconciler/report.ts'
@@ -23,6 +26,8 @@ export interface TaskSources {
   readonly situation?: Situation | undefined
   /** Returns the argument that selects a machine in a command. */
   readonly selectorOf?: (machine: Machine) => string
+  /** Whether a large cluster gets one task for a problem that many servers share. @default true */
+  readonly merges?: boolean
 }
 
 /** Counts the items without a copy that no machine that is down or full explains. */
@@ -33,12 +38,15 @@ const lostItems = ({ states, peers }: Inventory): number =>
   )
 
 function factsOf ({ machines, inventory, report, alerts, raft, selectorOf }: TaskSources, noun: Noun): ClusterFacts {
-  const isBehind = (id: string): boolean => alerts.some(({ name, peer }) => name === 'behind' && peer === id)
+  const behind = new Map<string | undefined, ServerFacts['behind']>([
+    ...alerts.filter(({ name }) => name === 'behind').map(({ peer }) => [peer, {}] as const),
+    ...report?.behind?.map((peer) => [peer.id, peer] as const) ?? []
+  ])
   const starts = inventory && report && repairStarts(inventory, report)
   const servers = machines.filter(({ isTab }) => !isTab).map((machine) => ({
     ...machine,
     selector: selectorOf?.(machine),
-    behind: report?.behind?.find(({ id }) => id === machine.id) ?? (isBehind(machine.id) ? {} : undefined),
+    behind: behind.get(machine.id),
     repairStart: starts?.get(machine.id)
   }))
   const facts = {
@@ -62,11 +70,13 @@ function problemOf ({ text }: ActiveAlert): Problem {
   return { title, advice }
 }
 
-/** Only the server's alert has the error of a failed storage, so it replaces the text of the overview's own problem. */
-function withAlertText (problem: Problem, alerts: readonly ActiveAlert[]): Problem {
-  const alert = alerts.find(({ name, peer }) => name === 'storage_failed' && peer === problem.peer)
-  return alert === undefined ? problem : { ...problem, ...problemOf(alert), commands: [] }
-}
+const peerProblemOf = (alert: ActiveAlert): Problem => ({
+  ...problemOf(alert),
+  ...alert.peer !== undefined && { peer: alert.peer }
+})
+
+const byUrgency = (one: Problem, other: Problem): number =>
+  Number(other.isUrgent === true) - Number(one.isUrgent === true)
 
 /**
  * Returns true if an alert should be shown. An alert is hidden if the overview detects and reports the same problem
@@ -75,22 +85,53 @@ function withAlertText (problem: Problem, alerts: readonly ActiveAlert[]): Probl
 const isShown = ({ name }: ActiveAlert): boolean =>
   problemSources.every((source) => source.name !== name || source.shownAs === 'alert')
 
+/** Merges the problems that one source has found in many servers. The most urgent one supplies the advice. */
+function merged (source: string, problems: readonly Problem[], names: ReadonlyMap<string, string>): readonly Problem[] {
+  const sorted = problems.toSorted(byUrgency)
+  const [first] = sorted
+  if (first?.peer === undefined || sorted.length <= maxNamed) return problems
+  return [{
+    peer: first.peer,
+    title: groupTitle(source, sorted.map(({ peer = '' }) => machineName(peer, names.get(peer)))),
+    advice: `For example: ${first.title}. ${first.advice}`,
+    commands: [...first.commands ?? [], ['To list the machines', 'pinswarm peers ls --all']],
+    isUrgent: first.isUrgent === true
+  }]
+}
+
 /** Returns the problems, the urgent ones first. */
 export function tasksOf (sources: TaskSources, noun: Noun = 'item'): readonly Problem[] {
-  const { alerts, situation } = sources
+  const { machines, situation, merges = true } = sources
   if (situation?.kind === 'revoked') return []
   const facts = factsOf(sources, noun)
   const applies = (name: string, peer: string | undefined): boolean =>
     situation === undefined || peer === situation.self || name === 'no_leader'
-  const found = problemSources.flatMap(({ name, shownAs, find }) =>
-    shownAs === 'task'
-      ? find(facts).filter(({ peer }) => applies(name, peer))
-        .map((problem) => name === 'storage_failed' ? withAlertText(problem, alerts) : problem)
-      : []
-  )
+  const alerts = sources.alerts.filter(({ name, peer }) => applies(name, peer))
+  const isCrowded = isLarge(machines.length)
+  const names = new Map(machines.map(({ id, name }) => [id, name]))
+  const brief = (source: string, problems: readonly Problem[]): readonly Problem[] =>
+    isCrowded && merges ? merged(source, problems, names) : problems
+  const found = problemSources.flatMap(({ name, shownAs, find }) => {
+    if (shownAs !== 'task') return []
+    const raised = new Map(alerts.filter((alert) => alert.name === name).map((alert) => [alert.peer, alert]))
+    const problems = find(facts).filter(({ peer }) => applies(name, peer)).map((problem) => {
+      const alert = raised.get(problem.peer)
+      raised.delete(problem.peer)
+      // Only the server's alert has the error of a failed storage.
+      return name === 'storage_failed' && alert !== undefined
+        ? { ...problem, ...problemOf(alert), commands: [] }
+        : problem
+    })
+    // The overview does not query the storage of each server in a large cluster, so it relies on the alerts.
+    const missed = isCrowded && name.startsWith('storage_') ? Array.from(raised.values(), peerProblemOf) : []
+    return brief(name, [...problems, ...missed])
+  })
+  const shown = alerts.filter(isShown)
   return [
     ...found.filter(({ peer }) => peer !== undefined),
-    ...alerts.filter((alert) => isShown(alert) && applies(alert.name, alert.peer)).map(problemOf),
+    ...isCrowded
+      ? [...Map.groupBy(shown, ({ name }) => name)].flatMap(([name, group]) => brief(name, group.map(peerProblemOf)))
+      : shown.map(problemOf),
     ...found.filter(({ peer }) => peer === undefined)
-  ].toSorted((one, other) => Number(other.isUrgent === true) - Number(one.isUrgent === true))
+  ].toSorted(byUrgency)
 }

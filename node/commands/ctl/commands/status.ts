@@ -41,7 +41,7 @@ pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queu
   ],
   flags: {
     summary: toggle('show the summary, even in a pipe'),
-    all: toggle('list all files, even on a terminal'),
+    all: toggle('list all files, even on a terminal. With a file, list all machines of a large cluster'),
     local: toggle('show only the status on the contacted machine'),
     filter: text('statuses', 'comma-separated statuses'),
     ...selectionFlags
@@ -75,7 +75,8 @@ pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queu
       return
     }
     rejectSelection(flags)
-    if (cids.length === 1) await out.value(shown(context, await client.status(only, { local, signal })), formatStatus)
-    else await out.values(allShown(context, client.statusAll({ local, cids, signal })), formatStatus)
+    const format = (pin: JsonObject): string => formatStatus(pin, out.isPlain, out.isPlain && !all)
+    if (cids.length === 1) await out.value(shown(context, await client.status(only, { local, signal })), format)
+    else await out.values(allShown(context, client.statusAll({ local, cids, signal })), format)
   }
 })

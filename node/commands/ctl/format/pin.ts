@@ -1,7 +1,9 @@
 /** Formats pins and pin statuses as text. */
+import type { Criteria } from '../../../../src/api/overview/triage.ts'
 import type { Json, JsonObject } from '../../../../src/base/encoding/go/json.ts'
 import { asInteger, asList, asObject, asText } from '../../../../src/base/encoding/go/json.ts'
 import { copiesText } from '../../copies.ts'
+import { maxShown, shortlist } from './shortlist.ts'
 
 const zero = '0001-01-01T00:00:00Z'
 const isUnset = (time: string): boolean => time === '' || time === zero || time.startsWith('1970-01-01T00:00:00Z')
@@ -56,10 +58,25 @@ function formatPeerStatus ([peer, value]: readonly [string, Json | undefined], i
   } | Attempts: ${asInteger(info['attempt_count'], 'attempt_count')} | Priority: ${info['priority_pin'] === true}\n`
 }
 
-export function formatStatus (status: JsonObject, isPlain = false): string {
+const statusCriteria: Criteria<readonly [string, Json | undefined]> = {
+  urgent: ['pin_error', 'unexpectedly_unpinned', 'unpin_error', 'cluster_error', 'pinning', 'pin_queued', 'unpinning'],
+  stateOf: ([peer, info]) => asText(asObject(info, `peer_map.${peer}`)['status'], 'status')
+}
+
+/** With `isBrief`, the machines of a large cluster are counted, and only the holders that matter are listed. */
+export function formatStatus (status: JsonObject, isPlain = false, isBrief = isPlain): string {
+  const cid = asText(status['cid'], 'cid')
   const name = asText(status['name'], 'name')
   const peers = Object.entries(asObject(status['peer_map'] ?? {}, 'peer_map')).toSorted(([a], [b]) => a < b ? -1 : 1)
-  return `${asText(status['cid'], 'cid')}${name === '' ? '' : ` | ${name}`}:\n${
-    peers.map((peer) => formatPeerStatus(peer, isPlain)).join('')
+  // The few holders of an ordinary file are listed even if they are healthy.
+  const holders = peers.filter((peer) => statusCriteria.stateOf(peer) === 'pinned').length
+  const urgent = [...statusCriteria.urgent, ...holders <= maxShown ? ['pinned'] : []]
+  return `${cid}${name === '' ? '' : ` | ${name}`}:\n${
+    shortlist(
+      peers,
+      isBrief,
+      { ...statusCriteria, urgent, command: `pinswarm status --all ${cid}` },
+      (shown) => shown.map((peer) => formatPeerStatus(peer, isPlain)).join('')
+    )
   }`
 }

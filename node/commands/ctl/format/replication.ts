@@ -21,6 +21,8 @@ import { problemLines } from './problem.ts'
 
 /** The number of peers in each list of the text. The JSON lists all of them. */
 const maxListed = 20
+/** The same number for a terminal in a large cluster, where every list tends to be full. */
+const maxBrief = 5
 
 const caveatTexts: Readonly<Record<ReplicationCaveat, string>> = {
   starting: 'The reporting machine has just started, and may not have received the pings of all other machines yet.',
@@ -47,16 +49,24 @@ const holderLine = (holder: OfflineHolder, now: number, noun: string): string =>
     ...holder.pins === 0 ? [] : [`${plural(holder.pins, noun)} allocated`]
   )
 
-const section = <Peer extends NamedPeer>(
-  title: string,
-  peers: readonly Peer[],
-  format: (peer: Peer) => string
-): string[] =>
-  peers.length === 0 ? [] : [
-    title,
-    ...peers.slice(0, maxListed).map((peer) => `  ${format(peer)}`),
-    ...peers.length > maxListed ? [`  and ${formatCount(peers.length - maxListed)} more`] : []
-  ]
+/** Returns a function that formats a list of peers. A brief list starts with those that hold the most pins. */
+const sections =
+  (isBrief: boolean) =>
+  <Peer extends NamedPeer & { readonly pins?: number }>(
+    title: string,
+    peers: readonly Peer[],
+    format: (peer: Peer) => string
+  ): readonly string[] => {
+    const shown = isBrief
+      ? peers.toSorted((one, other) => (other.pins ?? 0) - (one.pins ?? 0)).slice(0, maxBrief)
+      : peers.slice(0, maxListed)
+    const hint = isBrief ? '. To list all machines, run: pinswarm peers ls --all' : ''
+    return peers.length === 0 ? [] : [
+      title,
+      ...shown.map((peer) => `  ${format(peer)}`),
+      ...peers.length > shown.length ? [`  and ${formatCount(peers.length - shown.length)} more${hint}`] : []
+    ]
+  }
 
 const line = (label: string, count: number, detail = ''): string =>
   `${`${label}:`.padEnd(18)}${formatCount(count)}${count > 0 && detail !== '' ? ` (${detail})` : ''}`
@@ -138,10 +148,16 @@ export interface ReportFormat {
   readonly now: number
   /** True for a person at a terminal. */
   readonly isPlain: boolean
+  /** True for a person at a terminal, if the cluster is large. @default false */
+  readonly isBrief?: boolean
   readonly tasks: readonly Problem[]
 }
 
-export function formatReplication (report: ReplicationReport, { program, now, isPlain, tasks }: ReportFormat): string {
+export function formatReplication (
+  report: ReplicationReport,
+  { program, now, isPlain, isBrief = false, tasks }: ReportFormat
+): string {
+  const section = sections(isBrief)
   const { offline, behind = [], transfers, draining, caveats } = report
   const { singleHost } = itemsOf(report)
   // These lists count pins. Scripts expect the word "file" for them.

@@ -7,6 +7,7 @@ import { decodeText, parseJsonText } from '../../../../src/base/input/text.ts'
 import { paymentText } from '../../../../src/features/rewards/statements/views.ts'
 import { StepError } from '../../cli/flags.ts'
 import { command, text, UsageError } from '../command.ts'
+import { allFlag } from '../format/shortlist.ts'
 import { epochText } from './format.ts'
 
 const statementFlag = text('number|month|last', 'use this statement instead of an epoch')
@@ -19,8 +20,12 @@ export const report = command({
   usage: '[epoch]',
   description: 'Shows the earnings of each machine in an epoch, and how they were determined.',
   examples: [['rewards report', 'show the last closed epoch'], ['rewards report 12', 'show epoch 12']],
-  run: async ({ client, args: [epoch = 'last'], out, signal }) => {
-    await out.value(await clientOf(rewardsApi, client, { signal }).rewardsEpoch({ epoch }), epochText)
+  flags: allFlag,
+  run: async ({ client, args: [epoch = 'last'], flags, out, signal }) => {
+    await out.value(
+      await clientOf(rewardsApi, client, { signal }).rewardsEpoch({ epoch }),
+      (shown, isPlain) => epochText(shown, isPlain && !flags.all)
+    )
   }
 })
 

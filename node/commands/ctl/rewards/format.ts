@@ -1,8 +1,10 @@
 /** Formats rewards data as text. */
+import { earningsCriteria, ownerCriteria } from '../../../../src/api/overview/criteria.ts'
 import { dateText } from '../../../../src/features/rewards/statements/views.ts'
 import type { EpochJson, LineJson, OverviewJson, PeerRewardsJson } from '../../../../src/features/rewards/views.ts'
 import { auditText, money, termsText } from '../../../../src/features/rewards/views.ts'
 import { humanBytes } from '../format/humanize.ts'
+import { type Shortlist, shortlist } from '../format/shortlist.ts'
 
 const shownEpochs = 7
 const shownAudits = 10
@@ -18,6 +20,18 @@ export function table (title: string, rows: ReadonlyArray<readonly string[]>): s
   return rows.length === 0 ? '' : `\n${title}:\n${lines.join('')}`
 }
 export const list = (title: string, lines: readonly string[]): string => table(title, lines.map((line) => [line]))
+
+/** Formats a table that has a row per machine or address. */
+export function shortTable<T> (
+  title: string,
+  entries: readonly T[],
+  isBrief: boolean,
+  options: Shortlist<T>,
+  rowsOf: (shown: readonly T[]) => ReadonlyArray<readonly string[]>
+): string {
+  const text = shortlist(entries, isBrief, options, (shown) => table(title, rowsOf(shown)))
+  return text.replace(/^(?=.)/, '\n')
+}
 
 /** A daemon of version 0.2.0 does not report the bytes held and paid. */
 type Line = Omit<LineJson, 'heldBytes' | 'paidBytes'> & Partial<LineJson>
@@ -73,10 +87,13 @@ export function peerStatusText (
   ].join('')
 }
 
-export const communityText = ({ owners, epochs }: OverviewJson): string =>
-  table(
+export const communityText = ({ owners, epochs }: OverviewJson, isBrief: boolean): string =>
+  shortTable(
     'Owners',
-    owners.map(({ peer, name, operator, claimed, standing }) => [peer, name, claimed || operator, standing])
+    owners,
+    isBrief,
+    { ...ownerCriteria, noun: 'owners', command: 'pinswarm rewards status --all' },
+    (shown) => shown.map(({ peer, name, operator, claimed, standing }) => [peer, name, claimed || operator, standing])
   )
   + table(
     'Epochs',
@@ -85,11 +102,20 @@ export const communityText = ({ owners, epochs }: OverviewJson): string =>
     ) => [String(epoch), timeText(begin), state, humanBytes(bytes), money(amountMicro, unit)])
   )
 
-export const epochText = ({ epoch, begin, state, unit, reportSha256, signers, lines, remarks }: EpochJson): string =>
+export const epochText = (
+  { epoch, begin, state, unit, reportSha256, signers, lines, remarks }: EpochJson,
+  isBrief: boolean
+): string =>
   [
     `Epoch ${epoch} from ${
       timeText(begin)
     } is ${state}. Signatures: ${signers.length}\nSHA-256 of its report: ${reportSha256}\n`,
-    table('Machines', lines.map((line) => [line.peer, line.operator, ...cellsOf(line, unit)])),
+    shortTable(
+      'Machines',
+      lines,
+      isBrief,
+      { ...earningsCriteria, command: `pinswarm rewards report --all ${epoch}` },
+      (shown) => shown.map((line) => [line.peer, line.operator, ...cellsOf(line, unit)])
+    ),
     list('Remarks', remarks)
   ].join('')

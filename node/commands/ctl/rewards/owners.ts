@@ -4,6 +4,7 @@ import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import { statementsApi } from '../../../../src/api/definitions/statements.ts'
 import { auditText } from '../../../../src/features/rewards/views.ts'
 import { command, text, UsageError } from '../command.ts'
+import { allFlag } from '../format/shortlist.ts'
 import { parsePeer } from '../ids.ts'
 import { communityText, peerStatusText, peerText } from './format.ts'
 import { balanceText, statementsText } from './statement-format.ts'
@@ -19,7 +20,7 @@ export const status = command({
     ['rewards status', 'show the contacted machine; same as `rewards`'],
     ['rewards status --epoch last', 'list every audit of the last epoch']
   ],
-  flags: { epoch: text('number|last', 'list every audit of this epoch') },
+  flags: { epoch: text('number|last', 'list every audit of this epoch'), ...allFlag },
   run: async ({ client, args: [given], flags, out, signal }) => {
     const calls = clientOf(rewardsApi, client, { signal })
     const overview = await calls.rewards()
@@ -38,7 +39,7 @@ export const status = command({
       () =>
         peerStatusText(overview, id) + (balance === undefined ? '' : `\n${balanceText(balance, shownStatements)}`)
         + (peer === null ? '' : peerText(peer, flags.epoch !== ''))
-        + (hasCommunity ? communityText(overview) : '')
+        + (hasCommunity ? communityText(overview, out.isPlain && !flags.all) : '')
         + (statements === undefined ? '' : `\n${statementsText(statements, shownStatements)}`)
     )
   }

@@ -9,20 +9,20 @@ import type {
 } from '../../../../src/features/rewards/statements/views.ts'
 import { dateText, openText, paymentText, spanText } from '../../../../src/features/rewards/statements/views.ts'
 import { money } from '../../../../src/features/rewards/views.ts'
-import { list, table } from './format.ts'
+import { list, shortTable, table } from './format.ts'
 
 export const grantText = ({ epoch, begin, like, reason }: GrantJson): string =>
   `epoch ${epoch} (${dateText(begin)}), paid like epoch ${like}: ${reason}`
 
 const headCells = (head: StatementHeadJson): readonly string[] => [`statement ${head.number}`, spanText(head)]
 
-export function statementText (statement: StatementJson): string {
+export function statementText (statement: StatementJson, isBrief: boolean): string {
   const { number, state, unit, totalMicro, epochs, root, lines, grants, open, remarks, payment } = statement
-  const rows = lines.map((line) => [
+  const rowOf = (line: StatementJson['lines'][number]): readonly string[] => [
     line.operator,
     ...[line.broughtMicro, line.earnedMicro, line.amountMicro, line.carriedMicro].map((each) => money(each, unit)),
     line.why
-  ])
+  ]
   const titles = ['address', 'brought forward', 'earned', 'to pay', 'carried forward', '']
   const isPayable = state === 'verified' && payment === null && totalMicro !== '0'
   return [
@@ -31,7 +31,12 @@ export function statementText (statement: StatementJson): string {
       state === 'draft' || totalMicro === '0' ? '' : `, ${paymentText(statement)}`
     }.\n`,
     root === null ? '' : `Merkle root: ${root}\n`,
-    table('Addresses', rows.length === 0 ? [] : [titles, ...rows]),
+    shortTable('Addresses', lines, isBrief, {
+      noun: 'addresses',
+      command: state === 'draft' ? 'the same command with --all' : `pinswarm rewards statement --all ${number}`,
+      urgent: ['carried forward'],
+      stateOf: ({ amountMicro }) => amountMicro === '0' ? 'carried forward' : 'to pay'
+    }, (shown) => shown.length === 0 ? [] : [titles, ...shown.map(rowOf)]),
     list('Granted', grants.map(grantText)),
     list('Not included', open.map(openText)),
     list('Remarks', remarks),

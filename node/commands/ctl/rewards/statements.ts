@@ -4,6 +4,7 @@ import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import { statementsApi } from '../../../../src/api/definitions/statements.ts'
 import { paymentText } from '../../../../src/features/rewards/statements/views.ts'
 import { command, required, text, toggle, UsageError } from '../command.ts'
+import { allFlag } from '../format/shortlist.ts'
 import { parsePeer } from '../ids.ts'
 import { balanceText, grantText, statementsText, statementText } from './statement-format.ts'
 
@@ -20,9 +21,10 @@ export const statement = command({
     month: text('YYYY-MM', 'issue the statement that ends with this month (UTC)'),
     through: text('epoch', 'issue the statement that ends with this epoch'),
     dryRun: toggle('only preview the statement; works on any member'),
-    skipOpen: toggle('leave epochs that cannot be paid yet for a later statement')
+    skipOpen: toggle('leave epochs that cannot be paid yet for a later statement'),
+    ...allFlag
   },
-  run: async ({ client, args, flags: { month, through, dryRun, skipOpen }, out, signal }) => {
+  run: async ({ client, args, flags: { month, through, dryRun, skipOpen, all }, out, signal }) => {
     const given = [args[0] ?? '', month, through].filter((each) => each !== '')
     if (given.length > 1) throw new UsageError('give only one of a statement, --month and --through')
     if (!/^\d*$/.test(through)) throw new UsageError('--through must be the number of an epoch')
@@ -37,7 +39,7 @@ export const statement = command({
     if (period !== undefined && shown.state === 'draft' && !dryRun) {
       shown = await calls.rewardsIssue({ ...period, 'skip-open': skipOpen })
     }
-    await out.value(shown, statementText)
+    await out.value(shown, (value, isPlain) => statementText(value, isPlain && !all))
     if (shown.state === 'wrong' || shown.state === 'incomplete') throw new UsageError('the statement is not verified')
   }
 })

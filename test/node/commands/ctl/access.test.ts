@@ -73,7 +73,7 @@ it('counts the closed browsers instead of listing them, once there are many', ()
         list: 'unknown'
       } as const
     })
-    return formatListed([], { mode: 'open', isManager: true, peers }, 'file')
+    return formatListed([], { mode: 'open', isManager: true, peers }, { noun: 'file' })
   }
   expect(listWith(12).match(/\(browser\)/g)).toHaveLength(12)
   expect(listWith(13)).toMatch(/^MACHINE.*\nserver-0 .*\nand 13 closed browsers/)

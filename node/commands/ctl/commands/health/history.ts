@@ -1,7 +1,10 @@
 /** `ipfs-cluster-ctl health history` and `health problems`. */
 import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { historyApi } from '../../../../../src/api/definitions/history.ts'
+import { alertNames } from '../../../../../src/features/alerts/types.ts'
 import { command, DamageError, integer } from '../../command.ts'
+import { allFlag, maxShown, shortlist } from '../../format/shortlist.ts'
+import { loadSize } from '../../overview.ts'
 
 const timeText = (time: string): string => `${time.slice(0, 19)}Z`
 
@@ -19,16 +22,30 @@ export const healthHistory = command({
   }
 })
 
+/** Offline machines come last, because a large cluster always has some. */
+const urgent = [
+  ...new Set(['unavailable', 'under_replicated', ...alertNames.filter((name) => name !== 'offline'), 'offline'])
+]
+
 export const healthProblems = command({
   description:
     'Lists the alerts whose problem still exists, such as an offline server, a full disk or files without a reachable copy. Exits with 4 if there are any. A problem becomes an alert only after it has lasted for some minutes.',
   examples: [['health problems', 'check whether anything needs attention']],
-  run: async ({ client, out, signal }) => {
+  flags: allFlag,
+  run: async (context) => {
+    const { client, flags, out, signal } = context
     const alerts = await clientOf(historyApi, client, { signal }).activeAlerts()
+    const size = out.isPlain && alerts.length > maxShown ? await loadSize(context) : 0
+    const command = 'pinswarm health problems --all'
     await out.value(
       alerts,
       (list, isPlain) =>
-        list.map(({ since, text }) => `since ${timeText(since)}  ${text}\n`).join('')
+        shortlist(
+          list,
+          !flags.all,
+          { noun: 'alerts', command, size, urgent, stateOf: ({ name }) => name },
+          (shown) => shown.map(({ since, text }) => `since ${timeText(since)}  ${text}\n`).join('')
+        )
         || `No active alerts.${isPlain ? ' For the problems of the last minutes, see "pinswarm status".' : ''}\n`
     )
     if (alerts.length > 0) throw new DamageError(`active alerts: ${alerts.length}`)

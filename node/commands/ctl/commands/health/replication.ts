@@ -1,5 +1,6 @@
 /** `ipfs-cluster-ctl health replication`. */
 import { files } from '../../../../../src/api/overview/phrases.ts'
+import { isLarge } from '../../../../../src/api/overview/triage.ts'
 import { plural } from '../../../../../src/base/encoding/counts.ts'
 import { replicationJson } from '../../../../../src/features/repair/reconciler/report-json.ts'
 import {
@@ -10,6 +11,7 @@ import {
 } from '../../../../../src/features/repair/reconciler/report.ts'
 import { command, DamageError, optional, UsageError } from '../../command.ts'
 import { formatPinReplication, formatReplication } from '../../format/replication.ts'
+import { loadSize } from '../../overview.ts'
 import { loadTasks } from '../../summary.ts'
 
 const states = replicationStates.join(', ')
@@ -48,10 +50,17 @@ The exit code is 4 if any file has too few copies, or 1 if the machine cannot te
     const tasks = out.encoding === 'text' && needsRemedies(report)
       ? await loadTasks(context, report).catch(() => [])
       : []
+    const isBrief = out.isPlain && isLarge(await loadSize(context).catch(() => 0))
     await out.value(
       json,
       (value, isPlain) =>
-        formatReplication(replicationJson.decode(value, 'report'), { program, now: Date.now(), isPlain, tasks })
+        formatReplication(replicationJson.decode(value, 'report'), {
+          program,
+          now: Date.now(),
+          isPlain,
+          isBrief,
+          tasks
+        })
     )
     const [{ counts: { under_replicated: short }, caveats }, { total, states: { safe } }] = [report, itemsOf(report)]
     if (short === 0 && isOutdated({ caveats })) {

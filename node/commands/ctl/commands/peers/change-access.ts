@@ -18,11 +18,14 @@ import {
   unenforcedNote,
   whyNotInForce
 } from '../../../../../src/api/overview/access.ts'
+import { activeCount, roleCriteria } from '../../../../../src/api/overview/criteria.ts'
+import { isLarge } from '../../../../../src/api/overview/triage.ts'
 import type { Json } from '../../../../../src/base/encoding/go/json.ts'
 import { printable } from '../../../../../src/base/encoding/printable.ts'
 import { machineName } from '../../../../../src/cluster/members/machine-name.ts'
 import { nextLine } from '../../../prompt.ts'
 import { type CtlContext, repeated, toggle, UsageError, type Values } from '../../command.ts'
+import { shortlist } from '../../format/shortlist.ts'
 import { table, wrapped } from '../../format/table.ts'
 import { askToConfirm, hasTerminal } from '../../lists/lists.ts'
 import { resolveMachine } from '../../lookup/machines.ts'
@@ -65,17 +68,37 @@ function distinctAmong (peers: readonly ListedPeer[]): (peer: ListedPeer) => Lis
 }
 
 /** Formats peers with their full IDs, because a peer can give itself any name. */
-export const formatRoles = (peers: readonly ListedPeer[]): string =>
-  [...table(
-    ['MACHINE', 'ROLE', 'ID'],
-    peers.map(distinctAmong(peers)).map((peer) => [nameOf(peer), roleText(peer), peer.id])
-  )].join('')
+export const formatRoles = (peers: readonly ListedPeer[], isBrief: boolean): string =>
+  shortlist(
+    peers.map(distinctAmong(peers)),
+    isBrief,
+    { ...roleCriteria, size: activeCount(peers), command: 'pinswarm peers mode --all' },
+    (shown) =>
+      [...table(['MACHINE', 'ROLE', 'ID'], shown.map((peer) => [nameOf(peer), roleText(peer), peer.id]))].join('')
+  )
 
-async function askForGroup ({ err, signal }: CtlContext, peer: ListedPeer): Promise<Group> {
-  err(`\n${printable(nameOf(peer))} (${peer.online ? 'online' : 'offline'}) is not listed.\n  ID: ${peer.id}\n`)
-  if (peer.list === 'none') err(wrapped(`  It lacks the list. ${adviceWithoutList}`))
+/** Asks for the role of each unlisted peer, or for one role for all if they are many. */
+async function* askForRoles (
+  context: CtlContext,
+  peers: readonly ListedPeer[]
+): AsyncGenerator<readonly [Group, readonly ListedPeer[]]> {
+  const { err } = context
+  if (isLarge(peers.length)) {
+    err(`\n${formatRoles(peers, true)}`)
+    err(wrapped(`To make exceptions, name them in --members, --readers or --unlisted. ${adviceWithoutList}`))
+    yield [await askForGroup(context, 'Make all of them members or readers, or leave them unlisted?'), peers]
+    return
+  }
+  for (const peer of peers) {
+    err(`\n${printable(nameOf(peer))} (${peer.online ? 'online' : 'offline'}) is not listed.\n  ID: ${peer.id}\n`)
+    if (peer.list === 'none') err(wrapped(`  It lacks the list. ${adviceWithoutList}`))
+    yield [await askForGroup(context, 'Make it a member or a reader, or leave it unlisted?'), [peer]]
+  }
+}
+
+async function askForGroup ({ err, signal }: CtlContext, question: string): Promise<Group> {
   for (;;) {
-    err('  Make it a member or a reader, or leave it unlisted? [m/r/u] ')
+    err(`  ${question} [m/r/u] `)
     const answer = (await raceSignal(nextLine(process), signal))?.trim().toLowerCase()
     if (answer === undefined) throw new UsageError('nothing was changed')
     const group = groups.find((each) => answer !== '' && each.startsWith(answer))
@@ -111,10 +134,12 @@ export async function changeAccess (
   )
   if (preview.mode !== preview.previousMode && options.yes !== true && hasTerminal()) {
     err(wrapped(...previewNotes(preview)))
-    for (const peer of preview.undecided) decisions[await askForGroup(context, peer)].push(peer.id)
+    for await (const [group, peers] of askForRoles(context, preview.undecided)) {
+      decisions[group].push(...peers.map(({ id }) => id))
+    }
     if (!await askToConfirm('\nContinue?', context)) throw new UsageError('nothing was changed')
   } else if (preview.undecided.length > 0) {
-    err(formatRoles(preview.undecided))
+    err(formatRoles(preview.undecided, context.out.isPlain))
     throw new UsageError(
       `nothing was changed, because these machines would lose rights in a ${preview.mode} cluster. Name each in --members, --readers or --unlisted`
     )

@@ -3,6 +3,7 @@ import { clientOf } from '../../../../../src/api/client/client-of.ts'
 import { memberListApi } from '../../../../../src/api/definitions/member-list.ts'
 import { keyNotes, managerBackupNote, statusNotes } from '../../../../../src/api/overview/access.ts'
 import { command, required, toggle, UsageError } from '../../command.ts'
+import { allFlag } from '../../format/shortlist.ts'
 import { wrapped } from '../../format/table.ts'
 import { askToConfirm } from '../../lists/lists.ts'
 import {
@@ -55,7 +56,7 @@ Without an argument, shows the mode and the roles.`,
     ['peers mode closed', 'ask for the role of each unlisted machine, and close the cluster'],
     ['peers mode closed --members attic,nas', 'give the answers in advance, for scripts']
   ],
-  flags: { ...decisionFlags, force },
+  flags: { ...decisionFlags, force, ...allFlag },
   needsAdmin: () => true,
   run: async (context) => {
     const [mode] = context.args
@@ -64,7 +65,11 @@ Without an argument, shows the mode and the roles.`,
     }
     const list = await requireMemberList(context)
     if (mode !== undefined) return await changeAccess(context, list, { mode }, context.flags)
-    await print(context, encode(list), `${formatRoles(list.peers)}\n${wrapped(...statusNotes(list))}`)
+    await print(
+      context,
+      encode(list),
+      `${formatRoles(list.peers, context.out.isPlain && !context.flags.all)}\n${wrapped(...statusNotes(list))}`
+    )
   }
 })
 
@@ -78,7 +83,7 @@ export const peersManage = command({
   run: async (context) => {
     const { client, flags, signal, err } = context
     const before = await requireMemberList(context)
-    err(`${formatRoles(before.peers)}\n${wrapped(...keyNotes(before))}`)
+    err(`${formatRoles(before.peers, context.out.isPlain)}\n${wrapped(...keyNotes(before))}`)
     if (!flags.yes && !await askToConfirm('Continue?', context)) throw new UsageError('nothing was changed')
     await print(
       context,
