@@ -1,5 +1,5 @@
 /** A dashboard session backed by an in-memory cluster. Tests emit its events manually. */
-import { createApi } from '../../../src/api/api.ts'
+import { type ApiOptions, createApi } from '../../../src/api/api.ts'
 import { type ClientRequest, ClusterClient, localTransport } from '../../../src/api/client.ts'
 import type { ApiEvent } from '../../../src/api/events.ts'
 import type { Live, Session } from '../../../web/dashboard/session/session.ts'
@@ -8,7 +8,7 @@ import { MemoryCluster } from '../../src/api/memory-cluster.ts'
 export class TestSession implements Session {
   readonly mode = 'remote'
   readonly title = 'test'
-  readonly cluster = new MemoryCluster()
+  readonly cluster: MemoryCluster
   readonly client: ClusterClient
   readonly live: Live
   /** Responses whose URL contains `path` are delayed until `until` resolves. */
@@ -19,8 +19,9 @@ export class TestSession implements Session {
   holding = 0
   readonly #listeners = new Set<(event: ApiEvent) => void>()
 
-  constructor () {
-    const send = localTransport(createApi(this.cluster))
+  constructor (cluster = new MemoryCluster(), options?: ApiOptions) {
+    this.cluster = cluster
+    const send = localTransport(createApi(cluster, options))
     this.client = new ClusterClient({
       url: 'http://test.invalid',
       transport: async (request) => {

@@ -87,6 +87,8 @@ export class StatusFeed {
   async #poll (signal: AbortSignal): Promise<void> {
     const { client } = this.#session
     await this.#members.known()
+    // These listings query every member. A pinswarm peer of a large cluster is left to recover its inventory instead.
+    if (this.#members.isLarge && !this.#members.isLegacy) return
     const cids = this.#visible
     if (cids.length > 0) {
       for await (const { cid, peerMap } of client.statusAll({ cids, signal })) this.#statuses.set(String(cid), peerMap)

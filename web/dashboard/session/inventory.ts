@@ -1,6 +1,7 @@
 /** Keeps the peer's inventory up to date while a view listens to it. All views share one instance. */
 import type { Inventory } from '../../../src/api/client.ts'
 import { httpStatus } from '../problem.ts'
+import { membersOf } from './members.ts'
 import type { Session } from './session.ts'
 
 /**
@@ -30,7 +31,8 @@ export class InventoryWatch {
 
   constructor (session: Session) {
     this.#session = session
-    session.live.subscribe(['pin:added', 'pin:removed', 'status:changed', 'member:changed'], this.refresh)
+    session.live.subscribe(['pin:added', 'pin:removed', 'status:changed'], this.refresh)
+    session.live.subscribe(['member:changed'], () => membersOf(session).react(this.refresh))
     session.live.subscribe(['events:dropped'], () => {
       // A request made before an interruption may never be answered.
       this.#request?.abort()

@@ -2,6 +2,7 @@
  * Tracks the known cluster peers: which are reachable, which have stopped sending pings (`silent`), and which are tabs.
  * The list is loaded once and shared by all views.
  */
+import { isLarge } from '../../../src/api/overview/triage.ts'
 import type { Member as ClusterMember } from '../../../src/cluster/types.ts'
 import { subscribeTo } from '../listeners.ts'
 import { httpStatus } from '../problem.ts'
@@ -31,11 +32,15 @@ const memberOf = ({ id, name, kind, lastSeen, host }: ClusterMember, state: Memb
   host
 })
 
+/** In a large cluster, the delay in ms within which the reactions to changes of members are combined. */
+const batchDelay = 5_000
+
 export class Members {
   self = ''
   readonly #session: Session
   readonly #listeners = new Set<() => void>()
-  #byId: ReadonlyMap<string, Member> = new Map()
+  readonly #due = new Set<() => void>()
+  #byId = new Map<string, Member>()
   #fetching: Promise<void> | undefined
   #isChecking = false
   #isStale = false
@@ -69,6 +74,13 @@ export class Members {
   get all (): readonly Member[] {
     return [...this.#byId.values()]
   }
+  /** True if views must neither show nor query every member. */
+  get isLarge (): boolean {
+    return isLarge(this.#byId.size)
+  }
+  get isLegacy (): boolean {
+    return this.#isLegacy
+  }
   get (id: string): Member | undefined {
     return this.#byId.get(id)
   }
@@ -83,6 +95,19 @@ export class Members {
   }
 
   readonly onChange = subscribeTo(this.#listeners)
+
+  /** Runs a reaction to a changed member: at once in a small cluster, and once for many changes in a large one. */
+  react (reaction: () => void): void {
+    if (!this.isLarge) return reaction()
+    if (this.#due.size === 0) {
+      setTimeout(() => {
+        const due = [...this.#due]
+        this.#due.clear()
+        for (const each of due) each()
+      }, batchDelay)
+    }
+    this.#due.add(reaction)
+  }
 
   /** Resolves once the ID of the connected peer is known. */
   async selfKnown (): Promise<void> {
@@ -106,7 +131,7 @@ export class Members {
     // Keeps the previous list on failure. The list is fetched again when the event stream reconnects.
     this.#fetching = this.#fetch().catch(() => {}).finally(() => {
       this.#fetching = undefined
-      if (this.#isStale) this.refresh()
+      if (this.#isStale) this.react(this.refresh)
     })
   }
 
@@ -125,17 +150,15 @@ export class Members {
   #changed (member: ClusterMember): void {
     // If the member list has not been loaded yet, fetch the whole list instead of applying this update.
     if (this.#byId.size === 0) return this.refresh()
-    const members = new Map(this.#byId)
-    if (member.state === 'gone') members.delete(member.id.toString())
-    else members.set(member.id.toString(), memberOf(member, member.state))
-    this.#byId = members
+    if (member.state === 'gone') this.#byId.delete(member.id.toString())
+    else this.#byId.set(member.id.toString(), memberOf(member, member.state))
     // If a fetch is in progress, its response may be older than this event, so the list must be fetched again
     // afterwards.
     if (this.#fetching !== undefined) this.#isStale = true
-    this.#notify()
+    this.react(this.#notify)
   }
 
-  #notify (): void {
+  readonly #notify = (): void => {
     for (const listener of this.#listeners) listener()
   }
 

@@ -98,7 +98,14 @@ export function useLoaded<T> (
     }
   }, [session, key, round])
   const types = reloadOn.join(',')
-  useEffect(() => session.live.subscribe(reloadOn, reload), [session, types])
+  useEffect(
+    () =>
+      session.live.subscribe(
+        reloadOn,
+        ({ type }) => type === 'member:changed' ? membersOf(session).react(reload) : reload()
+      ),
+    [session, types]
+  )
   // After the event stream is interrupted, reload without waiting for the pending request, because that request may
   // never be answered.
   useEffect(() =>

@@ -21,7 +21,7 @@ const labels: Readonly<Record<TrackerStatus, readonly [Tone, string]>> = {
 }
 
 export const toneOf = (status: TrackerStatus): Tone => labels[status][0]
-const statusLabel = (status: TrackerStatus): string => labels[status][1]
+export const statusLabel = (status: TrackerStatus): string => labels[status][1]
 
 export function Badge (
   { tone, children, title }: {

@@ -137,7 +137,14 @@ function VersionPage ({ version, path, ...props }: VersionProps & { readonly pat
         <div class="pin-column">
           <History {...props} shown={version} />
           {pin !== undefined && (
-            <PinHolders session={session} pin={pin} statuses={statuses} progress={progress} onRetry={reload} />
+            <PinHolders
+              session={session}
+              pin={pin}
+              statuses={statuses}
+              progress={progress}
+              onRetry={reload}
+              onQueryAll={details.queryAll}
+            />
           )}
         </div>
       </div>

@@ -4,9 +4,11 @@ import { useState } from 'preact/hooks'
 import { clientOf } from '../../../src/api/client/client-of.ts'
 import { historyApi } from '../../../src/api/definitions/history.ts'
 import { settingsApi } from '../../../src/api/definitions/settings.ts'
+import { machineCriteria } from '../../../src/api/overview/criteria.ts'
 import { readmitCommand } from '../../../src/api/overview/situation.ts'
 import '../styles/overview.css'
 import { tasksOf } from '../../../src/api/overview/tasks.ts'
+import { isLarge } from '../../../src/api/overview/triage.ts'
 import { setQuery } from '../route.ts'
 import { unlessNotFound } from '../session/optional-route.ts'
 import { mayChange } from '../session/permissions.ts'
@@ -90,11 +92,14 @@ export function OverviewView (
       {isEmpty && mayChange(session) && (
         <FirstSteps machines={machines} hasAlerts={session.mode === 'remote'} onAddMachine={() => open()} />
       )}
-      {inventory !== undefined && situation === undefined && <Repairs inventory={inventory} report={report} />}
+      {inventory !== undefined && situation === undefined && (
+        <Repairs inventory={inventory} report={report} merges={isLarge(machines.length)} />
+      )}
       {machines.length > 0 && (
         <MachineCards
           canDrain={session.mode === 'remote'}
           machines={machines}
+          criteria={isLarge(machines.length) ? machineCriteria(report, alerts) : undefined}
           draining={new Set(report?.draining.map(({ id }) => id))}
           onOpen={mayChange(session) ? open : undefined}
           onAccess={session.mode === 'remote' && raft === undefined ? () => setShowsAccess(true) : undefined}

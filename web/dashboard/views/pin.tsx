@@ -140,7 +140,14 @@ function Body (
         hrefOf={(path) => hrefOfPath(cid, path)}
       />
       <div class="pin-column">
-        <PinHolders session={session} pin={pin.value} statuses={statuses} progress={progress} onRetry={reload} />
+        <PinHolders
+          session={session}
+          pin={pin.value}
+          statuses={statuses}
+          progress={progress}
+          onRetry={reload}
+          onQueryAll={details.queryAll}
+        />
         <SizedFacts session={session} pin={pin.value} />
       </div>
     </div>

@@ -16,6 +16,7 @@ import {
   roleText,
   unenforcedNote
 } from '../../../../src/api/overview/access.ts'
+import { isLarge } from '../../../../src/api/overview/triage.ts'
 import { errorCodeOf } from '../../../../src/base/error-codes.ts'
 import type { Session } from '../../session/session.ts'
 import { Select } from '../../ui/field.tsx'
@@ -27,10 +28,12 @@ import {
   formatTime,
   Loading,
   Notice,
+  plural,
   Tag,
   useLoaded,
   valueOf
 } from '../../ui/index.ts'
+import { Shortlist } from '../../ui/shortlist.tsx'
 
 export interface Pending {
   /** The client for the member list API, with admin rights. */
@@ -41,6 +44,8 @@ export interface Pending {
 export const Sentences = ({ texts }: { readonly texts: readonly string[] }): JSX.Element => (
   <>{texts.map((text) => <p key={text}>{text}</p>)}</>
 )
+
+export const peerText = ({ id, name }: ListedPeer): string => `${name} ${id}`
 
 export function PeerRow (
   { peer, children }: { readonly peer: ListedPeer, readonly children: ComponentChildren }
@@ -101,6 +106,12 @@ export function ChangeDialog (
   const preview = valueOf(loaded)
   const undecided = preview?.undecided ?? []
   const [chosen, setChosen] = useState<Readonly<Record<string, Answer>>>({})
+  const [common, setCommon] = useState<Answer>('')
+  // The answer covers only the machines that are known now, so that a newcomer gets no role unnoticed.
+  const chooseForAll = (answer: Answer): void => {
+    setCommon(answer)
+    setChosen(Object.fromEntries(undecided.map(({ id }) => [id, answer])))
+  }
   const [force, setForce] = useState(false)
   const [isBusy, setBusy] = useState(false)
   const [failure, setFailure] = useState<unknown>()
@@ -144,19 +155,31 @@ export function ChangeDialog (
         <>
           <p>Choose a role for each unlisted machine.</p>
           {undecided.some(({ list }) => list === 'none') && <p>{adviceWithoutList}</p>}
-          <ul class="roles" aria-label="Unlisted machines">
-            {undecided.map((peer) => (
-              <PeerRow key={peer.id} peer={peer}>
-                <Select
-                  quiet
-                  label={`Role of ${nameOf(peer)}`}
-                  value={chosen[peer.id] ?? ''}
-                  options={answers}
-                  onChange={(answer) => setChosen({ ...chosen, [peer.id]: answer })}
-                />
-              </PeerRow>
-            ))}
-          </ul>
+          {isLarge(undecided.length) && (
+            <Select
+              label={`Role of all ${plural(undecided.length, 'machine')}`}
+              value={common}
+              options={answers}
+              onChange={chooseForAll}
+            />
+          )}
+          <Shortlist all={undecided} textOf={peerText}>
+            {(shown) => (
+              <ul class="roles" aria-label="Unlisted machines">
+                {shown.map((peer) => (
+                  <PeerRow key={peer.id} peer={peer}>
+                    <Select
+                      quiet
+                      label={`Role of ${nameOf(peer)}`}
+                      value={chosen[peer.id] ?? ''}
+                      options={answers}
+                      onChange={(answer) => setChosen({ ...chosen, [peer.id]: answer })}
+                    />
+                  </PeerRow>
+                ))}
+              </ul>
+            )}
+          </Shortlist>
         </>
       )}
       {result !== undefined && <Sentences texts={resultNotes(change, result)} />}

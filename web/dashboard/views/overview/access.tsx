@@ -4,12 +4,14 @@ import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { type ListedPeer, memberListApi, type MemberListStatus } from '../../../../src/api/definitions/member-list.ts'
 import { type AccessChange, keyNotes, modeEffects, nameOf, statusNotes } from '../../../../src/api/overview/access.ts'
+import { activeCount, roleCriteria } from '../../../../src/api/overview/criteria.ts'
 import { isClosedTab } from '../../../../src/features/access/types.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { asAdmin } from '../../ui/admin.tsx'
 import { Button, confirm, Dialog, Failure, Loading, Notice, Tag, useLoaded, valueOf } from '../../ui/index.ts'
-import { ChangeDialog, PeerRow, type Pending, Sentences } from './access-change.tsx'
+import { Shortlist } from '../../ui/shortlist.tsx'
+import { ChangeDialog, PeerRow, peerText, type Pending, Sentences } from './access-change.tsx'
 import { ForgetTabsDialog } from './forget-tabs.tsx'
 
 type OnChange = (change: AccessChange) => void
@@ -49,13 +51,17 @@ function Roles ({ list, onChange }: { readonly list: MemberListStatus, readonly 
       {key !== undefined && !isManager && (
         <Notice>To change roles, open the dashboard of a manager. If all managers are lost, replace the key.</Notice>
       )}
-      <ul class="roles" aria-label="Roles">
-        {peers.map((peer) => (
-          <PeerRow key={peer.id} peer={peer}>
-            {isManager && peer.role !== 'manager' && <RoleButtons peer={peer} onChange={onChange} />}
-          </PeerRow>
-        ))}
-      </ul>
+      <Shortlist all={peers} size={activeCount(peers)} criteria={roleCriteria} textOf={peerText}>
+        {(shown) => (
+          <ul class="roles" aria-label="Roles">
+            {shown.map((peer) => (
+              <PeerRow key={peer.id} peer={peer}>
+                {isManager && peer.role !== 'manager' && <RoleButtons peer={peer} onChange={onChange} />}
+              </PeerRow>
+            ))}
+          </ul>
+        )}
+      </Shortlist>
     </>
   )
 }

@@ -20,7 +20,8 @@ import {
   shorten,
   Table,
   useInterval,
-  useLoaded
+  useLoaded,
+  useMembers
 } from '../../ui/index.ts'
 import { NetworkGraph } from './graph.tsx'
 
@@ -149,6 +150,21 @@ function Peers ({ session, machines }: Props): JSX.Element {
 }
 
 export function Details (props: Props): JSX.Element {
+  const members = useMembers(props.session)
+  // The graph and the versions take a request to every member, so they wait until the number of members is known.
+  if (members.isLarge || members.all.length === 0) {
+    return (
+      <>
+        <Pinset {...props} />
+        {members.isLarge && (
+          <p class="muted">
+            This cluster is too large for a graph. To list the addresses of its machines, run{' '}
+            <code>pinswarm peers ls --long</code>.
+          </p>
+        )}
+      </>
+    )
+  }
   return (
     <>
       <div class="overview-columns">

@@ -1,16 +1,20 @@
 /** Shows each machine as a card, with its state, its storage and the files that depend on it. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Machine } from '../../../../src/api/overview/machines.ts'
+import { type Machine, totalSpaceText } from '../../../../src/api/overview/machines.ts'
 import { filesWithSize } from '../../../../src/api/overview/phrases.ts'
+import type { Criteria } from '../../../../src/api/overview/triage.ts'
 import { isFull } from '../../../../src/features/alerts/machines.ts'
 import { moment } from '../../../../src/features/alerts/machines.ts'
 import { hrefWith } from '../../route.ts'
 import { Badge, Button, formatBytes, formatTime, Icon, plural, StorageMeter, Tag } from '../../ui/index.ts'
+import { Shortlist } from '../../ui/shortlist.tsx'
 
 interface Props {
   /** The IDs of the machines that are being drained. */
   readonly draining: ReadonlySet<string>
+  /** Set in a large cluster. */
+  readonly criteria: Criteria<Machine> | undefined
   /** False in a tab peer. */
   readonly canDrain: boolean
   /** Opens the dialog of a machine, or without an ID the one that adds a machine. Undefined for a reader. */
@@ -19,14 +23,22 @@ interface Props {
   readonly onAccess: (() => void) | undefined
 }
 
-function State ({ machine, isDraining }: { readonly machine: Machine, readonly isDraining: boolean }): JSX.Element {
-  const { state, lastSeen, holdings } = machine
+function State ({ machine, draining, criteria }: Props & { readonly machine: Machine }): JSX.Element {
+  const { id, state, lastSeen, holdings } = machine
   if (state === 'offline') return <Badge tone="bad" title={formatTime(lastSeen)}>Offline</Badge>
   if (state === 'awaited') return <Badge tone="idle">Connecting</Badge>
   if (state === 'unresponsive') {
     return <Badge tone="bad">{holdings?.storage_failed === true ? 'Storage failed' : 'Not responding'}</Badge>
   }
-  if (isDraining) return <Badge tone="busy">Draining</Badge>
+  const label = criteria?.stateOf(machine) ?? ''
+  if (criteria?.urgent.includes(label) === true) {
+    return (
+      <Badge tone={label === 'storage failed' ? 'bad' : 'busy'}>
+        {label.replace(/^./, (first) => first.toUpperCase())}
+      </Badge>
+    )
+  }
+  if (draining.has(id)) return <Badge tone="busy">Draining</Badge>
   return isFull(machine) ? <Badge tone="busy">Full</Badge> : <Badge tone="good">Online</Badge>
 }
 
@@ -59,7 +71,8 @@ function Holdings ({ machine: { id, holdings } }: { readonly machine: Machine })
   )
 }
 
-function Card ({ machine, draining, canDrain, onOpen }: Props & { readonly machine: Machine }): JSX.Element {
+function Card (props: Props & { readonly machine: Machine }): JSX.Element {
+  const { machine, canDrain, onOpen } = props
   const { id, name, isTab, isSelf, isMember, state } = machine
   return (
     <li class={`panel machine ${state}`}>
@@ -67,7 +80,7 @@ function Card ({ machine, draining, canDrain, onOpen }: Props & { readonly machi
         <Icon name={isTab ? 'tab' : 'server'} size={20} />
         <h3 dir="auto" title={name}>{name}</h3>
         {isSelf && <Tag>this one</Tag>}
-        <State machine={machine} isDraining={draining.has(id)} />
+        <State {...props} />
       </div>
       <Storage machine={machine} />
       <div class="machine-foot">
@@ -86,7 +99,12 @@ const firstShown = 12
 
 export function MachineCards ({ machines, ...props }: Props & { readonly machines: readonly Machine[] }): JSX.Element {
   const [limit, setLimit] = useState(firstShown)
-  const { onOpen, onAccess } = props
+  const { criteria, onOpen, onAccess } = props
+  const grid = (shown: readonly Machine[]): JSX.Element => (
+    <ul class="machine-grid" aria-label="Machines">
+      {shown.map((machine) => <Card key={machine.id} machine={machine} {...props} />)}
+    </ul>
+  )
   return (
     <section class="machines">
       <header class="panel-head">
@@ -94,10 +112,13 @@ export function MachineCards ({ machines, ...props }: Props & { readonly machine
         {onAccess !== undefined && <Button tone="quiet" onClick={onAccess}>Access…</Button>}
         {onOpen !== undefined && <Button tone="quiet" icon="add" onClick={() => onOpen()}>Add a machine</Button>}
       </header>
-      <ul class="machine-grid" aria-label="Machines">
-        {machines.slice(0, limit).map((machine) => <Card key={machine.id} machine={machine} {...props} />)}
-      </ul>
-      {machines.length > limit && (
+      {criteria === undefined ? grid(machines.slice(0, limit)) : (
+        <>
+          <p class="muted">{plural(machines.length, 'machine')}. {totalSpaceText(machines)}</p>
+          <Shortlist all={machines} criteria={criteria} textOf={({ id, name }) => `${name} ${id}`}>{grid}</Shortlist>
+        </>
+      )}
+      {criteria === undefined && machines.length > limit && (
         <Button onClick={() => setLimit(Infinity)}>Show all {plural(machines.length, 'machine')}</Button>
       )}
     </section>

@@ -8,9 +8,13 @@ import { formatCount, Panel, Progress } from '../../ui/index.ts'
 const maxShown = 8
 
 export function Repairs (
-  { inventory, report }: { readonly inventory: Inventory, readonly report: ReplicationReport | undefined }
+  { inventory, report, merges }: {
+    readonly inventory: Inventory,
+    readonly report: ReplicationReport | undefined,
+    readonly merges: boolean
+  }
 ): JSX.Element | null {
-  const activities = activitiesOf(inventory, report)
+  const activities = activitiesOf(inventory, report, 'item', merges)
   if (activities.length === 0) return null
   const [safe, total] = [inventory.states.safe.files, inventory.files]
   return (
@@ -23,6 +27,7 @@ export function Repairs (
         />
       )}
       <ul class="activities">{activities.slice(0, maxShown).map((text) => <li key={text}>{text}</li>)}</ul>
+      {merges && activities.length > maxShown && <p class="muted">And {activities.length - maxShown} more.</p>}
     </Panel>
   )
 }

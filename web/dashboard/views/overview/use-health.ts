@@ -8,6 +8,7 @@ import type { Inventory } from '../../../../src/features/repair/inventory/report
 import { subscribeTo } from '../../listeners.ts'
 import { problemText } from '../../problem.ts'
 import { inventoryOf } from '../../session/inventory.ts'
+import { membersOf } from '../../session/members.ts'
 import { unlessNotFound } from '../../session/optional-route.ts'
 import type { Session } from '../../session/session.ts'
 import { useInterval, useLiveState, useLoaded, useMembers, valueOf } from '../../ui/index.ts'
@@ -44,11 +45,17 @@ function useKnowledge (session: Session): Knowledge {
   return knowledge
 }
 
-async function loadSpaces ({ client }: Session, signal: AbortSignal): Promise<ReadonlyMap<string, Space>> {
+async function loadSpaces (session: Session, signal: AbortSignal): Promise<ReadonlyMap<string, Space>> {
+  const [{ client }, members] = [session, membersOf(session)]
+  await members.known()
+  // `peerStorage` sends a request to every member.
+  const loading = members.isLarge
+    ? client.storage({ signal }).then((own) => [[members.self, own] as const])
+    : client.peerStorage({ signal })
   const [metrics, stats] = await Promise.all([
     client.metrics('freespace', { signal }),
     // The request fails while this peer's own IPFS node is down. The metrics then still show the free space of others.
-    client.peerStorage({ signal }).catch(() => undefined)
+    loading.catch(() => undefined)
   ])
   return spacesOf(metrics, stats)
 }
@@ -60,7 +67,7 @@ export function refreshSpaces (): void {
   for (const listener of spaceListeners) listener()
 }
 
-/** Free space emits no events, so it is polled: slowly, and at the next tick after a pin has changed. */
+/** Free space emits no events, so it is polled: slowly, and in a small cluster at the next tick after a pin has changed. */
 function useSpaces (session: Session): ReadonlyMap<string, Space> {
   const [loaded, reload] = useLoaded(session, 'spaces', async (signal) => await loadSpaces(session, signal), [
     'member:changed'
@@ -72,9 +79,9 @@ function useSpaces (session: Session): ReadonlyMap<string, Space> {
       hasChanged.current = true
     }), [session])
   const reloadIfChanged = useCallback(() => {
-    if (hasChanged.current) reload()
+    if (hasChanged.current && !membersOf(session).isLarge) reload()
     hasChanged.current = false
-  }, [reload])
+  }, [session, reload])
   useInterval(reloadIfChanged, tick)
   useInterval(reload, spaceInterval)
   return valueOf(loaded) ?? new Map()

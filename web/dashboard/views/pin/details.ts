@@ -1,14 +1,13 @@
 /** Tracks the live state of one pin: its options, its status on every peer, and the connected peer's progress. */
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { codeOfStatus } from '../../../../src/base/foreign-errors.ts'
 import type { PinProgress } from '../../../../src/cluster/tracker/tracker.ts'
 import type { PinInfoShort } from '../../../../src/model/pin/pin-info.ts'
-import type { Pin } from '../../../../src/model/pin/pin.ts'
+import { isEverywhere, type Pin } from '../../../../src/model/pin/pin.ts'
 import { httpStatus } from '../../problem.ts'
-import { membersOf } from '../../session/members.ts'
 import type { Session } from '../../session/session.ts'
 import type { Loaded } from '../../ui/hooks.ts'
-import { useLoaded } from '../../ui/hooks.ts'
+import { useLoaded, useMembers, valueOf } from '../../ui/hooks.ts'
 import { toneOf } from '../../ui/status.tsx'
 
 export type Statuses = ReadonlyMap<string, PinInfoShort>
@@ -20,6 +19,8 @@ export interface PinDetails {
   /** The pinning progress of the connected peer. */
   readonly progress: PinProgress | undefined
   readonly reload: () => void
+  /** Set if all machines of a large cluster hold the pin. `statuses` covers the others only after this call. */
+  readonly queryAll: (() => void) | undefined
 }
 
 /**
@@ -56,12 +57,27 @@ export function usePinDetails (session: Session, cid: string): PinDetails {
       throw error
     }
   })
-  const [statuses, reloadStatuses] = useLoaded(
-    session,
-    cid,
-    async (signal): Promise<Statuses> =>
-      (await client.status(cid, { signal, timeout: round === 0 ? firstTimeout : undefined })).peerMap
-  )
+  const members = useMembers(session)
+  // The status of a pin that is stored everywhere takes a request to every member. In a large cluster, only the user
+  // starts that. Later loads update the status of the connected peer in its result.
+  const everyone = useRef<{ readonly cid: string, readonly statuses?: Statuses }>(undefined)
+  const [statuses, reloadStatuses] = useLoaded(session, cid, async (signal): Promise<Statuses> => {
+    await members.known()
+    if (!members.isLarge || !await client.pinGet(cid, { signal }).then(isEverywhere, () => true)) {
+      return (await client.status(cid, { signal, timeout: round === 0 ? firstTimeout : undefined })).peerMap
+    }
+    const requested = everyone.current?.cid === cid ? everyone.current : undefined
+    const local = requested === undefined || requested.statuses !== undefined
+    const { peerMap } = await client.status(cid, { signal, local })
+    if (!local) everyone.current = { cid, statuses: peerMap }
+    return new Map([...requested?.statuses ?? [], ...peerMap])
+  })
+  const current = valueOf(pin)
+  const isPartial = members.isLarge && current !== undefined && isEverywhere(current)
+  const queryAll = (): void => {
+    everyone.current = { cid }
+    reloadStatuses()
+  }
   const [progress, setProgress] = useState<PinProgress>()
   const [changed, setChanged] = useState<Statuses>(new Map())
   useEffect(() => live.subscribe(['pin:added', 'pin:removed', 'status:changed', 'pin:progressed'], (event) => {
@@ -89,14 +105,14 @@ export function usePinDetails (session: Session, cid: string): PinDetails {
     }
   }), [session, cid])
   // Reloads the statuses when peers join or leave, because the peerset determines which peers are queried.
-  useEffect(() => membersOf(session).onChange(reloadStatuses), [session, reloadStatuses])
+  useEffect(() => members.onChange(reloadStatuses), [members, reloadStatuses])
   useEffect(() => {
     setChanged(new Map())
   }, [statuses])
   const merged: Loaded<Statuses> = statuses.kind === 'loaded'
     ? { kind: 'loaded', value: new Map([...statuses.value, ...changed]) }
     : statuses
-  const shouldPoll = merged.kind === 'loaded' && isUnsettled(merged.value)
+  const shouldPoll = !isPartial && merged.kind === 'loaded' && isUnsettled(merged.value)
   useEffect(() => {
     if (!shouldPoll) return undefined
     const timer = setTimeout(() => {
@@ -112,6 +128,7 @@ export function usePinDetails (session: Session, cid: string): PinDetails {
     isGone,
     statuses: merged,
     progress,
+    queryAll: isPartial ? queryAll : undefined,
     reload: () => {
       reloadPin()
       reloadStatuses()

@@ -1,6 +1,8 @@
 /** Shows the status of a pin on each peer. */
 import type { JSX } from 'preact'
+import type { Criteria } from '../../../../src/api/overview/triage.ts'
 import type { PinProgress } from '../../../../src/cluster/tracker/tracker.ts'
+import type { MissingReason } from '../../../../src/features/repair/inventory/report.ts'
 import type { PinInfoShort } from '../../../../src/model/pin/pin-info.ts'
 import type { Pin } from '../../../../src/model/pin/pin.ts'
 import { isEverywhere } from '../../../../src/model/pin/pin.ts'
@@ -12,6 +14,7 @@ import type { Session } from '../../session/session.ts'
 import type { Column, Loaded } from '../../ui/index.ts'
 import {
   Badge,
+  Button,
   ErrorState,
   formatAge,
   formatCount,
@@ -28,11 +31,12 @@ import {
   useChanges,
   useMembers
 } from '../../ui/index.ts'
-import { toneOf } from '../../ui/status.tsx'
+import { Shortlist } from '../../ui/shortlist.tsx'
+import { statusLabel, toneOf } from '../../ui/status.tsx'
 import { labelOf } from '../pins/row-text.ts'
 import type { Statuses } from './details.ts'
 
-/** One peer's row. `info` is undefined for a server that was not queried because it has stopped sending pings. */
+/** One peer's row. `info` is undefined for a server that was not queried. */
 interface Row {
   readonly peer: string
   readonly name: string
@@ -40,15 +44,46 @@ interface Row {
   readonly isTab: boolean
   readonly isSelf: boolean
   readonly isUnreachable: boolean
+  /** True for an online member of a large cluster, whose last ping may be minutes old. */
+  readonly isPinging: boolean
   readonly lastSeen: number | undefined
+  /** The inventory's reason why the copy of a server that was not queried does not count. */
+  readonly reason: MissingReason | undefined
 }
 
-function Status ({ info, isUnreachable, lastSeen }: Row): JSX.Element {
+const reasonLabels: Readonly<Record<MissingReason, string>> = {
+  offline: 'unreachable',
+  unresponsive: 'unreachable',
+  full: 'failed',
+  error: 'failed',
+  unverified: 'not checked',
+  fetching: 'copying'
+}
+
+const stateOf = ({ info, isUnreachable, reason = 'offline' }: Row): string =>
+  isUnreachable ? 'unreachable' : info === undefined ? reasonLabels[reason] : statusLabel(info.status)
+
+const criteria: Criteria<Row> = {
+  urgent: ['failed', 'missing', 'removal failed', 'unreachable', 'copying', 'queued'],
+  stateOf
+}
+
+function Status (row: Row): JSX.Element {
+  const { info, isUnreachable, lastSeen, reason } = row
+  if (info === undefined && !isUnreachable) {
+    return <Badge tone={reason === 'full' || reason === 'error' ? 'bad' : 'busy'}>{stateOf(row)}</Badge>
+  }
   if (isUnreachable || info === undefined) {
     return (
       <div>
         <Badge tone="busy" title={info?.error}>unreachable</Badge>
-        <p class="muted">{lastSeen === undefined ? 'never seen' : `last seen ${formatAge(lastSeen)} ago`}</p>
+        <p class="muted">
+          {row.isPinging
+            ? 'does not respond'
+            : lastSeen === undefined
+            ? 'never seen'
+            : `last seen ${formatAge(lastSeen)} ago`}
+        </p>
       </div>
     )
   }
@@ -101,13 +136,16 @@ function rankOf ({ info, isTab, isUnreachable }: Row): number {
 
 /**
  * Returns the table rows: one for each queried peer, and one for each allocated server that has stopped sending pings.
- * Browser peers that have left are omitted.
+ * A large cluster adds the other servers that lack their copy. Browser peers that have left are omitted.
  */
 function rowsOf (pin: Pin, statuses: Statuses, members: Members, missing: Copies['missing'] = {}): readonly Row[] {
   const rowOf = (peer: string, info: PinInfoShort | undefined): Row => {
     const member = members.get(peer)
-    const isUnreachable = info === undefined || info.status === 'cluster_error'
-      || (member?.state === 'silent' && info.status !== 'remote')
+    const isSilent = member?.state === 'silent'
+    const reason = missing[peer]
+    const isUnreachable = info === undefined
+      ? isSilent || reason === 'offline' || reason === 'unresponsive'
+      : info.status === 'cluster_error' || (isSilent && info.status !== 'remote')
     return {
       peer,
       name: info === undefined || info.peerName === '' ? member?.name ?? '' : info.peerName,
@@ -115,13 +153,17 @@ function rowsOf (pin: Pin, statuses: Statuses, members: Members, missing: Copies
       isTab: member?.isTab === true,
       isSelf: peer === members.self,
       isUnreachable,
-      lastSeen: member?.lastSeen
+      isPinging: members.isLarge && member?.state === 'present',
+      lastSeen: member?.lastSeen,
+      reason
     }
   }
   const wanted = (id: string): boolean =>
     id in missing || isEverywhere(pin) || pin.allocations.some((peer) => peer.toString() === id)
-  const silent = members.all.filter(({ id, state }) => state === 'silent' && !statuses.has(id) && wanted(id))
-  return [...[...statuses].map(([peer, info]) => rowOf(peer, info)), ...silent.map(({ id }) => rowOf(id, undefined))]
+  const absent = members.all.filter(({ id, state }) =>
+    !statuses.has(id) && (state === 'silent' ? wanted(id) : members.isLarge && id in missing)
+  )
+  return [...[...statuses].map(([peer, info]) => rowOf(peer, info)), ...absent.map(({ id }) => rowOf(id, undefined))]
     .filter(({ isTab, isUnreachable }) => !isTab || !isUnreachable)
     .toSorted((a, b) => rankOf(a) - rankOf(b) || a.name.localeCompare(b.name))
 }
@@ -152,9 +194,9 @@ function Summary (counts: Copies): JSX.Element {
     <p class="num">
       <Badge tone={tone}>{label}:</Badge>{' '}
       <span role="status">
-        <strong>{copies} of {expected}</strong> {expected === 1 ? 'copy' : 'copies'}
+        <strong>{formatCount(copies)} of {formatCount(expected)}</strong> {expected === 1 ? 'copy' : 'copies'}
         {state === 'unknown' && ' confirmed'}
-        {unreachable > 0 && <span>, {unreachable}&nbsp;unreachable</span>}
+        {unreachable > 0 && <span>, {formatCount(unreachable)}&nbsp;unreachable</span>}
         {tabs > 0 && <span class="muted">, plus {plural(tabs, 'browser tab')}</span>}
       </span>
     </p>
@@ -167,9 +209,11 @@ export interface PinHoldersProps {
   readonly statuses: Loaded<Statuses>
   readonly progress: PinProgress | undefined
   readonly onRetry: () => void
+  /** Set if the other machines are queried only on request. */
+  readonly onQueryAll: (() => void) | undefined
 }
 
-export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHoldersProps): JSX.Element {
+export function PinHolders ({ session, pin, statuses, progress, onRetry, onQueryAll }: PinHoldersProps): JSX.Element {
   const members = useMembers(session)
   const copies = useCopies(session, pin, statuses)
   if (statuses.kind === 'loading') {
@@ -186,14 +230,34 @@ export function PinHolders ({ session, pin, statuses, progress, onRetry }: PinHo
       </Panel>
     )
   }
+  const isPartial = onQueryAll !== undefined && statuses.value.size <= 1
   const rows = rowsOf(pin, statuses.value, members, copies?.missing)
+    .filter(({ info }) => !members.isLarge || (info?.status !== 'remote' && !(isPartial && info?.status === 'pinned')))
   const hasAttempts = rows.some(({ info }) => info !== undefined && info.attemptCount > 0)
   const shown = columns.filter(({ key }) => key !== 'attempts' || hasAttempts)
-  const sharing = sharingHosts(statuses.value, members)
+  const sharing = onQueryAll === undefined ? sharingHosts(statuses.value, members) : []
   return (
     <Panel title="Copies" aside={copies && <Summary {...copies} />}>
       {progress !== undefined && <ProgressLine progress={progress} />}
-      <Table caption="Status on each machine" columns={shown} rows={rows} keyOf={({ peer }) => peer} />
+      <Shortlist
+        all={rows}
+        size={members.all.length}
+        criteria={criteria}
+        textOf={({ peer, name }) => `${name} ${peer}`}
+      >
+        {(some) =>
+          (some.length > 0 || !isPartial) && (
+            <Table caption="Status on each machine" columns={shown} rows={some} keyOf={({ peer }) => peer} />
+          )}
+      </Shortlist>
+      {onQueryAll !== undefined && (
+        <p class="shortlist-more muted">
+          {isPartial
+            ? 'Machines that have their copy are not listed.'
+            : 'The statuses of other machines do not update.'}
+          <Button onClick={onQueryAll}>Ask all machines</Button>
+        </p>
+      )}
       {sharing.map((peers) => (
         <p key={peers[0]} class="muted">
           {new Intl.ListFormat('en').format(peers.map((peer) => members.nameOf(peer) || peer.slice(-6)).toSorted())}

@@ -1,12 +1,13 @@
 /** The search box and the filters above the list. */
 import type { JSX } from 'preact'
-import { useEffect, useRef } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { formatCount, shorten } from '../../format.ts'
 import { type Criteria, queryOf } from '../../pin-list/criteria.ts'
 import type { PinList } from '../../pin-list/pin-list.ts'
 import { setQuery } from '../../route.ts'
 import { Select } from '../../ui/field.tsx'
 import { Icon } from '../../ui/icons.tsx'
+import { MachineSearch, matching } from '../../ui/shortlist.tsx'
 
 const filterChoices: ReadonlyArray<readonly [Criteria['filter'], string]> = [
   ['', 'All'],
@@ -83,14 +84,43 @@ export function SearchBox ({ list }: { readonly list: PinList }): JSX.Element {
   )
 }
 
+/** The number of machines that the filter offers in a large cluster. */
+const maxOffered = 20
+
+function MachineFilter ({ list }: { readonly list: PinList }): JSX.Element {
+  const { criteria, members } = list
+  const [search, setSearch] = useState('')
+  const servers = members.all.filter(({ isTab }) => !isTab)
+  const find = (text: string) => matching(servers, text, ({ id, name }) => `${name} ${id}`)
+  const offered = members.isLarge ? find(search).slice(0, maxOffered) : servers
+  const choices = [...new Set([...offered.map(({ id }) => id), criteria.peer])].filter((id) => id !== '')
+    .map((id) => [id, members.nameOf(id) || shorten(id)] as const)
+  const onSearch = (text: string): void => {
+    setSearch(text)
+    const [first, second] = find(text)
+    // A search that leaves one machine selects it.
+    const peer = second === undefined ? first?.id ?? '' : ''
+    if (peer !== criteria.peer) changeCriteria(list, { peer })
+  }
+  return (
+    <>
+      {members.isLarge && <MachineSearch value={search} onInput={onSearch} />}
+      <Select
+        quiet
+        label="Machine"
+        value={criteria.peer}
+        options={[['', 'Any machine'], ...choices]}
+        onChange={(peer) => changeCriteria(list, { peer })}
+      />
+    </>
+  )
+}
+
 export function PinFilters ({ list }: { readonly list: PinList }): JSX.Element {
-  const { criteria, listing: { counts }, members, isCounted } = list
+  const { criteria, listing: { counts }, isCounted } = list
   const offered = filterChoices.filter(([filter]) =>
     filter === '' || filter === 'at-risk' || filter === criteria.filter || counts[filter] > 0
   )
-  const peers = new Set([...members.all.filter(({ isTab }) => !isTab).map(({ id }) => id), criteria.peer])
-  const peerChoices = [...peers].filter((id) => id !== '')
-    .map((id) => [id, members.nameOf(id) || shorten(id)] as const)
   return (
     <div class="filters">
       <div class="chips" role="group" aria-label="Status">
@@ -113,13 +143,7 @@ export function PinFilters ({ list }: { readonly list: PinList }): JSX.Element {
         options={typeChoices}
         onChange={(type) => changeCriteria(list, { type })}
       />
-      <Select
-        quiet
-        label="Machine"
-        value={criteria.peer}
-        options={[['', 'Any machine'], ...peerChoices]}
-        onChange={(peer) => changeCriteria(list, { peer })}
-      />
+      <MachineFilter list={list} />
     </div>
   )
 }

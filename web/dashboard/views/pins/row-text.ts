@@ -61,9 +61,11 @@ function reasonOf ({ state, missing }: Health, { members }: PinList): string {
   )
 }
 
-/** Formats the reachable copies and the expected ones, such as `2/3`. */
-const copiesOf = ({ state, copies, minimum, missing }: Health): string =>
-  `${state === 'unknown' ? '?' : copies}/${Math.max(minimum, copies + Object.keys(missing).length)}`
+/** Formats the reachable copies and the expected ones, such as `2/3`. The column fits only one large number. */
+function copiesOf ({ state, copies, minimum, missing }: Health): string {
+  const expected = Math.max(minimum, copies + Object.keys(missing).length)
+  return `${state === 'unknown' ? '?' : copies}${expected < 100 ? `/${expected}` : ''}`
+}
 
 export function rowText (list: PinList, row: number, now: number): RowText {
   const { table } = list

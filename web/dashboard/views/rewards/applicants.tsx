@@ -5,6 +5,7 @@ import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
 import type { OwnerJson } from '../../../../src/features/rewards/views.ts'
 import { Checkbox, confirm, Panel, plural, toastError } from '../../ui/index.ts'
+import { Shortlist } from '../../ui/shortlist.tsx'
 import { Action, nameIn, type RewardsProps } from './parts.tsx'
 
 /** Includes the address, so that a peer that changes it is no longer selected. */
@@ -59,15 +60,17 @@ export function Applicants ({ session, overview, reload }: RewardsProps): JSX.El
           onChange={(checked) => select(checked ? waiting : [])}
         />
       )}
-      {waiting.map((owner) => (
-        <Checkbox
-          key={owner.peer}
-          label={`${nameOf(owner.peer)}: ${owner.claimed}`}
-          hint={owner.state === 'applicant' ? owner.peer : `${owner.peer}. Replaces the address ${owner.operator}`}
-          checked={chosen.includes(owner)}
-          onChange={(checked) => select(checked ? [...chosen, owner] : chosen.filter((other) => other !== owner))}
-        />
-      ))}
+      <Shortlist all={waiting} textOf={({ peer, name }) => `${name} ${peer}`}>
+        {(shown) => shown.map((owner) => (
+          <Checkbox
+            key={owner.peer}
+            label={`${nameOf(owner.peer)}: ${owner.claimed}`}
+            hint={owner.state === 'applicant' ? owner.peer : `${owner.peer}. Replaces the address ${owner.operator}`}
+            checked={chosen.includes(owner)}
+            onChange={(checked) => select(checked ? [...chosen, owner] : chosen.filter((other) => other !== owner))}
+          />
+        ))}
+      </Shortlist>
     </Panel>
   )
 }

@@ -1,8 +1,10 @@
 /** Lists all reward epochs and the owners of storage peers. */
 import type { JSX } from 'preact'
+import { ownerCriteria } from '../../../../src/api/overview/criteria.ts'
 import { money, type OverviewJson, type OwnerJson } from '../../../../src/features/rewards/views.ts'
 import { hrefOf } from '../../route.ts'
 import { type Column, formatBytes, formatTime, Panel, Table } from '../../ui/index.ts'
+import { Shortlist } from '../../ui/shortlist.tsx'
 import { epochColumn, HeldChart, nameIn, type RewardsProps, StateBadge } from './parts.tsx'
 
 const epochColumns: ReadonlyArray<Column<OverviewJson['epochs'][number]>> = [
@@ -40,7 +42,13 @@ export function Community ({ overview }: RewardsProps): JSX.Element {
               No owners have requested payment yet. To request it, join with <code>--pay-to</code>.
             </p>
           )
-          : <Table caption="Peer owners" columns={ownerColumns} rows={owners} keyOf={({ peer }) => peer} />}
+          : (
+            <Shortlist all={owners} criteria={ownerCriteria} textOf={({ peer, name }) => `${name} ${peer}`}>
+              {(shown) => (
+                <Table caption="Peer owners" columns={ownerColumns} rows={shown} keyOf={({ peer }) => peer} />
+              )}
+            </Shortlist>
+          )}
       </Panel>
     </>
   )

@@ -6,10 +6,12 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { clientOf } from '../../../../src/api/client/client-of.ts'
 import { rewardsApi } from '../../../../src/api/definitions/rewards.ts'
+import { earningsCriteria } from '../../../../src/api/overview/criteria.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import type { FileJson, LineJson } from '../../../../src/features/rewards/views.ts'
 import { hrefOf } from '../../route.ts'
 import { type Column, Facts, formatTime, Notice, Panel, Table, ViewHead } from '../../ui/index.ts'
+import { Shortlist } from '../../ui/shortlist.tsx'
 import { Action, lineColumns, nameIn, Pending, type RewardsProps, Sentences, StateBadge, usePolled } from './parts.tsx'
 
 function save ({ name, text }: FileJson, epoch: number): void {
@@ -62,12 +64,20 @@ export function EpochPage ({ session, overview, epoch }: RewardsProps & { readon
         <Facts
           items={[['SHA-256', shown.reportSha256], ['Payer', overview.payer], ['Signatures', shown.signers.length]]}
         />
-        <Table
-          caption="Earnings by machine"
-          columns={[peerColumn, ...lineColumns]}
-          rows={shown.lines.map((line) => ({ ...line, unit: shown.unit }))}
-          keyOf={({ peer }) => peer}
-        />
+        <Shortlist<LineJson>
+          all={shown.lines}
+          criteria={earningsCriteria}
+          textOf={({ peer }) => `${nameOf(peer)} ${peer}`}
+        >
+          {(lines) => (
+            <Table
+              caption="Earnings by machine"
+              columns={[peerColumn, ...lineColumns]}
+              rows={lines.map((line) => ({ ...line, unit: shown.unit }))}
+              keyOf={({ peer }) => peer}
+            />
+          )}
+        </Shortlist>
       </Panel>
       {shown.remarks.length > 0 && (
         <Panel title="Remarks">
