@@ -40,6 +40,6 @@ export function forkCrowd (options: CrowdOptions): CrowdProcess {
       if (error !== undefined) throw new Error(error)
       return result as Result<M>
     },
-    stop: async () => await end(child)
+    stop: async () => await end(child, 'SIGKILL')
   }
 }

@@ -8,6 +8,7 @@ import { varint } from 'multiformats'
 import { prefixLength } from '../../../src/network/transport/libp2p/message-id.ts'
 import { topicOf } from '../../../src/pinset/crdt/topic.ts'
 import type { Counts } from './counts.ts'
+import { KnownMetrics } from './known-metrics.ts'
 import { heartbeatInterval } from './options.ts'
 
 export const topics = { metrics: 'monitor.metrics', heads: topicOf('ipfs-cluster') } as const
@@ -50,6 +51,7 @@ const idOf = ({ from = new Uint8Array(), seqno = new Uint8Array() }: RPC.Message
 export class Bus {
   /** The links that are in the mesh of a real peer, by topic. */
   readonly meshes: ReadonlyMap<string, Set<Outlet>> = new Map(Object.values(topics).map((topic) => [topic, new Set()]))
+  readonly metrics: KnownMetrics
   readonly #counts: Counts
   readonly #server: Uint8Array
   readonly #onServerMessage: (topic: string, data: Uint8Array) => void
@@ -59,6 +61,7 @@ export class Bus {
   #sequenceNumber = BigInt(Date.now()) * 1_000_000n
 
   constructor (counts: Counts, server: PeerId, onServerMessage: (topic: string, data: Uint8Array) => void) {
+    this.metrics = new KnownMetrics(counts, server)
     this.#counts = counts
     this.#server = server.toMultihash().bytes
     this.#onServerMessage = onServerMessage
@@ -109,6 +112,7 @@ export class Bus {
       this.#entries.delete(key)
     }
     this.#entries.set(keyOf(id), { id, topic: message.topic, frame, at: now })
+    if (message.topic === topics.metrics) this.metrics.store(message)
     for (const outlet of this.meshes.get(message.topic) ?? []) {
       if (outlet.peer !== sender) setTimeout(outlet.send, Math.random() * maxDelay, frame)
     }

@@ -12,7 +12,7 @@ import { Bus, topics } from './bus.ts'
 import { Counts } from './counts.ts'
 import { type Death, Member, type MemberComponents } from './member.ts'
 import type { Reach } from './node.ts'
-import { type CrowdOptions, gossipOddsIn, neighborCount } from './options.ts'
+import { type CrowdOptions, gossipOddsIn, isLarge, neighborCount } from './options.ts'
 import { Storage } from './storage.ts'
 
 export interface MemberSummary {
@@ -37,6 +37,8 @@ const concurrentJoins = 4
 const joinTime = 80
 /** The least time between two reads of the pinset, in ms. */
 const pinsetInterval = 500
+/** The number of peers that a member of a large cluster names in its response to `Cluster.ID`. */
+const maxNamed = 8
 
 export class Crowd {
   readonly #components: MemberComponents
@@ -59,10 +61,13 @@ export class Crowd {
       odds: gossipOddsIn(options),
       position: () => this.#position,
       heads: () => this.#position?.heads ?? [],
-      peerset: () => ({
-        peers: [server, ...this.#alive().map(({ profile }) => profile.id)],
-        addresses: this.#alive().slice(0, neighborCount).flatMap(({ node }) => node.libp2p.getMultiaddrs())
-      })
+      peerset: () => {
+        const named = isLarge(options) ? this.#alive().slice(0, maxNamed) : this.#alive()
+        return {
+          peers: [server, ...named.map(({ profile }) => profile.id)],
+          addresses: named.slice(0, neighborCount).flatMap(({ node }) => node.libp2p.getMultiaddrs())
+        }
+      }
     }
   }
 

@@ -27,5 +27,5 @@ async function respond ({ id, method, args }: CrowdRequest): Promise<CrowdRespon
 
 process.on('message', (request: CrowdRequest) => void respond(request).then((response) => process.send?.(response)))
 process.on('disconnect', () => process.exit())
-// Ctrl-C reaches the whole process group, but the parent decides when this process ends.
-process.on('SIGINT', () => {})
+// A signal may reach the whole process group, but the parent decides when this process ends.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {})

@@ -3,7 +3,8 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Connection, PrivateKey } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { TaskGroup } from '../../../src/base/async/task-group.ts'
-import { systemClock } from '../../../src/base/component.ts'
+import { asError, systemClock } from '../../../src/base/component.ts'
+import { metricSyncProtocol } from '../../../src/network/monitor/metric-sync-protocol.ts'
 import type { LogPosition } from '../../../src/network/monitor/metric.ts'
 import { peerOf } from '../../../src/network/transport/addresses.ts'
 import { Gossip, type GossipComponents } from './gossip.ts'
@@ -53,13 +54,19 @@ export class Member {
 
   /** Starts a member that listens, but does not dial or publish yet. */
   static async start (components: MemberComponents, index: number, reach: Reach): Promise<Member> {
-    const { secret, ipfsAddresses } = components.options
+    const { secret, ipfsAddresses, isUnpaced } = components.options
     const key = await generateKeyPair('Ed25519')
     const node = await startNode(key, secret, reach)
     // Alternate in pairs, so that the size of the ping does not correlate with NAT.
     const profile = await createProfile(node.libp2p.peerId, index, index % 4 < 2 ? ipfsAddresses : 0)
     const member = new Member(components, { key, node, profile, reach })
     await startServices({ ...components, node, profile, disk: member.#disk }, member.#tasks.signal)
+    if (!isUnpaced) {
+      await node.transport.handle(metricSyncProtocol, (stream) => {
+        // A rejection only means that the requester has reset the stream.
+        void components.bus.metrics.serve(stream).catch(() => {})
+      })
+    }
     await member.#gossip.start()
     member.#repeat(heartbeatInterval, () => member.#gossip.heartbeat())
     return member
@@ -116,9 +123,14 @@ export class Member {
     const { node: { libp2p } } = this
     const open = libp2p.getConnections(peerOf(address)).find(({ limits }) => limits === undefined)
     if (open !== undefined) return open
-    const connection = await libp2p.dial(address, { signal: AbortSignal.timeout(dialTimeout) }).catch(() => undefined)
-    this.#components.counts.add(connection === undefined ? 'dial failed' : 'dial succeeded')
-    return connection
+    try {
+      const connection = await libp2p.dial(address, { signal: AbortSignal.timeout(dialTimeout) })
+      this.#components.counts.add('dial succeeded')
+      return connection
+    } catch (error) {
+      this.#components.counts.add(`dial failed with ${asError(error).name}`)
+      return undefined
+    }
   }
 
   async #publish (name: MetricName): Promise<Uint8Array> {

@@ -21,6 +21,9 @@ export const heartbeatInterval = 10_000
 /** The number of members that connect to each real peer other than the trusted server. */
 export const neighborCount = 24
 
+/** Returns true if the members behave as those of a large cluster. */
+export const isLarge = ({ size, isUnpaced }: CrowdOptions): boolean => size > largeClusterSize && !isUnpaced
+
 export const paceIn = ({ size, isUnpaced }: CrowdOptions, metric: string): Pace =>
   isUnpaced ? { interval: regularInterval, ttl: regularTtl } : paceOf(metric, size)
 
@@ -32,10 +35,10 @@ export interface GossipOdds {
   readonly ihave: number
 }
 
-export function gossipOddsIn ({ size, isUnpaced }: CrowdOptions): GossipOdds {
-  const { neighbors, mesh, lazy } = size > largeClusterSize && !isUnpaced
+export function gossipOddsIn (options: CrowdOptions): GossipOdds {
+  const { neighbors, mesh, lazy } = isLarge(options)
     ? { neighbors: neighborCount, mesh: 4, lazy: 2 }
     // These members connect to each other until they reach the default `low_water`.
-    : { neighbors: Math.min(size, 100), mesh: 24, lazy: 24 }
+    : { neighbors: Math.min(options.size, 100), mesh: 24, lazy: 24 }
   return { graft: Math.min(1, mesh / neighbors), ihave: Math.min(1, lazy / Math.max(1, neighbors - mesh)) }
 }

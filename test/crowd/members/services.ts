@@ -26,7 +26,7 @@ export interface SharedState {
   readonly counts: Counts
   readonly storage: Storage
   readonly heads: () => readonly CID[]
-  /** Returns the online members, and as many addresses as one member would know. */
+  /** Returns the peers and the addresses that a member lists in its response to `Cluster.ID`. */
   readonly peerset: () => { readonly peers: readonly PeerId[], readonly addresses: readonly Multiaddr[] }
 }
 
