@@ -21,7 +21,7 @@ import { topicOf } from '../../pinset/crdt/topic.ts'
 import { readRecord as readStored } from '../../pinset/records/record.ts'
 import type { View } from '../../pinset/records/view.ts'
 import type { Body, Community, LedgerRecord, RecordType } from './ledger/records.ts'
-import { keyOf, readRecord, signRecord, verifyRecord } from './ledger/records.ts'
+import { keyOf, maxAdmitted, readRecord, signRecord, verifyRecord } from './ledger/records.ts'
 import { Roster } from './ledger/roster.ts'
 import { checkSuccessor, epochAt, type Policy } from './policy.ts'
 import { checkRules, latestRules } from './rules.ts'
@@ -63,6 +63,8 @@ export class Ledger implements Startable {
   readonly #map: CrdtMap<object>
   #relay!: HeadRelay
   readonly #outcomes = new LruMap<string, Promise<Outcome | undefined>>(40)
+  /** Decoded records by their key, which ends with their CID. */
+  readonly #decoded = new LruMap<string, LedgerRecord>(4 * maxAdmitted)
   #roster = new Roster([], [])
   #reading: Promise<Roster> | undefined
 
@@ -177,10 +179,18 @@ export class Ledger implements Startable {
         group = next
         const stored = readStored(bytes)
         if (stored === undefined) onDamage()
-        else if (versions <= maxVersions) records.push(readRecord(stored.winner.value))
+        else if (versions <= maxVersions) records.push(this.#decode(type, name, stored.winner.value))
       }
     }
     return records as unknown as ReadonlyArray<LedgerRecord<T>>
+  }
+
+  /** Decodes a record. Those that exist for every member are cached, because each admission makes all be read again. */
+  #decode (type: RecordType, key: string, bytes: Uint8Array): LedgerRecord {
+    if (type !== 'admission' && type !== 'claim') return readRecord(bytes)
+    const record = this.#decoded.get(key) ?? readRecord(new Uint8Array(bytes))
+    this.#decoded.set(key, record)
+    return record
   }
 
   /** Returns the subjects for which there is a record of this type, without reading the records. */

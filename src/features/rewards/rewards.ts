@@ -1,5 +1,6 @@
 /** The rewards service of one peer. The ledger determines its role: payer, auditor, owner or read-only. */
 import type { PrivateKey } from '@libp2p/interface'
+import { backoffTime } from '../../base/async/backoff.ts'
 import { within } from '../../base/async/signals.ts'
 import { TaskGroup } from '../../base/async/task-group.ts'
 import type { AbortOptions, Logger, Startable } from '../../base/component.ts'
@@ -54,6 +55,9 @@ export interface RewardsComponents {
   readonly random?: (() => number) | undefined
 }
 
+/** The longest time between two attempts to submit a claim, in ms. */
+const longestClaimPause = 300_000
+
 export interface RewardsOptions extends Community {
   /** Payout address. Empty if this peer does not claim rewards. */
   readonly payTo: string
@@ -83,6 +87,8 @@ export class Rewards implements Startable {
   /** The current error of each failing background task, by task name. */
   readonly #problems = new Map<string, string>()
   #claim: LedgerRecord<'claim'> | undefined
+  /** How often the claim has been sent without appearing in the ledger. */
+  #claimsSent = 0
 
   constructor (components: RewardsComponents, options: RewardsOptions) {
     const { peer, key, store, exchange, served, onConnect, isReady, log, random = secureRandom } = components
@@ -170,7 +176,9 @@ export class Rewards implements Startable {
       )
     }
     this.#repeat('connecting to the payer', () => Math.min(slot(), 60_000), async () => await this.#reachWriters())
-    this.#repeat('submitting the claim', interval, withPolicy(async () => await this.#sendClaim()))
+    // Back off while the claim is refused, because thousands of applicants may wait for the payer's daily limit.
+    const claimPause = (): number => backoffTime(this.#claimsSent + 1, interval(), Math.min(slot(), longestClaimPause))
+    this.#repeat('submitting the claim', claimPause, withPolicy(async () => await this.#sendClaim()))
     this.#repeat('reading the admissions', interval, async () => await this.standings.refresh())
     this.#repeat(
       'collecting audits',
@@ -293,7 +301,8 @@ export class Rewards implements Startable {
     const { self, ledger, clock } = this.context
     const { payTo } = this.#options
     const newest = newestByPeer(await ledger.list('claim', self)).get(self)?.body
-    if (payTo === '' || newest?.operator === payTo) return
+    if (payTo === '' || newest?.operator === payTo) return void (this.#claimsSent = 0)
+    this.#claimsSent++
     checkNewAddress(payTo)
     // Resend the same record until it appears in the local ledger.
     if (this.#claim === undefined || this.#claim.body.seq <= (newest?.seq ?? 0)) {

@@ -12,7 +12,7 @@ import { onAbort, pauseFor, withTimeout } from '../../../base/async/signals.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import { shuffled } from '../../../base/collections/shuffle.ts'
 import type { AbortOptions } from '../../../base/component.ts'
-import { errorText } from '../../../base/component.ts'
+import { errorText, timeSince } from '../../../base/component.ts'
 import { concat } from '../../../base/encoding/bytes.ts'
 import { frame, framesOf } from '../../../base/encoding/frames.ts'
 import { DecodeError } from '../../../base/errors.ts'
@@ -31,16 +31,20 @@ const responseVersion = 1
 const requestTimeout = 10_000
 /** Interval in ms at which one untrusted peer is queried, in case it has learned more since it connected. */
 const pollInterval = 60_000
+/** The time in ms within which some peer normally rebroadcasts the heads. */
+const silence = 180_000
 /** Minimum interval in ms between writes of the kept announcements. */
 const updateInterval = 1000
 /** Number of an author's latest announcements that wait for their blocks. Later ones supersede earlier ones. */
 const maxPendingOfAuthor = 16
 const requestEnded = new Error('the request has ended')
 
-export type RelayStreams = Pick<
-  Transport,
-  'peerId' | 'openStream' | 'handle' | 'unhandle' | 'connectedPeers' | 'penalize'
->
+export type RelayStreams =
+  & Pick<
+    Transport,
+    'peerId' | 'openStream' | 'handle' | 'unhandle' | 'connectedPeers' | 'penalize'
+  >
+  & Partial<Pick<Transport, 'pubsub'>>
 
 export interface HeadRelayOptions {
   /** The relay's protocol ID. Each map needs its own. Defaults to the ID that the pinset's map uses. */
@@ -72,6 +76,8 @@ export class HeadRelay implements AnnouncementRelay {
   readonly #kept: KeptAnnouncements
   readonly #onError: (error: unknown) => void
   #tasks = new TaskGroup()
+  /** When an announcement last arrived over pubsub, as Unix time in ms. */
+  #heardAt = -Infinity
   #update: 'idle' | 'running' | 'again' = 'idle'
 
   constructor (host: RelayHost, streams: RelayStreams, options: HeadRelayOptions = {}) {
@@ -91,8 +97,11 @@ export class HeadRelay implements AnnouncementRelay {
     await this.#streams.handle(this.#protocol, (stream) => this.#run(this.#respond(stream)), { maxInboundStreams: 4 })
     onAbort(signal, onProgress(() => this.#updateSoon()))
     this.#tasks.repeat('polling for head announcements', pollInterval, () => {
-      const [peer] = shuffled(this.#streams.connectedPeers().filter((each) => !isTrusted(each)), random)
-      if (peer !== undefined) this.onPeerReady(peer)
+      // A member of a large cluster may be in no gossip mesh, and then misses the announcements of trusted peers too.
+      const isUninformed = this.#streams.pubsub?.scale?.isLarge === true && timeSince(clock, this.#heardAt) > silence
+      const peers = shuffled(this.#streams.connectedPeers(), random)
+      const peer = (isUninformed ? peers.find(isTrusted) : undefined) ?? peers.find((each) => !isTrusted(each))
+      if (peer !== undefined) this.#run(this.request(peer))
     })
   }
 
@@ -106,6 +115,7 @@ export class HeadRelay implements AnnouncementRelay {
   receive (message: PubSubMessage): boolean {
     const { from, signed } = message
     if (signed !== undefined && from.equals(this.#streams.peerId) && this.#isBeforeReset(signed)) return false
+    this.#heardAt = this.#host.clock.now()
     const announcement = announcementOf(message)
     if (announcement !== undefined) this.#keep(announcement, `by ${from.toString()}`, maxPendingOfAuthor)
     return true

@@ -107,6 +107,17 @@ describe('relayed announcements', { timeout: 60_000 }, () => {
     await until((await start('third')).count, 3)
   })
 
+  it('are requested from the writer by a member of a large cluster that receives no gossip', async () => {
+    const { clock, start, until } = openCluster()
+    const [writer, member] = [await start('writer'), await start('member')]
+    Object.assign(member.transport.pubsub, { scale: { size: 2000, isLarge: true, isHub: false, mainHubs: [] } })
+    vi.spyOn(writer.transport.pubsub, 'publish').mockResolvedValue()
+    await writer.write('a')
+    expect(member.count()).toBe(0)
+    await clock.advance(60_000)
+    await until(member.count, 1)
+  })
+
   it('are not stored again when their authors only repeat them', async () => {
     const { clock, start, until } = openCluster()
     const [writer, member] = [await start('writer'), await start('member')]
