@@ -30,10 +30,10 @@ import {
   type SyncHeader
 } from '../../network/monitor/metric-sync-protocol.ts'
 import type { MetricExchange } from '../../network/monitor/monitor.ts'
-import { maxPeers, regularInterval, regularTtl } from '../../network/monitor/pace.ts'
+import { regularInterval, regularTtl } from '../../network/monitor/pace.ts'
 import { metricsTopic } from '../../network/monitor/pubsub-monitor.ts'
 import { isSignedFor } from '../../network/transport/signed-message.ts'
-import type { ByteStream } from '../../network/transport/transport.ts'
+import { type ByteStream, maxPeers } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
 import { isCrdt, positionOf } from './known-changes.ts'
 import { onlinePeers, profileOf, validMetric } from './peer-profile.ts'

@@ -145,11 +145,14 @@ export const clusterSchema = schema({
   tlsKeyFile: text('', { extension: true, hide: 'when zero', zeroIsDefault: true }),
   connectionManager: schema(
     {
-      /** The number of connections above which the peer starts to close connections. */
+      /**
+       * The number of connections above which the peer starts to close connections. With the default, a hub of a large
+       * cluster accepts 4,096 more.
+       */
       highWater: count(400),
       /**
        * The number of connections that remain after closing, at most `high_water`. Peer discovery also stops dialing at
-       * this number of connected peers.
+       * this number of connected peers, or, with the default, at 24 in a large cluster.
        */
       lowWater: count(100),
       /** How long a new connection is exempt from being closed because of `high_water`. */
@@ -173,7 +176,10 @@ export const clusterSchema = schema({
     seenMessagesTtl: duration(30 * minute),
     /** The interval between gossipsub heartbeats, which maintain the mesh and send gossip. */
     heartbeatInterval: duration(10 * second),
-    /** Scales the gossipsub mesh: each topic aims for 6 times this many mesh peers. */
+    /**
+     * Scales the gossipsub mesh: each topic aims for 6 times this many mesh peers. With the default, the mesh is smaller
+     * in a large cluster.
+     */
     dFactor: count(4),
     /** The number of recent heartbeats whose messages are advertised in gossip. */
     historyGossip: count(2),
@@ -202,7 +208,7 @@ export const clusterSchema = schema({
   replicationFactorMax: integer(-1, factor),
   /**
    * The interval at which the peer publishes its `ping` metric. A ping expires after twice this time, and other peers
-   * then consider the peer offline.
+   * then consider the peer offline. With the default, the interval grows in a cluster of more than 60 peers.
    */
   monitorPingInterval: duration(15 * second),
   /**

@@ -50,7 +50,10 @@ export const balancedSchema = schema({
 
 /** Publishes the free or used space of the IPFS node as a metric. At least one informer must be configured. */
 export const diskSchema = schema({
-  /** How long a published metric is valid. The peer publishes a new one after half this time. */
+  /**
+   * How long a published metric is valid. The peer publishes a new one after half this time. With the default, both
+   * times grow in a cluster of more than 60 peers.
+   */
   metricTtl: duration(30 * second, { required: true }),
   /**
    * The metric to publish, in bytes. `freespace` favors the peers with the most free space, and `reposize` those with
@@ -61,7 +64,10 @@ export const diskSchema = schema({
 
 /** Publishes the number of queued pins as the metric `pinqueue`, which favors peers with short queues. */
 export const pinqueueSchema = schema({
-  /** How long a published metric is valid. The peer publishes a new one after half this time. */
+  /**
+   * How long a published metric is valid. The peer publishes a new one after half this time. With the default, both
+   * times grow in a cluster of more than 60 peers.
+   */
   metricTtl: duration(30 * second, { required: true }),
   /**
    * The queue length is divided by this number and rounded down, so that peers with similar queues rank equally. 0
@@ -72,7 +78,10 @@ export const pinqueueSchema = schema({
 
 /** Publishes tags by which the allocator groups peers, for example by site. */
 export const tagsSchema = schema({
-  /** How long a published metric is valid. The peer publishes a new one after half this time. */
+  /**
+   * How long a published metric is valid. The peer publishes a new one after half this time. With the default, both
+   * times grow in a cluster of more than 60 peers.
+   */
   metricTtl: duration(30 * second, { zeroIsDefault: true }),
   /** The peer's tags. Each is published as the metric `tag:NAME`. */
   tags: field<Readonly<Record<string, string>>>(textMap, { group: 'default' }, { whenMissing: {} })

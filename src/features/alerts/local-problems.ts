@@ -5,7 +5,7 @@ import { formatCount } from '../../base/encoding/format-number.ts'
 import { machineName } from '../../cluster/members/machine-name.ts'
 import type { ClusterPeer } from '../../cluster/peer.ts'
 import { unclaimedProblem } from '../../content/ipfs/space/errors.ts'
-import { maxPeers } from '../../network/monitor/pace.ts'
+import { maxPeers } from '../../network/transport/transport.ts'
 import { pinsetLossAdvice } from '../repair/lag/lag-advice.ts'
 import type { AlertName } from './types.ts'
 

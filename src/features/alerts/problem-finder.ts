@@ -15,8 +15,8 @@ import type { Member } from '../../cluster/types.ts'
 import { freeSpaceOf } from '../../content/ipfs/disk-space.ts'
 import type { RepoStat } from '../../model/blocks/connector.ts'
 import { items, problemText } from '../../model/problem.ts'
-import { maxPeers } from '../../network/monitor/pace.ts'
 import { timedCall } from '../../network/rpc/timed-call.ts'
+import { maxPeers } from '../../network/transport/transport.ts'
 import { isOutdated, type ReplicationReport } from '../repair/reconciler/report.ts'
 import type { Finding, Survey } from './alerts.ts'
 import type { LocalSource } from './local-problems.ts'
@@ -117,6 +117,7 @@ export class ProblemFinder {
       ...factsOf(member),
       ...await this.#storageOf(member, announced.has(member.id.toString()), options)
     })))
+    const statesById = new Map(states.map((server) => [server.id, server]))
     const facts = { servers: states, files: items }
     const failures = findingsOf(facts).filter(({ name }) => failureNames.includes(name))
     const report = followerMode ? undefined : await raceSignal(this.#report(failures), options.signal)
@@ -132,7 +133,7 @@ export class ProblemFinder {
           const left = report?.counts[name === 'unavailable' || name === 'reappeared' ? name : 'under_replicated'] ?? 0
           return left > 0 || report?.caveats.includes('syncing') === true ? undefined : resolutions[name]('')
         }
-        const [member, server] = [byId.get(peer), states.find(({ id }) => id === peer)]
+        const [member, server] = [byId.get(peer), statesById.get(peer)]
         if (member === undefined || server === undefined) {
           return `${machineName(peer, this.#offlineNames.get(peer))} is no longer in the cluster`
         }
@@ -151,7 +152,8 @@ export class ProblemFinder {
   /** Returns a function that describes a server from the monitor's data alone, without contacting that server. */
   #monitorFacts (): (member: Member) => Omit<ServerFacts, 'state'> {
     const { monitor, members, consensus: { trust } } = this.#components
-    const [skewed, doubled] = [wrongClocks(this.#components), monitor.doubled()]
+    const skewed = new Set(wrongClocks(this.#components).map(({ peer }) => peer.toString()))
+    const doubled = new Set(monitor.doubled().map(String))
     const online = members().filter(({ kind, state }) => kind === 'server' && state === 'present')
       .map(({ id, name }) => ({ id: id.toString(), peer: id, name, node: ipfsNodeOf(monitor, id) }))
     // The first server of a group keeps the node, so an untrusted peer's claim raises only an alert about that peer.
@@ -166,8 +168,8 @@ export class ProblemFinder {
         name: machineName(id, name),
         isMember: true,
         behind: state === 'present' && lag === 'behind' ? { cause: lagCause } : undefined,
-        hasWrongClock: skewed.some(({ peer }) => peer.equals(id)),
-        sharesIdentity: doubled.some((peer) => peer.equals(id)),
+        hasWrongClock: skewed.has(id.toString()),
+        sharesIdentity: doubled.has(id.toString()),
         sharesNodeWith: firstOnNode.get(id.toString())
       }
     }

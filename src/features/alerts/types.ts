@@ -69,7 +69,9 @@ export const historyEntryJson = object({
   time: timeText,
   kind: choice(historyKinds),
   text: text.about('one sentence'),
-  count: optional(integer).about('the number of pins; changes in quick succession share one entry, which grows'),
+  count: optional(integer).about(
+    'the number of pins or machines; changes in quick succession share one entry, which grows'
+  ),
   cid: optional(cid).about('set if the entry is about exactly one pin'),
   peer: optional(text).about('a peer ID'),
   alert: optional(choice(alertNames))

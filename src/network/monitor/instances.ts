@@ -5,7 +5,7 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { LruMap } from '../../base/collections/bounded-map.ts'
-import { maxPeers } from './pace.ts'
+import { maxPeers } from '../transport/transport.ts'
 
 interface Span {
   readonly first: number

@@ -1,8 +1,8 @@
 /** Stores the latest metrics of every peer, with limits so that no peer can exhaust memory. */
 import type { PeerId } from '@libp2p/interface'
 import { compareBytes } from '../../base/encoding/bytes.ts'
+import { maxPeers } from '../transport/transport.ts'
 import type { Metric } from './metric.ts'
-import { maxPeers } from './pace.ts'
 
 /** Limits on the metrics that are stored for other peers. */
 export interface MetricLimits {

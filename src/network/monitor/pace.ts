@@ -2,11 +2,10 @@
  * Computes how often the members of a cluster publish their metrics. Every member receives every metric, so the
  * intervals grow with the number of members, and the total rate of messages stays that of 60 members.
  */
+import { maxPeers } from '../transport/transport.ts'
 
 /** The number of online members above which a cluster is large. */
 export const largeClusterSize = 60
-/** The number of peers whose metrics are stored. It is also the capacity of the member list. */
-export const maxPeers = 4096
 /** The default interval between pings and between other metrics, in ms. */
 export const regularInterval = 15_000
 /** The default TTL of pings and of other metrics, in ms. */

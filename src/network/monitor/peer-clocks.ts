@@ -5,8 +5,8 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { LruMap } from '../../base/collections/bounded-map.ts'
+import { maxPeers } from '../transport/transport.ts'
 import type { Metric } from './metric.ts'
-import { maxPeers } from './pace.ts'
 
 /** The clock offset of one peer. */
 export interface PeerClock {

@@ -4,6 +4,9 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import type { AbortOptions, Startable } from '../../base/component.ts'
 
+/** The number of peers that a peer keeps track of. It is also the capacity of the member list. @internal */
+export const maxPeers = 4096
+
 export interface Bandwidth {
   readonly totalIn: bigint
   readonly totalOut: bigint

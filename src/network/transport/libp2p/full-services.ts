@@ -8,11 +8,11 @@ import { dcutr } from '@libp2p/dcutr'
 import type { PeerInfo } from '@libp2p/interface'
 import { kadDHT } from '@libp2p/kad-dht'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { maxPeers } from '../../monitor/pace.ts'
 import { isLocal, isRelayed } from '../addresses.ts'
 import type { Libp2pComponents } from '../libp2p-options.ts'
 import { ownAddresses } from '../own-addresses.ts'
 import { relayReservations } from '../relay-reservations.ts'
+import { maxPeers } from '../transport.ts'
 import { withBackpressure } from './patches/relay-backpressure.ts'
 
 export interface FullServicesOptions {

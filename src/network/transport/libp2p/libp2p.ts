@@ -9,7 +9,6 @@ import { LruMap } from '../../../base/collections/bounded-map.ts'
 import type { AbortOptions, Clock, ComponentLogger, Logger } from '../../../base/component.ts'
 import { errorText, systemClock } from '../../../base/component.ts'
 import { InvalidConfigError } from '../../../base/errors.ts'
-import { maxPeers } from '../../monitor/pace.ts'
 import { peerOf, withPeer } from '../addresses.ts'
 import { BandwidthCounter } from '../bandwidth.ts'
 import { Connections } from '../connections.ts'
@@ -19,14 +18,15 @@ import { PeerExpiry } from '../dial/peer-expiry.ts'
 import type { Libp2pComponents, Libp2pTransportOptions } from '../libp2p-options.ts'
 import { SecretWatch } from '../pnet/wrong-secret.ts'
 import { RetainedAddresses } from '../retained-addresses.ts'
-import type {
-  AddressBook,
-  ByteStream,
-  KnownPeer,
-  NetworkScale,
-  PubSub,
-  StreamHandlerOptions,
-  Transport
+import {
+  type AddressBook,
+  type ByteStream,
+  type KnownPeer,
+  maxPeers,
+  type NetworkScale,
+  type PubSub,
+  type StreamHandlerOptions,
+  type Transport
 } from '../transport.ts'
 import type { PeerNode } from './node.ts'
 import { createNode, defaultHighWater, limitConnections } from './node.ts'

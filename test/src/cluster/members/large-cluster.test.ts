@@ -167,6 +167,14 @@ describe('an untrusted member', () => {
     expect(online(hub)).not.toContain(String(liars[0]?.peerId))
   })
 
+  it('does not slow down the members whose only trusted server runs Go', async () => {
+    const ofGo = { crdt: { trustedPeers: [testPeer(900)] } }
+    const { cluster, member } = await largeCluster([ofGo, ofGo], { count: 60 })
+    const metrics = record(cluster, member)
+    await cluster.clock.advance(minute)
+    expect(new Set(metrics.map(ttlOf))).toEqual(new Set([30 * second]))
+  })
+
   it('slows down neither the pings of recognized members nor the detection of a dead one by inventing peers', async () => {
     const admitted = (peer: string): boolean => peer === testPeer(2).toString()
     const admission = () => ({
@@ -235,6 +243,26 @@ describe('a dead member', () => {
     await upload(hub, 'everywhere', -1)
     expect(crowd.receivers.size).toBe(4)
   })
+})
+
+it('a read asks the holders of a file, which need not be connected', async () => {
+  const { cluster, hub, member } = await largeCluster([named, named], { count: 60 })
+  const { allocations } = await hub.peer.pin(testCid(1), factors(2))
+  await cluster.until(() => expect(member.peer.pinCount()).toBe(1))
+  const blockGet = vi.spyOn(member.connector, 'blockGet').mockResolvedValue(new Uint8Array(0))
+  await peerOf(member).block(testCid(2), { root: testCid(1) })
+  expect(blockGet.mock.calls).toMatchObject([[testCid(2), { from: allocations }]])
+})
+
+it('lists all peers, but calls only the connected ones', async () => {
+  const { hub, member } = await largeCluster([named, named], { count: 60 })
+  const peers = await collect(member.peer.peers())
+  expect([peers.length, peers.filter(({ error }) => error !== ''), member.transport.connectedPeers()]).toEqual([
+    62,
+    [],
+    [hub.id]
+  ])
+  expect(peers.find(({ id }) => id.equals(hub.id))?.clusterPeers).toHaveLength(9)
 })
 
 describe('where everyone is trusted', () => {

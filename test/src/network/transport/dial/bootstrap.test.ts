@@ -29,6 +29,7 @@ function withBook (transport: Transport) {
     dialled,
     transport: {
       peerId: transport.peerId,
+      pubsub: transport.pubsub,
       connectedPeers: () => transport.connectedPeers(),
       connect: async (target: PeerId | Multiaddr) => {
         dialled.push(target.toString())
@@ -203,4 +204,19 @@ it('resolves nested dnsaddr names, and tolerates missing and circular ones', asy
   table.set('/dnsaddr/more.example', others[1]?.addresses() ?? [])
   table.set('/dnsaddr/loop.example', [multiaddr('/dnsaddr/loop.example')])
   expect(ids(await bootstrap.bootstrap())).toEqual(ids(others.map(({ peerId }) => peerId)))
+})
+
+it('in a large cluster, stops at 24 neighbors, and stays connected to the main hubs', async () => {
+  const { self, others, bootstrap, clock, network } = await setUp(40, (addresses) => ({
+    knownAddresses: addresses.slice(1)
+  }))
+  const mainHubs = others.slice(0, 1).map(({ peerId }) => peerId)
+  Object.assign(self.pubsub, { scale: { size: 2000, isLarge: true, isHub: false, mainHubs } })
+  await bootstrap.bootstrap()
+  await bootstrap.start()
+  await clock.advance(300_000)
+  expect(self.connectedPeers()).toHaveLength(24)
+  for (const hub of mainHubs) network.disconnect(self.peerId, hub)
+  await clock.advance(45_000)
+  expect(ids(self.connectedPeers())).toEqual(expect.arrayContaining(ids(mainHubs)))
 })

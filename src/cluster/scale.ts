@@ -3,14 +3,14 @@
  * hubs keep the regular ping interval, accept a connection from every member, and call every member.
  */
 import type { PeerId } from '@libp2p/interface'
-import { shuffled } from '../../base/collections/shuffle.ts'
-import { monotonicTime } from '../../base/component.ts'
-import type { Metric } from '../../network/monitor/metric.ts'
-import type { MetricPolicy } from '../../network/monitor/monitor.ts'
-import { largeClusterSize, paceOf } from '../../network/monitor/pace.ts'
-import type { NetworkScale } from '../../network/transport/transport.ts'
-import type { PeerContext } from '../components.ts'
-import { onlinePeers } from './peer-profile.ts'
+import { shuffled } from '../base/collections/shuffle.ts'
+import { type Clock, monotonicTime } from '../base/component.ts'
+import type { Metric } from '../network/monitor/metric.ts'
+import type { MetricPolicy, Monitor } from '../network/monitor/monitor.ts'
+import { largeClusterSize, paceOf } from '../network/monitor/pace.ts'
+import type { NetworkScale, Transport } from '../network/transport/transport.ts'
+import type { Consensus } from '../pinset/consensus/consensus.ts'
+import type { Admission } from './admission.ts'
 
 /** The number of candidates for reconciler that are hubs, whatever their role. */
 const mainHubCount = 3
@@ -37,10 +37,16 @@ interface Count extends MemberCounts {
   readonly mainHubs: readonly PeerId[]
 }
 
-type Components = Pick<
-  PeerContext,
-  'self' | 'options' | 'transport' | 'consensus' | 'monitor' | 'clock' | 'random' | 'admission'
->
+interface Components {
+  readonly self: PeerId
+  readonly options: { readonly followerMode: boolean, readonly lightPeer?: unknown }
+  readonly transport: Pick<Transport, 'connectedPeers'>
+  readonly consensus: Pick<Consensus, 'name' | 'trust'>
+  readonly monitor: Pick<Monitor, 'latestValid' | 'latestPing'>
+  readonly clock: Clock
+  readonly random: () => number
+  readonly admission: (() => Admission | undefined) | undefined
+}
 
 /** @internal */
 export class ClusterScale implements NetworkScale, MetricPolicy {
@@ -49,6 +55,7 @@ export class ClusterScale implements NetworkScale, MetricPolicy {
   #report = { online: 0, recognized: 0, at: -Infinity }
   #peak = { size: 0, at: 0 }
   #isNamedByOthers = false
+  #hasSeenTrustedServer = false
 
   constructor (components: Components) {
     this.#components = components
@@ -137,11 +144,12 @@ export class ClusterScale implements NetworkScale, MetricPolicy {
 
   /**
    * Returns the number of members that determines a peer's intervals. For a recognized peer, only recognized peers
-   * count, so that invented peers cannot make it ping less often.
+   * count, so that invented peers cannot make it ping less often. For any other peer, all count, but only if a trusted
+   * pinswarm server exists. Such a server notices a failure from the closed connection, whereas Go relies on pings.
    */
   sizeFor (peer: PeerId): number {
     const { online, recognized } = this.#sizes()
-    return this.isRecognized(peer) ? recognized : online
+    return this.isRecognized(peer) || !this.#hasSeenTrustedServer ? recognized : online
   }
 
   /** Returns true if a peer is trusted, on the member list or admitted for rewards. No stranger can invent such a peer. */
@@ -172,11 +180,14 @@ export class ClusterScale implements NetworkScale, MetricPolicy {
     const { consensus, monitor, clock } = this.#components
     const at = monotonicTime(clock)
     if (this.#count !== undefined && Math.abs(at - this.#count.at) < countLifetime) return this.#count
-    const peers = consensus.name === 'raft' ? [] : onlinePeers(monitor)
+    const peers = consensus.name === 'raft' ? [] : monitor.latestValid('ping').map(({ peer }) => peer)
     const { length: online } = peers
     if (online <= largeClusterSize && !this.#isReportedLarge()) return { at, online, recognized: online, mainHubs: [] }
-    const candidates = peers.flatMap((peer) => {
-      const ping = this.#isTrusted(peer) ? monitor.latestPing(peer) : undefined
+    const trusted = peers.filter((peer) => this.#isTrusted(peer))
+    this.#hasSeenTrustedServer ||= trusted.map((peer) => monitor.latestPing(peer))
+      .some((ping) => ping?.instance !== undefined && ping.light !== true)
+    const candidates = trusted.flatMap((peer) => {
+      const ping = monitor.latestPing(peer)
       return ping?.verifies === true ? { peer, order: `${ping.reconciler === true ? 0 : 1}${peer.toString()}` } : []
     })
     // A peer that lacks most pings would find itself among the first candidates, so it chooses only among the others.
