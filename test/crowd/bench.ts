@@ -90,7 +90,7 @@ async function benchIdle (settings: ClusterSettings, flags: CrowdFlags): Promise
 }
 
 /** Returns true if all steps have succeeded. */
-async function benchScenario ({ others: _, ...settings }: ClusterSettings, flags: CrowdFlags): Promise<boolean> {
+async function benchScenario (settings: ClusterSettings, flags: CrowdFlags): Promise<boolean> {
   const { grace, slot } = timersFor(settings.size)
   print(`\n${settings.size} members, with a grace period of ${grace} s and epochs of two slots of ${slot} s`)
   const profile = await profileFolder(flags, `scenario-${settings.size}`)

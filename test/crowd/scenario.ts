@@ -75,7 +75,7 @@ export async function runScenario (settings: ScenarioSettings): Promise<Scenario
   })
   const beforeServerStart = async (folder: string): Promise<void> =>
     await writeFile(join(folder, 'rewards.json'), JSON.stringify(termsFor(size)))
-  return await withCluster({ ...settings, serverEnv, beforeServerStart }, async (cluster) => {
+  return await withCluster({ ...settings, others: [], serverEnv, beforeServerStart }, async (cluster) => {
     const steps = new Steps(cluster, stepLimit * 1000)
     const results: StepResult[] = []
     for (const name of Object.keys(script) as StepName[]) {

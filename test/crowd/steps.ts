@@ -64,6 +64,8 @@ export class Steps {
         const metrics = await this.#cluster.server.client.metrics(name, { signal })
         if (!metrics.some(({ peer }) => peer.toString() === id)) return `the server has no ${name} of the newcomer`
       }
+      // With CRDT, this only calls the peer. The members have no DHT, so the server cannot look up its address.
+      await this.#cluster.server.client.peerAdd(id, { signal })
       return undefined
     })
     return {}
@@ -143,7 +145,7 @@ export class Steps {
     return await this.listMembers()
   }
 
-  /** Runs `pinswarm` in the folder of the server. `status` exits with 1 if the cluster has a problem. */
+  /** Runs `pinswarm` in the folder of the server. */
   async runCommand (...args: readonly string[]): Promise<StepCounts> {
     const { process: { folder, env }, programs } = this.#cluster.server
     const { code, stdout, stderr } = await run('pinswarm', ['-c', folder, ...args], {
