@@ -14,6 +14,8 @@ const interval = 5_000
  * when an address is removed or expires.
  */
 const checksPerRefresh = 12
+/** A change is written one check later for each this many known peers, because reading thousands takes long. */
+const peersPerCheck = 100
 
 export interface PeerstoreKeeperComponents {
   readonly path: string
@@ -35,10 +37,12 @@ export function keepPeerstore ({ path, known, onChange, isReady, log }: Peerstor
   // written while no peers are known.
   let written = '[]'
   let checksUntilWrite = 0
+  let checksAfterChange = 0
   const write = async (): Promise<void> => {
     if (!isReady()) return
     checksUntilWrite = checksPerRefresh
     const peers = await known()
+    checksAfterChange = peers.length / peersPerCheck
     const now = JSON.stringify(peers.flatMap(({ addresses }) => addresses.map(String)))
     if (now === written) return
     await writePeerstore(path, peers)
@@ -50,7 +54,7 @@ export function keepPeerstore ({ path, known, onChange, isReady, log }: Peerstor
   return {
     start: async () => {
       onChange(() => {
-        checksUntilWrite = 0
+        checksUntilWrite = Math.min(checksUntilWrite, checksAfterChange)
       })
       tasks.repeat('writing the peerstore', interval, check)
     },

@@ -15,7 +15,7 @@ import type { Admission } from './admission.ts'
 /** The number of candidates for reconciler that are hubs, whatever their role. */
 const mainHubCount = 3
 /** How long the members of a large cluster are not counted again, in ms. */
-const countLifetime = 5000
+const countLifetime = 10_000
 
 /** How long the size that a trusted peer has reported stays valid, in ms. */
 const reportLifetime = 600_000

@@ -19,6 +19,8 @@ import { profileOf } from '../members/peer-profile.ts'
 
 /** Interval in ms between checks for new peers and for kubo nodes to reconnect to. */
 const pollInterval = 2_000
+/** Above 400 members, that interval grows by this many ms for each one. */
+const pollIntervalPerMember = 5
 /** Timeout of a peer's ID request, and delay before a failed request is retried, in ms. */
 const idTimeout = 5_000
 const retryInterval = 30_000
@@ -41,9 +43,11 @@ interface Member {
   isSearched: boolean
 }
 
-export type KuboFeederComponents = Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'> & {
-  readonly feed: (nodes: readonly IpfsId[]) => void
-}
+export type KuboFeederComponents =
+  & Pick<PeerContext, 'self' | 'consensus' | 'monitor' | 'scale' | 'rpc' | 'clock' | 'log'>
+  & {
+    readonly feed: (nodes: readonly IpfsId[]) => void
+  }
 
 export class KuboFeeder {
   readonly #components: KuboFeederComponents
@@ -55,8 +59,8 @@ export class KuboFeeder {
 
   /** Runs until the signal aborts. */
   async run (signal: AbortSignal): Promise<void> {
-    const { clock, log } = this.#components
-    await every(clock, pollInterval, async (options) => {
+    const { scale, clock, log } = this.#components
+    await every(clock, () => Math.max(pollInterval, scale.size * pollIntervalPerMember), async (options) => {
       await this.#poll(options)
     }, {
       signal,

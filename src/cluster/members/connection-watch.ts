@@ -78,9 +78,8 @@ export class ConnectionWatch implements Startable {
   }
 
   #accept (peer: PeerId): void {
-    if (this.#context.transport.connectedPeers().some((other) => other.equals(peer))) {
-      this.#accepted.add(peer.toString())
-    }
+    const id = peer.toString()
+    if (this.#context.transport.connectedPeers().some((other) => other.toString() === id)) this.#accepted.add(id)
     this.#update()
   }
 

@@ -48,6 +48,8 @@ export type MembersComponents =
 const prefix = '/member/'
 /** Interval in ms at which the member list is updated from the peers' pings. */
 const pollInterval = 1_000
+/** Above 500 members, that interval grows by this many ms for each one. */
+const pollIntervalPerMember = 2
 /** Number of polls after which a failed load of the stored members is retried. */
 const pollsPerLoad = 60
 /** Number of ping intervals to wait for a previously known peer before marking it as `silent` (unresponsive). */
@@ -167,7 +169,7 @@ export class Members {
     await load()
     let polls = 0
     await Promise.all([
-      every(clock, pollInterval, async (options) => {
+      every(clock, () => Math.max(pollInterval, this.#known.size * pollIntervalPerMember), async (options) => {
         if (!this.#isLoaded && ++polls % pollsPerLoad === 0) await load()
         await this.refresh(options)
       }, { signal, onError }),

@@ -27,6 +27,7 @@ type Listener = (peer: PeerId) => void
  */
 export class Connections {
   readonly #byPeer = new Map<string, Set<Connection>>()
+  readonly #ids = new Map<string, PeerId>()
   readonly #listeners = { connect: new Set<Listener>(), disconnect: new Set<Listener>() }
   readonly #protected = new Set<string>()
   readonly #clock: Clock
@@ -45,7 +46,7 @@ export class Connections {
   }
 
   peers (): readonly PeerId[] {
-    return this.#peers ??= [...this.#byPeer.values()].flatMap(([first]) => first?.remotePeer ?? [])
+    return this.#peers ??= [...this.#ids.values()]
   }
 
   /**
@@ -86,6 +87,7 @@ export class Connections {
       return
     }
     this.#byPeer.set(name, new Set([connection]))
+    this.#ids.set(name, connection.remotePeer)
     this.#emit('connect', connection.remotePeer)
     this.#trim()
   }
@@ -95,6 +97,7 @@ export class Connections {
     const connections = this.#byPeer.get(name)
     if (connections?.delete(connection) !== true || connections.size > 0) return
     this.#byPeer.delete(name)
+    this.#ids.delete(name)
     this.#emit('disconnect', connection.remotePeer)
   }
 

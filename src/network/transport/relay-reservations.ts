@@ -131,16 +131,22 @@ class RelayReservations implements Startable {
    */
   #candidates (peer?: PeerId): readonly Connection[] {
     return this.#components.connectionManager.getConnections(peer).filter(({ remoteAddr, direction }) =>
-      this.#isUsable(remoteAddr) && (direction === 'outbound' || !this.#isAutomatic)
+      (direction === 'outbound' || !this.#isAutomatic) && this.#isUsable(remoteAddr)
     )
   }
 
   async #reserve (store: ReservationStore): Promise<void> {
     const { addressManager, peerStore, transportManager } = this.#components
+    // Return before searching the connections, because this runs for each new one, and a hub has thousands.
+    const mustListen = (): boolean => this.#isAutomatic && !this.#isListening
+    if (
+      mustListen()
+        ? addressManager.getAddressesWithMetadata().some(isPublic)
+        : store.pendingReservations.length === 0
+    ) return
     for (const { remotePeer } of this.#candidates()) {
       try {
-        if (this.#isAutomatic && !this.#isListening) {
-          if (addressManager.getAddressesWithMetadata().some(isPublic)) return
+        if (mustListen()) {
           this.#isListening = true
           await transportManager.listen([multiaddr('/p2p-circuit')])
         }

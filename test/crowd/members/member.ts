@@ -9,7 +9,7 @@ import type { LogPosition } from '../../../src/network/monitor/metric.ts'
 import { peerOf } from '../../../src/network/transport/addresses.ts'
 import { Gossip, type GossipComponents } from './gossip.ts'
 import { type MemberNode, type Reach, startNode } from './node.ts'
-import { type CrowdOptions, heartbeatInterval, paceIn } from './options.ts'
+import { type CrowdOptions, heartbeatInterval, isLarge, paceIn } from './options.ts'
 import { createProfile, encodeMetricOf, type MetricName, metricNames, type Profile } from './profile.ts'
 import { type SharedState, startServices } from './services.ts'
 import type { Disk } from './storage.ts'
@@ -56,7 +56,7 @@ export class Member {
   static async start (components: MemberComponents, index: number, reach: Reach): Promise<Member> {
     const { secret, ipfsAddresses, isUnpaced } = components.options
     const key = await generateKeyPair('Ed25519')
-    const node = await startNode(key, secret, reach)
+    const node = await startNode(key, secret, reach, isLarge(components.options))
     // Alternate in pairs, so that the size of the ping does not correlate with NAT.
     const profile = await createProfile(node.libp2p.peerId, index, index % 4 < 2 ? ipfsAddresses : 0)
     const member = new Member(components, { key, node, profile, reach })

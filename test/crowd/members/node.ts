@@ -10,6 +10,7 @@ import { createLibp2p, type Libp2p } from 'libp2p'
 import { noiseCrypto } from '../../../node/transport/noise-crypto.ts'
 import { version } from '../../../src/base/version.ts'
 import { noRandomWalk } from '../../../src/network/transport/libp2p/full-services.ts'
+import { supportManyConnections } from '../../../src/network/transport/libp2p/patches/many-connections.ts'
 import { muxer } from '../../../src/network/transport/libp2p/patches/yamux-window.ts'
 import { Libp2pByteStream } from '../../../src/network/transport/libp2p/stream.ts'
 import { pskProtector } from '../../../src/network/transport/pnet/psk.ts'
@@ -40,7 +41,12 @@ function mute (connection: MessageStream): void {
   Object.assign(connection, { send: () => true, resume: () => {}, abort: () => {}, close: async () => {} })
 }
 
-export async function startNode (privateKey: PrivateKey, secret: string, reach: Reach): Promise<MemberNode> {
+export async function startNode (
+  privateKey: PrivateKey,
+  secret: string,
+  reach: Reach,
+  isLarge: boolean
+): Promise<MemberNode> {
   const protector = pskProtector({ secret: Buffer.from(secret, 'hex') })()
   const sockets = new Set<MessageStream>()
   let isSilent = false
@@ -71,6 +77,7 @@ export async function startNode (privateKey: PrivateKey, secret: string, reach: 
       ...reach === 'nat' ? { noRandomWalk, relayReservations: relayReservations() } : {}
     }
   })
+  supportManyConnections(libp2p, () => isLarge)
   return {
     libp2p,
     transport: {

@@ -34,7 +34,7 @@ const lastUpgrade = 1_800_000
 /** Maximum number of relays to try for a peer without known addresses. */
 const maxRelays = 4
 /** Maximum number of neighbors among which relays are sought. A hub has thousands. */
-const maxRelayCandidates = 64
+const maxRelayCandidates = 60
 
 export interface DiallerComponents {
   readonly node: Libp2p
@@ -220,18 +220,17 @@ export class Dialler {
     // Trusted peers come first, because a member usually makes its reservation on the server through which it joined.
     const neighbors = connections.peers().filter((other) => !other.equals(peer))
       .sort((one, other) => Number(connections.isProtected(other)) - Number(connections.isProtected(one)))
-    const relays = await Promise.all(
-      neighbors.slice(0, maxRelayCandidates).map(async (relay) => {
-        const connection = connections.to(relay)
-        if (connection === undefined || isRelayed(connection.remoteAddr)) return []
-        const protocols = await node.peerStore.get(relay).then(
-          (entry): readonly string[] => entry.protocols,
-          (): readonly string[] => []
-        )
-        return protocols.includes(relayHop) ? [withPeer(connection.remoteAddr, relay)] : []
-      })
-    )
-    const through = relays.flat().slice(0, maxRelays).flatMap((relay) =>
+    const relays: Multiaddr[] = []
+    for (const relay of neighbors.slice(0, maxRelayCandidates)) {
+      const connection = connections.to(relay)
+      if (connection === undefined || isRelayed(connection.remoteAddr)) continue
+      const entry = await node.peerStore.get(relay).catch(() => undefined)
+      if (
+        entry?.protocols.includes(relayHop) === true
+        && relays.push(withPeer(connection.remoteAddr, relay)) === maxRelays
+      ) break
+    }
+    const through = relays.flatMap((relay) =>
       ['/p2p-circuit/webrtc', '/p2p-circuit'].map((route) => relay.encapsulate(`${route}/p2p/${peer.toString()}`))
     )
     return [...new Map([...known, ...through].map((address) => [address.toString(), address])).values()]

@@ -31,6 +31,7 @@ import {
 import type { PeerNode } from './node.ts'
 import { createNode, defaultHighWater, limitConnections } from './node.ts'
 import { clearLeftoverTimers } from './patches/leftover-timers.ts'
+import { supportManyConnections } from './patches/many-connections.ts'
 import { PeerBans } from './peer-bans.ts'
 import { GossipPubSub } from './pubsub.ts'
 import { StreamWatch } from './stream-limits.ts'
@@ -169,6 +170,7 @@ class NodeTransport implements Libp2pTransport {
     this.#connections = connections
     this.#dialler = dialler
     this.#autoDialer = autoDialer
+    supportManyConnections(node, () => this.#pubsub.scale?.isLarge === true)
     this.#listen(node, discoveries)
   }
 

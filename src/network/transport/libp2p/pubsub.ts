@@ -21,7 +21,10 @@ const never = -Number.MAX_SAFE_INTEGER
 const defaultFactor = 4
 
 /** The sizes of a topic's mesh, and the number of other neighbors that are told which messages exist. */
-type MeshSizes = Pick<GossipsubOpts, 'D' | 'Dlo' | 'Dhi' | 'Dscore' | 'Dout' | 'Dlazy' | 'gossipFactor'>
+type MeshSizes = Pick<
+  GossipsubOpts,
+  'D' | 'Dlo' | 'Dhi' | 'Dscore' | 'Dout' | 'Dlazy' | 'gossipFactor' | 'idontwantMinDataSize'
+>
 
 /** Returns the sizes that Go uses. */
 const meshOf = (factor: number): MeshSizes => ({
@@ -31,7 +34,8 @@ const meshOf = (factor: number): MeshSizes => ({
   Dscore: 4 * factor,
   Dout: 2 * factor,
   Dlazy: 6 * factor,
-  gossipFactor: 0.25
+  gossipFactor: 0.25,
+  idontwantMinDataSize: 512
 })
 
 /**
@@ -45,7 +49,9 @@ const smallMeshOf = (factor: number): MeshSizes => ({
   Dscore: 2 * factor,
   Dout: factor,
   Dlazy: 2 * factor,
-  gossipFactor: 0
+  gossipFactor: 0,
+  // Telling each neighbor not to send a ping costs as much as receiving it again.
+  idontwantMinDataSize: 16_384
 })
 
 export function gossipOptions (options: PubSubOptions = {}): Partial<GossipsubOpts> {

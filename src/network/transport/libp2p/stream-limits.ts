@@ -18,8 +18,9 @@ export const defaultStreamLimits: StreamLimits = {
   connectionsPerPeer: 8
 }
 
-/** Minimum interval between checks, in ms. */
-const interval = 250
+/** Minimum interval between checks, in ms. It grows above 500 peers, because a check visits each of them. */
+const minInterval = 250
+const intervalPerPeer = 0.5
 
 interface Usage {
   readonly peer: PeerId
@@ -33,6 +34,7 @@ export class StreamWatch {
   readonly #limits: StreamLimits
   readonly #now: () => number
   #checkedAt = -Infinity
+  #peers = 0
 
   constructor (components: StreamWatchComponents, limits: Partial<StreamLimits> = {}) {
     this.#components = components
@@ -46,7 +48,7 @@ export class StreamWatch {
    */
   touch (): void {
     const now = this.#now()
-    if (now - this.#checkedAt < interval) return
+    if (now - this.#checkedAt < Math.max(minInterval, this.#peers * intervalPerPeer)) return
     this.#checkedAt = now
     this.check()
   }
@@ -56,6 +58,7 @@ export class StreamWatch {
     const { penalize } = this.#components
     const { bytes, bytesPerPeer, streamsPerPeer, connectionsPerPeer } = this.#limits
     const usages = [...this.#usages().values()].sort((one, other) => other.bytes - one.bytes)
+    this.#peers = usages.length
     let all = usages.reduce((sum, usage) => sum + usage.bytes, 0)
     for (const usage of usages) {
       for (const connection of usage.connections.slice(connectionsPerPeer)) {

@@ -143,9 +143,9 @@ export class BulkSync {
   /** Returns the peers that can be queried now, starting with those in `first`. */
   candidates (first: readonly PeerId[] = []): readonly PeerId[] {
     const { streams, isTrusted } = this.#components
-    const peers = new Map(streams.connectedPeers().map((peer) => [peer.toString(), peer]))
+    const peers = new Map(streams.connectedPeers().filter(isTrusted).map((peer) => [peer.toString(), peer]))
     const names = [...new Set([...first.map(String).filter((name) => peers.has(name)), ...peers.keys()])]
-    return names.flatMap((name) => peers.get(name) ?? []).filter((peer) => isTrusted(peer) && !this.#isRefused(peer))
+    return names.flatMap((name) => peers.get(name) ?? []).filter((peer) => !this.#isRefused(peer))
   }
 
   #refuse (peer: PeerId, time: number): void {

@@ -9,6 +9,10 @@ import manifest from '../../../../package.json' with { type: 'json' }
 import { silentLogger } from '../../../../src/base/component.ts'
 import { datastoreOf, nodeMembers } from '../../../../src/network/transport/libp2p/node.ts'
 import { GossipGuard, guardedMembers } from '../../../../src/network/transport/libp2p/patches/gossip-guard.ts'
+import {
+  connectionMembers,
+  supportManyConnections
+} from '../../../../src/network/transport/libp2p/patches/many-connections.ts'
 import { batchWindowUpdates, windowMembers } from '../../../../src/network/transport/libp2p/patches/yamux-window.ts'
 import { GossipPubSub, outboundMembers } from '../../../../src/network/transport/libp2p/pubsub.ts'
 import { testedVersions } from '../../../../src/network/transport/private-members.ts'
@@ -74,6 +78,10 @@ it.each(windowMembers)('throws if a yamux stream lacks %s', (member) => {
 
 it.each(nodeMembers)('throws if libp2p lacks %s', (member) => {
   expect(() => datastoreOf(without(nodeMembers, member))).toThrow(named('libp2p', member))
+})
+
+it.each(connectionMembers)('throws if libp2p lacks %s', (member) => {
+  expect(() => supportManyConnections(without(connectionMembers, member), () => true)).toThrow(named('libp2p', member))
 })
 
 it('the tested library versions match package.json', () => {

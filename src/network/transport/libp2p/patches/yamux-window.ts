@@ -3,6 +3,7 @@
  * for every frame. Most messages between peers are small, so those updates double the number of frames to encrypt and
  * send.
  */
+import type { Connection } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
 import { StreamState } from '@libp2p/yamux/stream'
 import { needMembers } from '../../private-members.ts'
@@ -49,12 +50,20 @@ export const windowMembers = [
   'sendWindowUpdate'
 ] as const
 
+/** The monotonic time at which each muxer last received data. */
+const receivedAt = new WeakMap<object, number>()
+
+/** Returns the time in ms since a connection last received data, or Infinity if that is unknown. */
+export const silenceOf = (connection: Connection): number =>
+  performance.now() - (receivedAt.get((connection as { muxer?: object }).muxer ?? connection) ?? -Infinity)
+
 export const muxer = (options: Parameters<typeof yamux>[0]): ReturnType<typeof yamux> => () => {
   const factory = yamux(options)()
   const create = factory.createStreamMuxer.bind(factory)
   factory.createStreamMuxer = (connection) => {
     const created = create(connection)
     needMembers('@libp2p/yamux', created, ['streams', '_newStream'])
+    connection.addEventListener('message', () => receivedAt.set(created, performance.now()))
     const inner = created as unknown as Internals
     const newStream = inner._newStream.bind(inner)
     const scheduler = new StreamScheduler(inner, connection)
