@@ -5,8 +5,6 @@
  */
 import type { PeerId } from '@libp2p/interface'
 import { forEachConcurrently } from '../../base/async/concurrently.ts'
-import { within } from '../../base/async/signals.ts'
-import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { AbortOptions } from '../../base/component.ts'
 import { errorText, every, monotonicTime, timeSince } from '../../base/component.ts'
 import type { Store, StoreOperation } from '../../base/store/store.ts'
@@ -15,14 +13,13 @@ import type { Pin } from '../../model/pin/pin.ts'
 import { keptPinTypes } from '../../model/pin/pin.ts'
 import type { Metric } from '../../network/monitor/metric.ts'
 import { parsePeerId } from '../../network/monitor/ping-value.ts'
-import { responseTimeout } from '../../network/rpc/rpc.ts'
 import { maxPeers } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
-import { isAuthorizationError } from '../errors.ts'
 import type { Member } from '../types.ts'
 import { agreeingPeers, clockLead } from './clock-skew.ts'
 import { decodeMember, encodeMember, maxName } from './member-records.ts'
-import { isOnline, isTab, validMetric } from './peer-profile.ts'
+import { isOnline, isTab } from './peer-profile.ts'
+import { Probes } from './probes.ts'
 
 interface KnownMember extends Member {
   readonly state: 'present' | 'awaited' | 'silent'
@@ -64,8 +61,6 @@ const briefVisit = 3_600_000
 const saveInterval = 3_600_000
 /** Time in ms between scans of the pinset that check whether pins are still allocated to an unresponsive peer. */
 const searchInterval = 24 * 3_600_000
-/** Time in ms within which a connected peer must respond to a probe. */
-const probeTimeout = 5_000
 /** Interval in ms at which a hub probes the unresponsive peers whose ping is still valid, and their number at a time. */
 const recheckInterval = 60_000
 const concurrentProbes = 64
@@ -77,8 +72,7 @@ export class Members {
   readonly #removed = new Set<string>()
   /** The IDs of the peers that `left` is checking. A peer that disconnects again during its check appears twice. */
   readonly #leaving: string[] = []
-  /** The ping that each peer had when a probe of it last failed. */
-  readonly #failedProbes = new LruMap<string, Metric>(maxPeers)
+  readonly #probes: Probes
   readonly #unsaved = new Map<string, StoreOperation>()
   #searchedAt = -Infinity
   #isLoaded = false
@@ -89,6 +83,7 @@ export class Members {
 
   constructor (components: MembersComponents) {
     this.#components = components
+    this.#probes = new Probes(components)
     this.#accompaniedAt = monotonicTime(components.clock)
   }
 
@@ -137,10 +132,7 @@ export class Members {
     const ids = new Set(this.#leaving)
     for (const [key, { state }] of this.#known) if (state === 'silent') ids.add(key)
     if (ids.size > 0) { for (const peer of this.#components.transport.connectedPeers()) ids.delete(peer.toString()) }
-    for (const ping of this.#failedProbes.values()) {
-      if (ping === validMetric(this.#components.monitor, 'ping', ping.peer)) ids.add(ping.peer.toString())
-      else this.#failedProbes.delete(ping.peer.toString())
-    }
+    for (const key of this.#probes.failed()) ids.add(key)
     return ids
   }
 
@@ -182,10 +174,7 @@ export class Members {
     for (const peer of allocations) this.#holds(peer)
   }
 
-  /**
-   * Called when the connection to a peer closes. Checks with an RPC call whether the peer is still alive, because its
-   * last ping stays valid for a while even if it is gone.
-   */
+  /** Called when the connection to a peer closes. Checks whether the peer is still alive. */
   async left (peer: PeerId, options: AbortOptions = {}): Promise<void> {
     if (!this.#isJudgeOf(peer)) return
     const key = peer.toString()
@@ -199,7 +188,7 @@ export class Members {
     await clock.sleep(reconnectGrace, options)
     const member = this.#known.get(peer.toString())
     if (member?.state !== 'present' || transport.connectedPeers().some((other) => other.equals(peer))) return
-    if (await this.#responds(peer, responseTimeout, options)) return
+    if (await this.#probes.responds(peer, options)) return
     this.#missed(peer.toString(), { ...member, since })
     await this.#save(options)
   }
@@ -209,7 +198,7 @@ export class Members {
     const { monitor, scale } = this.#components
     const key = peer.toString()
     const member = this.#known.get(key)
-    this.#failedProbes.delete(key)
+    this.#probes.clear(peer)
     if (scale.isLarge && member?.state === 'silent' && isOnline(monitor, peer)) {
       this.#put(key, { ...member, state: 'present' })
     }
@@ -217,15 +206,12 @@ export class Members {
 
   /** Returns true if a peer responds to a call. Otherwise it counts as unreachable until it pings or connects. */
   async probe (peer: PeerId, options: AbortOptions = {}): Promise<boolean> {
-    const { transport, monitor, clock } = this.#components
-    const [key, since] = [peer.toString(), clock.now()]
-    const isConnected = transport.connectedPeers().some((other) => other.equals(peer))
-    if (await this.#responds(peer, isConnected ? probeTimeout : responseTimeout, options)) {
+    const [key, since] = [peer.toString(), this.#components.clock.now()]
+    if (await this.#probes.probe(peer, options)) {
       this.connected(peer)
       return true
     }
-    const [ping, member] = [validMetric(monitor, 'ping', peer), this.#known.get(key)]
-    if (ping !== undefined) this.#failedProbes.set(key, ping)
+    const member = this.#known.get(key)
     if (member?.state === 'present' && this.#isJudgeOf(peer)) this.#missed(key, { ...member, since })
     return false
   }
@@ -245,18 +231,6 @@ export class Members {
     const doubtful = [...scale.isLarge ? this.#known.values() : []]
       .filter(({ id, state }) => state === 'silent' && isOnline(monitor, id))
     await forEachConcurrently(doubtful, concurrentProbes, async ({ id }) => void await this.probe(id, options))
-  }
-
-  async #responds (peer: PeerId, timeout: number, options: AbortOptions): Promise<boolean> {
-    const { rpc, clock } = this.#components
-    try {
-      await within(clock, timeout, options, async (limited) => await rpc.call(peer, 'Cluster.Version', {}, limited))
-      return true
-    } catch (error) {
-      options.signal?.throwIfAborted()
-      // An authorization error shows that the remote peer is alive, although it does not trust the local peer.
-      return isAuthorizationError(error)
-    }
   }
 
   /**
