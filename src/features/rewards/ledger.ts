@@ -174,7 +174,8 @@ export class Ledger implements Startable {
       const chunk of store.entries(prefixRange(layout.record(`/${type}/${subject === undefined ? '' : `${subject}/`}`)))
     ) {
       for (const [name, bytes] of chunk) {
-        const next = layout.keyOf(name).replace(/[^/]*$/, '')
+        const key = layout.keyOf(name)
+        const next = key.slice(0, key.lastIndexOf('/'))
         versions = next === group ? versions + 1 : 1
         group = next
         const stored = readStored(bytes)
