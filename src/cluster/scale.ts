@@ -1,6 +1,6 @@
 /**
- * Tells the components of a peer whether the cluster is large, and which servers are its hubs. In a large cluster, only
- * hubs keep the regular ping interval, accept a connection from every member, and call every member.
+ * Tells the components of a peer whether the cluster is large, and which servers are its hubs. In a large cluster, hubs
+ * keep the regular ping interval. Only they accept a connection from every member, and call every member.
  */
 import type { PeerId } from '@libp2p/interface'
 import { shuffled } from '../base/collections/shuffle.ts'
@@ -12,9 +12,9 @@ import type { NetworkScale, Transport } from '../network/transport/transport.ts'
 import type { Consensus } from '../pinset/consensus/consensus.ts'
 import type { Admission } from './admission.ts'
 
-/** The number of candidates for reconciler that are hubs, whatever their role. */
+/** The number of main hubs. It exceeds one, so that they can compare their clocks and replace each other. */
 const mainHubCount = 3
-/** How long the members of a large cluster are not counted again, in ms. */
+/** How long the member count of a large cluster is cached, in ms. */
 const countLifetime = 10_000
 
 /** How long the size that a trusted peer has reported stays valid, in ms. */
@@ -23,7 +23,7 @@ const reportLifetime = 600_000
 const peakHalfLife = 3_600_000
 /** The factor by which another peer may count more members than this one. */
 const countTolerance = 1.5
-/** The TTL in ms that any metric may have. It exceeds that of a hidden tab. */
+/** The lower bound of the TTL limit, in ms. It exceeds the TTL that a hidden tab uses. */
 const alwaysAllowedTtl = 300_000
 
 export interface MemberCounts {
@@ -80,9 +80,7 @@ export class ClusterScale implements NetworkScale, MetricPolicy {
     return { online, recognized }
   }
 
-  /**
-   * True if this peer publishes its metrics less often.
-   */
+  /** True if this peer publishes its metrics less often. */
   get isPaced (): boolean {
     return this.sizeFor(this.#components.self) > largeClusterSize && !this.isHub
   }
@@ -127,7 +125,10 @@ export class ClusterScale implements NetworkScale, MetricPolicy {
     this.#count = undefined
   }
 
-  /** Records that another peer names this one in `trusted_peers`. `init --peers` and `join` list only other peers. */
+  /**
+   * Records that another peer names this one in `trusted_peers`. A peer cannot tell that from its own configuration,
+   * because `init --peers` and `join` omit its own ID.
+   */
   namedByOthers (): void {
     this.#isNamedByOthers = !this.#components.options.followerMode
   }

@@ -87,7 +87,7 @@ const withProcesses = [
 const withLongWaits = [
   'node/{peer,peer-api,http/slow-clients,http/uploads,ipfs/store-damage,settings/settings}',
   'node/{apis/rest-api,commands/service/service,http/server,ipfs/store-disk}',
-  'node/transport/{bitswap,bulk,hostile-member,libp2p,relay,transport,webrtc}'
+  'node/transport/{bitswap,bulk,hostile-member,large-mesh,libp2p,relay,transport,webrtc}'
 ]
 const withModuleMocks = ['node/commands/ctl/get', 'node/ipfs/file-sync', 'node/system/disk-free']
 
@@ -109,7 +109,8 @@ const withServers = [
 const simulations = [
   'chaos/content/{name*,links,packs,removal,revocation,store-faults}',
   'node/ipfs/packs/faults',
-  'node/project/{pack,raft,replication}-builds'
+  'node/project/{pack,raft,replication}-builds',
+  'src/cluster/members/large-cluster'
 ]
 
 /** The table of faults in everything that a server stores. */

@@ -45,7 +45,7 @@ const missedAfter = 25_000
 const longestBackoff = 300_000
 /** The time limits for a request, in ms. All metrics of 4,096 members can take 20 MB. */
 const timeouts: Readonly<Record<Scope, number>> = { hubs: 10_000, all: 120_000 }
-/** The number of neighbors that are asked for all metrics, unless the responses of fewer are complete. */
+/** The maximum number of neighbors to query for all metrics. */
 const maxSources = 6
 /** The share of the reported members that a peer must know for its list to count as complete. */
 const completeShare = 0.9
@@ -64,8 +64,9 @@ export class MetricSync implements Startable {
   readonly #components: Components
   readonly #exchange: MetricExchange
   readonly #tasks: TaskGroup
-  /** Delays the next request to a peer, and the next full response to it. */
+  /** Delays the next request to a peer. */
   readonly #asked: Backoff
+  /** Delays the next full response to a peer. */
   readonly #served: Backoff
   #serving = 0
   /** The IDs of the neighbors that have sent all their metrics since this peer last had no connection. */

@@ -10,7 +10,7 @@ import type { PeerContext } from '../components.ts'
 
 /** The share by which the weight of a metric, such as the free space, must change to be published early. */
 const largeChange = 0.2
-/** Limits the early publications, because each one reaches every member. A change that exceeds it is only delayed. */
+/** Limits the early publications, because each one reaches every member. Further ones are delayed, not dropped. */
 const earlyRate = { burst: 12, perSecond: 1 / 60 }
 /** The share of an interval by which it is shortened at random, so that members that started together drift apart. */
 const jitter = 0.1
@@ -20,7 +20,7 @@ export interface Reading extends Pick<Metric, 'name' | 'value' | 'weight' | 'par
   readonly source: string
   /** The part of the value whose changes are published early. */
   readonly summary: string
-  /** The part of the value whose changes are published at once, regardless of the rate limit. */
+  /** A flag whose change is published at once, regardless of the rate limit. */
   readonly alarm?: boolean | undefined
 }
 

@@ -1,6 +1,6 @@
 /**
  * Computes how often the members of a cluster publish their metrics. Every member receives every metric, so the
- * intervals grow with the number of members, and the total rate of messages stays that of 60 members.
+ * intervals grow with the number of members, and their total rate of messages stays below that of 60 members.
  */
 import { maxPeers } from '../transport/transport.ts'
 
@@ -11,7 +11,7 @@ export const regularInterval = 15_000
 /** The default TTL of pings and of other metrics, in ms. */
 export const regularTtl = 2 * regularInterval
 
-/** Returns true for the metrics whose expiry stops every peer, including a Go peer, from allocating pins to a peer. */
+/** Returns true for the metrics that must expire soon after a peer fails, so that no pins are allocated to it. */
 export const isVital = (metric: string): boolean => ['ping', 'freespace', 'reposize'].includes(metric)
 
 export interface Pace {
