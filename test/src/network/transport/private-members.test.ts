@@ -22,14 +22,13 @@ import { ManualClock } from '../../../contract/values.ts'
 
 /** Builds an object with all the given properties except `missing`. */
 function without (paths: readonly string[], missing: string): Record<string, unknown> {
-  const owner: Record<string, Record<string, unknown>> = {}
+  const root: Record<string, unknown> = {}
   for (const path of paths) {
-    const [name = '', inner] = path.split('.')
-    const member = owner[name] ??= {}
-    if (inner !== undefined && path !== missing) member[inner] = () => {}
-    if (path === missing && inner === undefined) delete owner[name]
+    const names = path.split('.').slice(0, path === missing ? -1 : undefined)
+    let owner = root
+    for (const name of names) owner = (owner[name] ??= {}) as Record<string, unknown>
   }
-  return owner
+  return root
 }
 
 const log = silentLogger.forComponent('test')
