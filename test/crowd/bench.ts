@@ -4,7 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { profileLines } from '../bench/process/profile.ts'
 import { goProgram } from '../prerequisites.ts'
-import { type ClusterSettings, type CrowdCluster, withCluster } from './cluster.ts'
+import { type ClusterSettings, type CrowdCluster, untilListed, withCluster } from './cluster.ts'
 import { type IdleResult, measureIdle } from './idle.ts'
 import { neighborCount } from './members/options.ts'
 import { runScenario, type StepResult, timersFor } from './scenario.ts'
@@ -27,6 +27,7 @@ export interface CrowdFlags {
 
 const parts = ['idle', 'scenario']
 const longestHold = 3_600_000
+const restartLimit = 300_000
 
 const print = (...lines: readonly string[]): void => void process.stdout.write(`${lines.join('\n')}\n`)
 
@@ -66,6 +67,14 @@ const stepLine = (step: StepResult): string =>
     'failure' in step ? `FAILED: ${step.failure.slice(0, 400)}` : countsText(step.counts)
   }`
 
+async function restartLine (cluster: CrowdCluster): Promise<string> {
+  await cluster.server.process.stop()
+  const start = performance.now()
+  await cluster.server.process.start()
+  const listed = await untilListed(cluster, cluster.server, restartLimit)
+  return `The restarted server lists ${listed} members after ${((performance.now() - start) / 1000).toFixed(0)} s.`
+}
+
 async function hold ({ peers, server, signal }: CrowdCluster): Promise<void> {
   for (const { name, api } of peers) if (api !== undefined) print(`${name}: ${api}`)
   print(`The folder of the server is ${server.process.folder}. Press Ctrl-C to stop, or wait for an hour.`)
@@ -85,6 +94,7 @@ async function benchIdle (settings: ClusterSettings, flags: CrowdFlags): Promise
   const profile = await profileFolder(flags, `idle-${settings.size}`)
   await withCluster({ ...settings, profile }, async (cluster) => {
     print(...idleLines(await measureIdle(cluster, Number(flags.seconds))))
+    print(await restartLine(cluster))
   })
   if (profile !== undefined) print(...await profileLines(profile))
 }

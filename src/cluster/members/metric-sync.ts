@@ -17,6 +17,7 @@ import { framesOf } from '../../base/encoding/frames.ts'
 import { DecodeError } from '../../base/errors.ts'
 import { isExpired, milliseconds, nanoseconds } from '../../network/monitor/metric-store.ts'
 import {
+  byUrgency,
   decodeEntry,
   decodeHeader,
   decodeScope,
@@ -53,6 +54,8 @@ const completeShare = 0.9
 const maxServed = 4
 const maxEntries = 16 * maxPeers
 const entriesPerWrite = 64
+/** The number of entries that are verified before other work may run. A busy hub has only a few such turns a second. */
+const entriesPerTurn = 256
 const requestEnded = new Error('the request has ended')
 
 type Components = Pick<
@@ -192,7 +195,7 @@ export class MetricSync implements Startable {
       if (++count > maxEntries) throw new DecodeError('too many metrics')
       await this.#adopt(decodeEntry(bytes, remotePeer))
       // Verifying signatures needs no I/O, so it would otherwise block all other work.
-      if (count % entriesPerWrite === 0) await this.#components.clock.sleep(0, options)
+      if (count % entriesPerTurn === 0) await this.#components.clock.sleep(0, options)
     }
     this.#fetchHeads(remotePeer)
     return header
@@ -249,7 +252,7 @@ export class MetricSync implements Startable {
   #entries (scope: Scope): SyncEntry[] {
     const { self, monitor, scale, clock } = this.#components
     const metrics = scope === 'all'
-      ? [...monitor.newest()]
+      ? [...monitor.newest()].sort(byUrgency)
       : [self, ...scale.mainHubs.filter((hub) => !hub.equals(self))].flatMap((hub) =>
         validMetric(monitor, 'ping', hub) ?? []
       )

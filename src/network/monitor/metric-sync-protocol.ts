@@ -35,6 +35,10 @@ export interface SyncEntry {
   readonly message?: SignedMessage | undefined
 }
 
+/** Sorts the metrics of a response. Pings come first, so that a busy requester soon knows who is online. */
+export const byUrgency = (one: Metric, other: Metric): number =>
+  Number(other.name === 'ping') - Number(one.name === 'ping')
+
 const headerLength = 5
 const [ownMetric, signedMetric] = [0, 1]
 

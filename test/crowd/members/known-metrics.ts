@@ -5,6 +5,7 @@ import { framesOf } from '../../../src/base/encoding/frames.ts'
 import { decodeMetric } from '../../../src/network/monitor/metric-codec.ts'
 import { isExpired } from '../../../src/network/monitor/metric-store.ts'
 import {
+  byUrgency,
   decodeScope,
   encodeEntry,
   encodeHeader,
@@ -43,6 +44,7 @@ export class KnownMetrics {
     const scope = decodeScope(request.value)
     this.#counts.add(`request for metrics of ${scope}`)
     const valid = [...this.#entries.values()].filter(({ metric }) => !isExpired(metric, Date.now()))
+      .sort((one, other) => byUrgency(one.metric, other.metric))
     const pings = valid.filter(({ metric }) => metric.name === 'ping')
     const isNamed = stream.remotePeer.equals(this.#server)
     await stream.write(encodeHeader({ online: pings.length, recognized: pings.length, isNamed }))

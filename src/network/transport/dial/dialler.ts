@@ -9,7 +9,7 @@ import { backoffTime } from '../../../base/async/backoff.ts'
 import { raceSignal, withTimeout } from '../../../base/async/signals.ts'
 import { TaskGroup } from '../../../base/async/task-group.ts'
 import type { AbortOptions, Clock, Logger } from '../../../base/component.ts'
-import { errorText } from '../../../base/component.ts'
+import { errorText, timeSince } from '../../../base/component.ts'
 import { isRelayed, isWebRtc, peerOf, withPeer } from '../addresses.ts'
 import type { Connections } from '../connections.ts'
 import { isDirect } from '../connections.ts'
@@ -35,6 +35,8 @@ const lastUpgrade = 1_800_000
 const maxRelays = 4
 /** Maximum number of neighbors among which relays are sought. A hub has thousands. */
 const maxRelayCandidates = 60
+/** How long the relays among more neighbors than that are cached, in ms. */
+const relaysLifetime = 5_000
 
 export interface DiallerComponents {
   readonly node: Libp2p
@@ -53,6 +55,7 @@ export class Dialler {
   readonly #tasks = new TaskGroup()
   /** Dials in progress, by peer. */
   readonly #reaching = new Map<string, Promise<Connection>>()
+  #found: { readonly at: number, readonly relays: Promise<readonly Multiaddr[]> } | undefined
 
   constructor (components: DiallerComponents, timeout: number) {
     this.#components = components
@@ -215,25 +218,39 @@ export class Dialler {
    * through its relay.
    */
   async #routes (peer: PeerId): Promise<readonly Multiaddr[]> {
-    const { node, connections } = this.#components
     const known = await this.addressBook(peer)
-    // Trusted peers come first, because a member usually makes its reservation on the server through which it joined.
-    const neighbors = connections.peers().filter((other) => !other.equals(peer))
-      .sort((one, other) => Number(connections.isProtected(other)) - Number(connections.isProtected(one)))
-    const relays: Multiaddr[] = []
-    for (const relay of neighbors.slice(0, maxRelayCandidates)) {
-      const connection = connections.to(relay)
-      if (connection === undefined || isRelayed(connection.remoteAddr)) continue
-      const entry = await node.peerStore.get(relay).catch(() => undefined)
-      if (
-        entry?.protocols.includes(relayHop) === true
-        && relays.push(withPeer(connection.remoteAddr, relay)) === maxRelays
-      ) break
-    }
+    const relays = (await this.#relays()).filter((relay) => peerOf(relay)?.equals(peer) !== true).slice(0, maxRelays)
     const through = relays.flatMap((relay) =>
       ['/p2p-circuit/webrtc', '/p2p-circuit'].map((route) => relay.encapsulate(`${route}/p2p/${peer.toString()}`))
     )
     return [...new Map([...known, ...through].map((address) => [address.toString(), address])).values()]
+  }
+
+  /** Returns the connected relays. With many neighbors, the result is cached, because a hub dials thousands of peers. */
+  async #relays (): Promise<readonly Multiaddr[]> {
+    const { connections, clock } = this.#components
+    if (this.#found !== undefined && timeSince(clock, this.#found.at) < relaysLifetime) return await this.#found.relays
+    const neighbors = connections.peers()
+    const relays = this.#findRelays(neighbors)
+    this.#found = neighbors.length > maxRelayCandidates ? { at: clock.now(), relays } : undefined
+    return await relays
+  }
+
+  async #findRelays (neighbors: readonly PeerId[]): Promise<readonly Multiaddr[]> {
+    const { node, connections } = this.#components
+    // Trusted peers come first, because a member usually makes its reservation on the server through which it joined.
+    const candidates = neighbors
+      .toSorted((one, other) => Number(connections.isProtected(other)) - Number(connections.isProtected(one)))
+    const relays: Multiaddr[] = []
+    for (const relay of candidates.slice(0, maxRelayCandidates)) {
+      const connection = connections.to(relay)
+      if (connection === undefined || isRelayed(connection.remoteAddr)) continue
+      const entry = await node.peerStore.get(relay).catch(() => undefined)
+      if (entry?.protocols.includes(relayHop) === true) relays.push(withPeer(connection.remoteAddr, relay))
+      // One of the relays may be the peer that is being dialed.
+      if (relays.length > maxRelays) break
+    }
+    return relays
   }
 
   #startUpgrade (connection: Connection): void {
