@@ -1,7 +1,7 @@
-import type { Connection } from '@libp2p/interface'
+import type { Connection, PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Libp2p } from 'libp2p'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { silentLogger } from '../../../../../src/base/component.ts'
 import { Connections } from '../../../../../src/network/transport/connections.ts'
 import { Dialler } from '../../../../../src/network/transport/dial/dialler.ts'
@@ -109,4 +109,31 @@ it('replaces a WebRTC connection by dialing the peer directly, and backs off if 
   expect(isDirect()).toBe(false)
   await clock.advance(120_000)
   expect(isDirect()).toBe(true)
+})
+
+it('searches many neighbors for relays only once for the dials of several peers', async () => {
+  const clock = new ManualClock()
+  const log = silentLogger.forComponent('test')
+  const remoteAddr = multiaddr('/ip4/127.0.0.1/tcp/1')
+  const events = new EventTarget()
+  const neighbors = Array.from(
+    { length: 100 },
+    (_, index) => ({ remotePeer: testPeer(index + 1), remoteAddr, status: 'open' }) as unknown as Connection
+  )
+  const get = vi.fn(async () => ({ addresses: [], protocols: [] }))
+  const node = {
+    status: 'started',
+    peerStore: { has: async () => false, get },
+    addEventListener: events.addEventListener.bind(events),
+    getConnections: (peer?: PeerId) => neighbors.filter(({ remotePeer }) => peer?.equals(remotePeer) ?? true)
+  } as unknown as Libp2p
+  const connections = new Connections(node, { high: 400, low: 100, grace: 0 }, clock)
+  const dialler = new Dialler({ node, connections, watch: new SecretWatch(clock, log), clock, log }, 1000)
+  onTestFinished(() => dialler.stop())
+  for (const detail of neighbors) events.dispatchEvent(new CustomEvent('connection:open', { detail }))
+  for (const index of [201, 202, 203]) await expect(dialler.dial(testPeer(index))).rejects.toThrow('no known addresses')
+  expect(get).toHaveBeenCalledTimes(60)
+  await clock.advance(5_000)
+  await expect(dialler.dial(testPeer(204))).rejects.toThrow('no known addresses')
+  expect(get).toHaveBeenCalledTimes(120)
 })
