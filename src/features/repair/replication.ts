@@ -113,11 +113,11 @@ export class Replication implements ReplicationService {
       isStarting: () => this.#isStarting()
     })
     const requests = statusRequests(components)
+    // In a large cluster, only hubs poll the members. Any other peer proceeds as if it were not trusted.
+    const mayAsk = (peer: string): boolean => components.scale.pollsMembers || peer === host.self
     const survey = new Survey(host.survey, this.#timing, this.#tasks.signal, {
-      ...requests,
-      // In a large cluster, only hubs poll the members. Any other peer proceeds as if it were not trusted.
-      unfinished: async (peer, ...rest) =>
-        components.scale.pollsMembers || peer === host.self ? await requests.unfinished(peer, ...rest) : 'refused'
+      unfinished: async (peer, ...rest) => mayAsk(peer) ? await requests.unfinished(peer, ...rest) : 'refused',
+      statuses: async (peer, ...rest) => mayAsk(peer) ? await requests.statuses(peer, ...rest) : 'refused'
     })
     this.#reporter = new Reporter(
       followerMode ? undefined : survey,
@@ -313,7 +313,10 @@ export class Replication implements ReplicationService {
     return followerMode ? 'follower' : replicationRepair ? 'on' : 'off'
   }
 
-  /** Requests another peer's report. Periodic checks do so every minute, or every 5 minutes while it fails, and in a large cluster. */
+  /**
+   * Requests another peer's report. Periodic checks do so every minute, or every 5 minutes if the last request failed or
+   * this peer is not a hub of its large cluster.
+   */
   async #fetch (from: string | undefined, isFresh: boolean): Promise<ReplicationReport | undefined> {
     if (from === undefined) return undefined
     const [last, at, { signal }] = [this.#fetched, this.#host.monotonic(), this.#tasks]

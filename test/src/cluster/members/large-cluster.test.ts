@@ -254,6 +254,21 @@ it('a read asks the holders of a file, which need not be connected', async () =>
   expect(blockGet.mock.calls).toMatchObject([[testCid(2), { from: allocations }]])
 })
 
+it('the inventory of an untrusted member neither calls the holders nor reports them as unresponsive', async () => {
+  const { cluster, hub, member } = await largeCluster([named, { ...named, ...repairing }], { count: 60 })
+  const summary = async () => await cluster.run(Promise.resolve(peerOf(member).replication?.inventory.summary()))
+  await summary()
+  await hub.peer.pin(testCid(1), factors(-1))
+  await cluster.until(() => expect(member.peer.pinCount()).toBe(1))
+  await cluster.clock.advance(10 * second)
+  await summary()
+  await cluster.clock.advance(10 * second)
+  const { peers = [] } = await summary() ?? {}
+  expect(peers.length).toBeGreaterThan(60)
+  expect(peers.filter(({ problem }) => problem === 'unresponsive')).toEqual([])
+  expect(member.transport.connectedPeers()).toEqual([hub.id])
+})
+
 it('lists all peers, but calls only the connected ones', async () => {
   const { hub, member } = await largeCluster([named, named], { count: 60 })
   const peers = await collect(member.peer.peers())
