@@ -9,9 +9,11 @@ import type { PeerContext } from '../components.ts'
 import type { ConnectGraph } from '../types.ts'
 import type { PeersService } from './peers.ts'
 
-type Components = Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'scale' | 'rpc' | 'clock' | 'log'> & {
-  readonly peers: PeersService
-}
+type Components =
+  & Pick<PeerContext, 'self' | 'connector' | 'consensus' | 'monitor' | 'scale' | 'rpc' | 'clock' | 'log'>
+  & {
+    readonly peers: PeersService
+  }
 
 /** One peer's view of the cluster. */
 interface View {
@@ -32,11 +34,12 @@ const viewTimeout = 2 * responseTimeout
 
 /**
  * Queries every peer for the peers that it can reach. The graph includes only cluster members, and `clusterLinks` has a
- * key for each member. In a large cluster, only this peer and the main hubs are queried.
+ * key for each member. In a large cluster, only this peer and the main hubs are queried, and the names of the others
+ * come from their pings.
  */
 export async function connectGraph (components: Components, options: AbortOptions = {}): Promise<ConnectGraph> {
   const members = await components.consensus.peerset.peers()
-  const { self, scale } = components
+  const { self, scale, monitor } = components
   const isAsked = (member: PeerId): boolean =>
     !scale.isLarge || [self, ...scale.mainHubs].some((peer) => peer.equals(member))
   const views = await Promise.all(
@@ -50,7 +53,10 @@ export async function connectGraph (components: Components, options: AbortOption
   return {
     clusterId: components.self,
     idToPeerName: new Map(
-      views.filter(({ seen }) => seen !== undefined).map(({ member, own }) => [member.toString(), own?.peerName ?? ''])
+      views.filter(({ member, seen }) => seen !== undefined || !isAsked(member)).map(({ member, own }) => [
+        member.toString(),
+        (isAsked(member) ? own : monitor.latestPing(member))?.peerName ?? ''
+      ])
     ),
     clusterTrustLinks: new Map(
       members.map((member) => [member.toString(), components.consensus.trust.isTrusted(member)])

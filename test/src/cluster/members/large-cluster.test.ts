@@ -269,6 +269,12 @@ it('the inventory of an untrusted member neither calls the holders nor reports t
   expect(member.transport.connectedPeers()).toEqual([hub.id])
 })
 
+it('the graph names the members that it does not query', async () => {
+  const { hub } = await largeCluster([named], { count: 61 })
+  const { idToPeerName } = await hub.peer.graph()
+  expect([...idToPeerName.values()].filter((name) => name === 'member')).toHaveLength(61)
+})
+
 it('lists all peers, but calls only the connected ones', async () => {
   const { hub, member } = await largeCluster([named, named], { count: 60 })
   const peers = await collect(member.peer.peers())
