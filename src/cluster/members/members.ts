@@ -15,6 +15,7 @@ import type { Metric } from '../../network/monitor/metric.ts'
 import { parsePeerId } from '../../network/monitor/ping-value.ts'
 import { maxPeers } from '../../network/transport/transport.ts'
 import type { PeerContext } from '../components.ts'
+import type { ClusterScale } from '../scale.ts'
 import type { Member } from '../types.ts'
 import { agreeingPeers, clockLead } from './clock-skew.ts'
 import { decodeMember, encodeMember, maxName } from './member-records.ts'
@@ -36,8 +37,9 @@ interface KnownMember extends Member {
 }
 
 export type MembersComponents =
-  & Pick<PeerContext, 'self' | 'options' | 'transport' | 'consensus' | 'monitor' | 'scale' | 'rpc' | 'clock' | 'log'>
+  & Pick<PeerContext, 'self' | 'options' | 'transport' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'>
   & {
+    readonly scale: ClusterScale,
     readonly store?: Store | undefined,
     readonly onChange: (member: Member) => void
   }

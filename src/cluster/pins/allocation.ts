@@ -9,11 +9,13 @@ import type { AllocationRequest } from '../allocator/allocator.ts'
 import type { PeerContext } from '../components.ts'
 import type { Holders as HolderService } from '../holders/holders.ts'
 import { isTab } from '../members/peer-profile.ts'
+import type { ClusterScale } from '../scale.ts'
 import { candidatesFor, exclusionOf, noSpace } from './candidates.ts'
 
 export interface AllocationComponents
-  extends Pick<PeerContext, 'options' | 'consensus' | 'monitor' | 'allocator' | 'admission' | 'scale'>
+  extends Pick<PeerContext, 'options' | 'consensus' | 'monitor' | 'allocator' | 'admission'>
 {
+  readonly scale: ClusterScale
   readonly replicas: Pick<HolderService, 'mayHold'>
   /** Returns the IDs of the peers that are being drained. */
   readonly draining: () => ReadonlySet<string>
