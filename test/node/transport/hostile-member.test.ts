@@ -88,7 +88,8 @@ async function honest (name: string, options: Partial<Libp2pTransportOptions>): 
 
 async function open (options: Partial<Libp2pTransportOptions> = {}) {
   const [one, other] = [await honest('one', options), await honest('other', options)]
-  const evil = await newMember()
+  // With the usual limit, this peer could ban its victim first, because of the data that it cannot send yet.
+  const evil = await newMember({ streamLimits: { bytesPerPeer: Infinity } })
   onTestFinished(() => evil.stop())
   await evil.start()
   const addressOf = ({ addresses }: Libp2pTransport) => addresses
