@@ -11,18 +11,19 @@ import { uptime } from 'node:os'
 import { join } from 'node:path'
 import { bootId } from '../system/boot-id.ts'
 import { diskFree } from '../system/disk-free.ts'
-import { codeOf, readIfExists, writeAtomic } from '../system/files.ts'
+import { bytesIfExists, codeOf, lacksDescriptors, readIfExists, writeAtomic } from '../system/files.ts'
 import { syncFolder } from '../system/fsync-directory.ts'
 import { damagedError, fullError } from './level-errors.ts'
-import { manifestDamage } from './level-manifest.ts'
+import { isLogDamaged } from './level-log.ts'
+import { currentManifest, manifestDamage } from './level-manifest.ts'
 
 /** Marker file that exists while the store is open. LevelDB ignores it. */
 const markName = 'RUNNING'
 /**
- * The text that the `RUNNING` marker file contains if write batches may have been lost. Normally, the file contains the
- * boot ID.
+ * The content of the marker file if write batches may have been lost (`gaps`), or if the last recovery is known to have
+ * dropped some (`dropped`). Normally, the file contains the boot ID.
  */
-const gapsMarker = 'gaps'
+export type Loss = 'gaps' | 'dropped'
 /**
  * Free disk space required in addition to the data to be written, in bytes. It leaves room for LevelDB's table indexes
  * and manifest.
@@ -62,13 +63,38 @@ export async function needsCheck (folder: string): Promise<boolean> {
   return text !== undefined && text !== await thisBoot()
 }
 
-/** Returns true if LevelDB dropped records during its most recent recovery. */
-export async function hasDropped (folder: string): Promise<boolean> {
+/**
+ * Returns true if a write-ahead log is damaged or unreadable. Call it before opening the store, which deletes these
+ * logs. LevelDB reports dropped records only in its `LOG` file, which it cannot write on a full disk, or below a
+ * non-ASCII path on Windows.
+ */
+export async function hasDamagedLog (folder: string): Promise<boolean> {
+  const names = await namesIn(folder)
+  const oldest = (await currentManifest(folder, names))?.log ?? 0
+  for (const name of names.filter((each) => /^\d+\.log$/.test(each) && Number.parseInt(each, 10) >= oldest)) {
+    try {
+      const bytes = await bytesIfExists(join(folder, name))
+      if (bytes !== undefined && isLogDamaged(bytes)) return true
+    } catch (error) {
+      if (lacksDescriptors(error)) throw error
+      return true
+    }
+  }
+  return false
+}
+
+/** Returns true if LevelDB's `LOG` file reports dropped records. That also covers a read that failed only once. */
+export async function reportsDrops (folder: string): Promise<boolean> {
   return / dropping \d+ bytes/.test(await readIfExists(join(folder, 'LOG')) ?? '')
 }
 
-export async function markOpen (folder: string, mayHaveGaps: boolean): Promise<void> {
-  await writeAtomic(join(folder, markName), mayHaveGaps ? gapsMarker : await thisBoot(), 0o600)
+/** Returns true if LevelDB dropped records when the store was opened. The store must still be open. */
+export async function hasDropped (folder: string): Promise<boolean> {
+  return await readIfExists(join(folder, markName)) === 'dropped' satisfies Loss
+}
+
+export async function markOpen (folder: string, loss: Loss | undefined): Promise<void> {
+  await writeAtomic(join(folder, markName), loss ?? await thisBoot(), 0o600)
   await syncFolder(folder)
 }
 

@@ -7,30 +7,7 @@ import { varint } from 'multiformats'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { readIfExists } from '../system/files.ts'
-
-const blockLength = 32_768
-const headerLength = 7
-
-/** Yields the records of a file in LevelDB's log format. Skips an incomplete last record, as LevelDB does. */
-function* recordsIn (bytes: Uint8Array): Generator<Uint8Array> {
-  let parts: Uint8Array[] = []
-  for (let at = 0; at + headerLength <= bytes.length;) {
-    const left = blockLength - at % blockLength
-    if (left < headerLength) {
-      at += left
-      continue
-    }
-    const length = (bytes[at + 4] ?? 0) | ((bytes[at + 5] ?? 0) << 8)
-    const type = bytes[at + 6] ?? 0
-    const end = at + headerLength + length
-    if (end > bytes.length || length > left - headerLength || type < 1 || type > 4) return
-    const payload = bytes.subarray(at + headerLength, end)
-    at = end
-    if (type === 1 || type === 2) parts = []
-    parts.push(payload)
-    if (type === 1 || type === 4) yield Buffer.concat(parts)
-  }
-}
+import { recordsIn } from './level-log.ts'
 
 /**
  * Maps each field tag of a LevelDB manifest record to the values that follow the tag: `n` is a number, and `s` is a

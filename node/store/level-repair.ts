@@ -42,7 +42,7 @@ export async function repairFolder (folder: string): Promise<void> {
   } catch (error) {
     throw openError(folder, error)
   }
-  await markOpen(folder, true)
+  await markOpen(folder, 'gaps')
 }
 
 /** Throws StoreError if a table fails its checksums. Skips the unfinished tables that a crash has left. */

@@ -10,7 +10,17 @@ import { chownToFolder, makeFolder } from '../system/chown.ts'
 import { flushDrive } from './disk-flush.ts'
 import { GroupedGets } from './grouped-gets.ts'
 import { openError, useError } from './level-errors.ts'
-import { checkFolder, checkFreeSpace, hasDropped, markClosed, markOpen, namesIn, needsCheck } from './level-folder.ts'
+import {
+  checkFolder,
+  checkFreeSpace,
+  hasDamagedLog,
+  type Loss,
+  markClosed,
+  markOpen,
+  namesIn,
+  needsCheck,
+  reportsDrops
+} from './level-folder.ts'
 import { checkTables } from './level-repair.ts'
 import { finishReplacing, isStoreFile } from './replace-store.ts'
 import { type Chunked, ShortLived } from './short-lived.ts'
@@ -60,12 +70,13 @@ async function retryIfFull<T> ({ onFull }: LevelStoreOptions, write: () => Promi
 }
 
 async function openOnce (folder: string, options: LevelStoreOptions): Promise<Store> {
-  let inDoubt = false
+  let loss: Loss | undefined
   try {
     await finishReplacing(folder)
     await checkFolder(folder)
     if (options.verifiesTables === true) await checkTables(folder)
-    inDoubt = await needsCheck(folder)
+    if (await hasDamagedLog(folder)) loss = 'dropped'
+    else if (await needsCheck(folder)) loss = 'gaps'
     await makeFolder(folder)
   } catch (error) {
     throw openError(folder, error)
@@ -80,9 +91,9 @@ async function openOnce (folder: string, options: LevelStoreOptions): Promise<St
   try {
     await database.open()
     await chownStore(folder)
-    const mayHaveGaps = await hasDropped(folder) || inDoubt
-    await markOpen(folder, mayHaveGaps)
-    return new LevelStore(folder, database, options, mayHaveGaps)
+    if (await reportsDrops(folder)) loss = 'dropped'
+    await markOpen(folder, loss)
+    return new LevelStore(folder, database, options, loss !== undefined)
   } catch (error) {
     await database.close()
     throw openError(folder, error)
@@ -204,7 +215,7 @@ class LevelStore implements Store {
       await checkFreeSpace(this.#folder)
       // Write a file before closing the database, so that a read-only disk fails here and the database stays open. On
       // such a disk, a closed database could not be opened again, even for reading.
-      await markOpen(this.#folder, this.mayHaveGaps)
+      await markOpen(this.#folder, this.mayHaveGaps ? 'gaps' : undefined)
       await yieldToEventLoop() // Let reads that are already queued run before the database closes.
       await this.#database.close()
       await this.#database.open()

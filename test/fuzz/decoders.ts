@@ -14,6 +14,7 @@ import { decodeIndex } from '../../node/features/backup/car-index.ts'
 import { decodeInvitations, encodeInvitations } from '../../node/invitations/invitations-file.ts'
 import { decodeCounterName } from '../../node/ipfs/disks/counter.ts'
 import { decodeDiskList, decodeDiskReport } from '../../node/ipfs/store/disk-list.ts'
+import { isLogDamaged } from '../../node/store/level-log.ts'
 import { readManifest } from '../../node/store/level-manifest.ts'
 import { readTable as readLevelTable } from '../../node/store/level-table.ts'
 import { uncompress } from '../../node/store/snappy.ts'
@@ -591,6 +592,13 @@ const files: readonly Decoder[] = [
     errors: ['RangeError'],
     seeds: async () => [(await levelFiles()).manifest],
     decode: readManifest
+  },
+  {
+    name: 'level-log',
+    errors: [],
+    // A manifest has the format of a write-ahead log.
+    seeds: async () => [(await levelFiles()).manifest],
+    decode: isLogDamaged
   },
   {
     name: 'snappy',
