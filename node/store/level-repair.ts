@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { StoreError } from '../../src/base/store/errors.ts'
 import { makeFolder } from '../system/chown.ts'
 import { rename } from '../system/rename.ts'
+import { diagnose } from './level-diagnosis.ts'
 import { damagedError, openError } from './level-errors.ts'
 import { markOpen } from './level-folder.ts'
 import { currentManifest } from './level-manifest.ts'
@@ -40,7 +41,7 @@ export async function repairFolder (folder: string): Promise<void> {
     await ClassicLevel.repair(folder)
     await writeBack(folder, lost)
   } catch (error) {
-    throw openError(folder, error)
+    throw openError(folder, await diagnose(folder, error))
   }
   await markOpen(folder, 'gaps')
 }

@@ -9,6 +9,7 @@ import { prefixRange, rangeAfter } from '../../src/base/store/store.ts'
 import { chownToFolder, makeFolder } from '../system/chown.ts'
 import { flushDrive } from './disk-flush.ts'
 import { GroupedGets } from './grouped-gets.ts'
+import { diagnose } from './level-diagnosis.ts'
 import { openError, useError } from './level-errors.ts'
 import {
   checkFolder,
@@ -96,7 +97,7 @@ async function openOnce (folder: string, options: LevelStoreOptions): Promise<St
     return new LevelStore(folder, database, options, loss !== undefined)
   } catch (error) {
     await database.close()
-    throw openError(folder, error)
+    throw openError(folder, await diagnose(folder, error))
   }
 }
 
@@ -175,7 +176,7 @@ class LevelStore implements Store {
         this.#synced = Math.max(this.#synced, serial)
       } catch (error) {
         this.#broken = true
-        throw error
+        throw await diagnose(this.#folder, error)
       }
     })
   }
@@ -221,7 +222,7 @@ class LevelStore implements Store {
       await this.#database.open()
       this.#broken = false
     } catch (error) {
-      throw openError(this.#folder, error)
+      throw openError(this.#folder, await diagnose(this.#folder, error))
     }
   }
 

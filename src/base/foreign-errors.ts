@@ -87,10 +87,15 @@ export function kuboFolderIn (text: string, file: string): string | undefined {
   return text.startsWith('open ') && end >= 0 ? text.slice('open '.length, end) : undefined
 }
 
+/** The system's part of these messages is in English, except on Windows. `diagnose` finds the cause there. */
 const levelTexts = {
   damaged: /Corruption:|\.(?:ldb|sst): (?:Invalid argument|No such file)/,
   full: /no space left|file too large|disk quota exceeded|ENOSPC|EFBIG|EDQUOT/i,
-  unwritable: /Permission denied|Operation not permitted|Read-only file system/
+  unwritable: /Permission denied|Operation not permitted|Read-only file system/,
+  exists: /\(error_if_exists is true\)$/,
+  // The errors of `fcntl` that do not mean that the lock is held, in the words of glibc, musl, macOS and Android.
+  noLocks:
+    /LOCK: (?:No (?:record )?locks available|No error information|(?:Operation n|N)ot supported[ \w]*|Function not implemented|Invalid argument|Input\/output error|I\/O error)$/
 }
 
 /** Returns true if a LevelDB error message matches the pattern for `meaning`. */

@@ -8,14 +8,15 @@ import { mkdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Mutex } from '../../../src/base/async/mutex.ts'
 import { StoreError } from '../../../src/base/store/errors.ts'
-import { openError } from '../../store/level-errors.ts'
+import { diagnose } from '../../store/level-diagnosis.ts'
+import { NoFileLocksError, openError } from '../../store/level-errors.ts'
 import { namesIn } from '../../store/level-folder.ts'
 import { chownToFolder } from '../../system/chown.ts'
 import { codeOf } from '../../system/files.ts'
 
 const folderName = '.lock'
 const fileName = 'LOCK'
-/** The time in ms between the attempts to lock a disk that is full or read-only. */
+/** The time in ms between the attempts to lock a disk that is full, read-only or without file locks. */
 const retryInterval = 10_000
 
 const identityOf = async (path: string): Promise<string | undefined> =>
@@ -26,16 +27,20 @@ export class DiskLock {
   readonly #folder: string
   readonly #mutex = new Mutex()
   #held: { readonly database: ClassicLevel, readonly file: string | undefined } | undefined
+  readonly #onNoFileLocks: ((error: NoFileLocksError) => void) | undefined
   #retryAt = -Infinity
 
-  constructor (disk: string) {
+  /** `onNoFileLocks` is called after each attempt that fails because the file system cannot lock files. */
+  constructor (disk: string, onNoFileLocks?: (error: NoFileLocksError) => void) {
+    this.#onNoFileLocks = onNoFileLocks
     this.#disk = disk
     this.#folder = join(disk, folderName)
   }
 
   /**
    * Acquires or keeps the lock, and returns false if another process holds it. If the lock cannot be written, returns
-   * true without locking, so that a read-only or full disk can still be read, and a full one can be compacted.
+   * true without locking, so that a read-only or full disk can still be read, and a full one can be compacted. The
+   * same applies to a file system without file locks.
    */
   async hold (): Promise<boolean> {
     return await this.#mutex.run(async () => {
@@ -46,13 +51,14 @@ export class DiskLock {
       await this.#close()
       try {
         await this.#open().catch(async (error: unknown) => {
-          if (isLocked(error)) throw error
+          if (isLocked(error) || error instanceof NoFileLocksError) throw error
           // Delete all files except `LOCK`, and retry. They hold no data, and may be damaged.
           for (const name of await namesIn(this.#folder)) if (name !== fileName) await rm(join(this.#folder, name))
           await this.#open()
         })
       } catch (error) {
         if (isLocked(error)) return false
+        if (error instanceof NoFileLocksError) this.#onNoFileLocks?.(error)
         this.#retryAt = performance.now() + retryInterval
       }
       return true
@@ -72,8 +78,8 @@ export class DiskLock {
     })
     await chownToFolder(this.#disk, [folderName])
     const database = new ClassicLevel(this.#folder)
-    await database.open().catch((error: unknown) => {
-      throw openError(this.#folder, error)
+    await database.open().catch(async (error: unknown) => {
+      throw openError(this.#folder, await diagnose(this.#folder, error))
     })
     this.#held = { database, file: await identityOf(join(this.#folder, fileName)) }
     await chownToFolder(this.#folder, await namesIn(this.#folder).catch(() => []))

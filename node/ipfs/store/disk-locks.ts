@@ -1,6 +1,6 @@
 /** The locks of the disks that one open store uses. */
 import { within } from '../../../src/base/async/signals.ts'
-import { systemClock } from '../../../src/base/component.ts'
+import { type Logger, systemClock } from '../../../src/base/component.ts'
 import { DiskLock } from '../disks/lock.ts'
 import { storeCommand } from './layout.ts'
 import { WrongDiskError } from './store-id.ts'
@@ -16,11 +16,13 @@ export const lockedDisk = (peer: string, folder: string): WrongDiskError =>
 
 export class DiskLocks {
   readonly #peer: string
+  readonly #log: Logger
   readonly #locks = new Map<string, DiskLock>()
   #isClosed = false
 
-  constructor (peer: string) {
+  constructor (peer: string, log: Logger) {
     this.#peer = peer
+    this.#log = log
   }
 
   /**
@@ -28,7 +30,7 @@ export class DiskLocks {
    * WrongDiskError. Throws WrongDiskError if another process holds the lock.
    */
   async check (folder: string, check: () => Promise<void>): Promise<void> {
-    const lock = this.#locks.get(folder) ?? new DiskLock(folder)
+    const lock = this.#locks.get(folder) ?? this.#createLock(folder)
     this.#locks.set(folder, lock)
     await check().catch(async (error: unknown) => {
       if (error instanceof WrongDiskError) await lock.release()
@@ -37,6 +39,20 @@ export class DiskLocks {
     // Do not take the lock if the store was closed, or the disk was removed, while the check was running.
     if (this.#isClosed || this.#locks.get(folder) !== lock) throw new Error(`${folder} is no longer used`)
     if (!await lock.hold()) throw lockedDisk(this.#peer, folder)
+  }
+
+  #createLock (folder: string): DiskLock {
+    let hasWarned = false
+    return new DiskLock(folder, ({ detail }) => {
+      if (hasWarned) return
+      hasWarned = true
+      this.#log.warn(
+        '%s is used without a lock, because its file system cannot lock files (%s). Make sure that no copy of this '
+          + 'server uses the disk, or enable file locks. NFS needs its lock daemon for them',
+        folder,
+        detail
+      )
+    })
   }
 
   /** Releases the locks of all folders except `folders`. Never rejects. */

@@ -92,7 +92,7 @@ export async function openStore (components: OpenStoreComponents, options: OpenS
   }
   const folder = recordsFolder(store, format)
   const database = watchedDatabase(await openLevelStore(folder, { onFull: reserves.release }), folder)
-  const [records, locks, tasks] = [database.store, new DiskLocks(peer), new TaskGroup({ log }, 'debug')]
+  const [records, locks, tasks] = [database.store, new DiskLocks(peer, log), new TaskGroup({ log }, 'debug')]
   const closeOwn = async (): Promise<void> => {
     await tasks.idle()
     await locks.close()

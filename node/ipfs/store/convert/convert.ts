@@ -52,7 +52,7 @@ export async function convertStore (
   const folder = packsFolder(store)
   // Delete the reserve files, because the copied blocks need their space. The peer recreates them when it runs.
   for (const holder of [folder, ...reserves.databaseFolders]) await rm(join(holder, reserveName), { force: true })
-  const locks = new DiskLocks(peer)
+  const locks = new DiskLocks(peer, log)
   const check = async (): Promise<void> => {
     await locks.check(folder, async () => await requireId(peer, conversionParts(store, 'packs'), id))
     await locks.check(blocksFolder(store), async () => {})
