@@ -19,7 +19,7 @@ import { upstreamOf } from './apis/ipfs-proxy.ts'
 import type { Folder } from './folder/folder.ts'
 import { refuseForeign } from './folder/foreign-store.ts'
 import { decodeIdentity } from './folder/identity.ts'
-import { isLockTaken, lockFolder } from './folder/lock.ts'
+import { checkLockable, isFolderLocked } from './folder/lock.ts'
 import { requireManagersList } from './folder/member-list.ts'
 import { readTokenFile, tokenFiles } from './folder/tokens.ts'
 import { listen, listenOptions } from './http/listen.ts'
@@ -120,15 +120,15 @@ async function inspectStore (folder: Folder, config: Config): Promise<void> {
   }
 }
 
+/** Does not take the folder's lock, because a server that starts at the same moment would then fail. */
 async function inUse (folder: Folder, findings: Findings): Promise<boolean> {
   try {
-    await (await lockFolder(folder.path)).release()
-    return false
+    if (await isFolderLocked(folder.path)) return true
+    await checkLockable(folder.path)
   } catch (error) {
-    if (isLockTaken(error)) return true
     findings.add(error, folder.path)
-    return false
   }
+  return false
 }
 
 /** Returns the addresses that the peer listens on, by configuration key. */

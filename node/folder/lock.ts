@@ -5,6 +5,9 @@
  * the ID was reused after a crash or reboot. On systems without `/proc` (macOS, Windows), a process that started after
  * the file was written is not considered its owner.
  *
+ * The start time can be unknown, for example if PowerShell does not respond during a boot. The owner's named pipe then
+ * decides on Windows (see `lock-pipe.ts`). Without a pipe, the lock counts as held, except as in `isAbandoned`.
+ *
  * The lock is created as a hard link to a complete file, so it is never read half-written. exFAT and some network
  * shares lack hard links, so there the file is written directly. A process that finds an empty lock file therefore
  * waits and reads it again.
@@ -16,6 +19,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { link, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { uptime } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bootId } from '../system/boot-id.ts'
@@ -23,6 +27,7 @@ import { chownToFolder } from '../system/chown.ts'
 import { codeOf, readIfExists } from '../system/files.ts'
 import { processStart } from '../system/process-start.ts'
 import { rename } from '../system/rename.ts'
+import { isPipeGone, isPipeId, openLockPipe } from './lock-pipe.ts'
 
 /** The folder is in use by another process. */
 export class FolderLockedError extends Error {
@@ -57,7 +62,11 @@ export async function whileHolding<T> (lock: FolderLock, use: () => Promise<T>):
 interface Owner {
   readonly pid: number
   readonly started: string
+  readonly pipe: string | undefined
 }
+
+/** `unknown` means that a process has the owner's ID, and that nothing shows whether it is the owner. */
+type LockState = 'held' | 'stale' | 'unknown'
 
 /**
  * Returns a process's start time (clock ticks since boot) and the boot ID as one string, which distinguishes the
@@ -85,9 +94,9 @@ const isRunning = (pid: number): boolean => {
 
 function ownerOf (text: string): Owner | undefined {
   try {
-    const { pid, started } = JSON.parse(text) as { pid?: unknown, started?: unknown }
+    const { pid, started, pipe } = JSON.parse(text) as Partial<Record<keyof Owner, unknown>>
     return typeof pid === 'number' && Number.isSafeInteger(pid) && pid > 0 && typeof started === 'string'
-      ? { pid, started }
+      ? { pid, started, pipe: isPipeId(pipe) ? pipe : undefined }
       : undefined
   } catch {
     // The file is empty (a Go peer's lock) or only partly written.
@@ -117,31 +126,41 @@ async function isLockedBySystem (path: string): Promise<boolean> {
   }
 }
 
-async function isHeld (path: string, text: string): Promise<boolean> {
+async function stateOf (path: string, text: string): Promise<LockState> {
   const owner = ownerOf(text)
-  if (owner === undefined) return await isLockedBySystem(path)
-  if (owner.pid === process.pid && held.has(path)) return true
-  if (!isRunning(owner.pid)) return false
+  if (owner === undefined) return await isLockedBySystem(path) ? 'held' : 'stale'
+  if (owner.pid === process.pid && held.has(path)) return 'held'
+  if (!isRunning(owner.pid)) return 'stale'
   const started = await startOf(owner.pid)
   if (started !== '' && owner.started !== '') {
-    if (started === owner.started) return true
+    if (started === owner.started) return 'held'
     // Another boot ID alone proves no reboot. In a system container, a shell sees the container's boot ID, but a
     // sandboxed service sees the host's.
-    if (started.split('@')[0] !== owner.started.split('@')[0]) return false
-  } else if (await isFromEarlierBoot(owner)) return false
-  return owner.pid !== process.pid && !await startedAfter(owner.pid, path)
+    if (started.split('@')[0] !== owner.started.split('@')[0]) return 'stale'
+  } else if (await isFromEarlierBoot(owner)) return 'stale'
+  if (owner.pid === process.pid) return 'stale'
+  const start = await processStart(owner.pid)
+  if (start !== undefined) return await isWrittenBefore(path, start) ? 'stale' : 'held'
+  if (owner.pipe === undefined || process.platform !== 'win32') return 'unknown'
+  return await isPipeGone(owner.pipe) ? 'stale' : 'held'
 }
 
 /**
- * Returns true if the process started after the file was written, and so cannot own it. Allows for file systems with
- * two-second timestamp resolution.
+ * Returns true if the file was written before `time`, in Unix ms. Allows for file systems with two-second timestamp
+ * resolution.
  */
-async function startedAfter (pid: number, path: string): Promise<boolean> {
-  const [start, written] = await Promise.all([
-    processStart(pid),
-    stat(path).then(({ mtimeMs }) => mtimeMs, () => undefined)
-  ])
-  return start !== undefined && written !== undefined && start > written + 2000
+const isWrittenBefore = async (path: string, time: number): Promise<boolean> =>
+  await stat(path).then(({ mtimeMs }) => time > mtimeMs + 2000, () => false)
+
+/**
+ * Returns true if a folder's lock is older than the last boot, and no process has the folder's database open. Neither
+ * is enough: a lock also looks that old after the clock was set forward, and some commands hold it without opening the
+ * database. This takes LevelDB's lock for a moment, so only a process that is about to lock the folder may call it.
+ */
+async function isAbandoned (path: string): Promise<boolean> {
+  if (basename(path) !== lockName || !await isWrittenBefore(path, Date.now() - 1000 * uptime())) return false
+  const { isDatabaseUnused } = await import('../store/level-lock.ts')
+  return await isDatabaseUnused(join(dirname(path), databaseName))
 }
 
 /** Time allowed for the creator of a lock file to write its content, in ms. */
@@ -155,6 +174,8 @@ const writeGracePeriod = 50
 const writeOptions = { flag: 'wx', mode: 0o600, flush: true } as const
 
 const lockName = 'cluster.lock'
+/** The default of `datastore.leveldb.folder`. The configuration is not known when a folder is locked. */
+const databaseName = 'leveldb'
 
 /** Paths of the locks that this process holds. */
 const held = new Set<string>()
@@ -165,19 +186,38 @@ const held = new Set<string>()
  */
 export const lockFolder = async (folder: string): Promise<FolderLock> => await lockFile(join(folder, lockName))
 
-/** Returns true if a running process holds the lock of a folder. */
+/** Returns true if a running process holds the lock of a folder, or may hold it. Takes no lock, and writes nothing. */
 export async function isFolderLocked (folder: string): Promise<boolean> {
   const path = join(folder, lockName)
   const text = await readIfExists(path)
-  return text !== undefined && await isHeld(path, text)
+  return text !== undefined && await stateOf(path, text) !== 'stale'
 }
+
+/** Throws FolderLockedError if no lock file can be written in a folder. Does not take the lock. */
+export async function checkLockable (folder: string): Promise<void> {
+  const path = join(folder, lockName)
+  const temporary = temporaryFor(path)
+  try {
+    await writeFile(temporary, '{}', writeOptions)
+  } catch (error) {
+    throw lockError(path, error)
+  } finally {
+    await rm(temporary, { force: true })
+  }
+}
+
+const temporaryFor = (path: string): string => `${path}.${process.pid}.${randomBytes(4).toString('hex')}`
+
+const lockError = (path: string, cause: unknown): FolderLockedError =>
+  cause instanceof FolderLockedError ? cause : new FolderLockedError(path, codeOf(cause) ?? 'failed', { cause })
 
 /** Like `lockFolder`, but with an explicit lock file path. */
 export async function lockFile (path: string): Promise<FolderLock> {
-  const temporary = `${path}.${process.pid}.${randomBytes(4).toString('hex')}`
-  const content = JSON.stringify({ pid: process.pid, started: await startOf(process.pid) })
-  if (held.has(path)) throw new FolderLockedError(path, 'someone else has the lock')
+  const temporary = temporaryFor(path)
+  const pipe = await openLockPipe()
+  const content = JSON.stringify({ pid: process.pid, started: await startOf(process.pid), pipe: pipe?.id })
   try {
+    if (held.has(path)) throw new FolderLockedError(path, 'someone else has the lock')
     await writeFile(temporary, content, writeOptions)
     await chownToFolder(dirname(temporary), [basename(temporary)])
     for (let attempt = 0;; attempt++) {
@@ -193,13 +233,15 @@ export async function lockFile (path: string): Promise<FolderLock> {
         await sleep(writeGracePeriod)
         continue
       }
-      if (await isHeld(path, text)) throw new FolderLockedError(path, 'someone else has the lock')
+      const state = await stateOf(path, text)
+      if (state === 'held' || (state === 'unknown' && !await isAbandoned(path))) {
+        throw new FolderLockedError(path, 'someone else has the lock')
+      }
       await removeStale(path, text, `${temporary}.stale`)
     }
   } catch (error) {
-    throw error instanceof FolderLockedError
-      ? error
-      : new FolderLockedError(path, codeOf(error) ?? 'failed', { cause: error })
+    pipe?.close()
+    throw lockError(path, error)
   } finally {
     await rm(temporary, { force: true })
   }
@@ -210,7 +252,11 @@ export async function lockFile (path: string): Promise<FolderLock> {
       if (released) return
       released = true
       held.delete(path)
-      if (await readIfExists(path) === content) await rm(path, { force: true })
+      try {
+        if (await readIfExists(path) === content) await rm(path, { force: true })
+      } finally {
+        pipe?.close()
+      }
     }
   }
 }

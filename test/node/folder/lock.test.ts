@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { readdir, readFile, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
-import { lockFolder } from '../../../node/folder/lock.ts'
+import { checkLockable, lockFolder } from '../../../node/folder/lock.ts'
 import { processStart } from '../../../node/system/process-start.ts'
 import { hasNamespaces, inNamespace } from '../../namespace.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
@@ -118,4 +118,7 @@ test('exactly one of many concurrent attempts gets the lock', async () => {
 
 test('locking fails with the system error if the folder is not writable', async () => {
   await expect(lockFolder(join(folder, 'none'))).rejects.toThrow(/cluster\.lock: ENOENT\. If no other/)
+  await expect(checkLockable(join(folder, 'none'))).rejects.toThrow(/cluster\.lock: ENOENT\. If no other/)
+  await checkLockable(folder)
+  expect(await readdir(folder)).toEqual([])
 })

@@ -194,6 +194,13 @@ test('reports an address in use, unless a server is running in the folder', asyn
   })
 })
 
+test('does not take the lock of the folder, and so leaves a stale one in place', async () => {
+  const stale = JSON.stringify({ pid: 2 ** 22 + 1, started: '' })
+  await writeFile(join(folder, 'cluster.lock'), stale)
+  expect(await check()).toMatchObject({ code: 0, stderr: expect.stringMatching(/^No errors/) as string })
+  expect(await readFile(join(folder, 'cluster.lock'), 'utf8')).toBe(stale)
+})
+
 test('warns about each API that listens on a non-loopback address without credentials', async () => {
   // Lock the folder, so that `config check` does not try to bind these addresses.
   const lock = await lockFolder(folder)
