@@ -16,6 +16,7 @@ import type { ClusterConfig } from '../../src/config/sections/cluster.ts'
 import { fetchSource, parseDocument, sourceOf } from '../../src/config/source.ts'
 import { proxiedFetch } from '../http/proxied-fetch.ts'
 import { codeOf, writeAtomic } from '../system/files.ts'
+import { inspectLocation } from './exposure.ts'
 import type { Identity } from './identity.ts'
 import { decodeIdentity, loadIdentity, saveIdentity } from './identity.ts'
 
@@ -109,6 +110,7 @@ export async function inspectFolder (
   const { rest, ...legacy } = withoutLegacyIdentity(options.adjust?.(whole, document) ?? whole)
   const { config, findings } = readConfig(rest, environment, { peername: defaultPeerName() })
   inspectSecret(rest, config, environment, findings)
+  await inspectLocation(folder.path, findings)
   return { config, document, findings, ...await identityOf(folder, environment, legacy, findings) }
 }
 
