@@ -6,7 +6,8 @@
  * the file was written is not considered its owner.
  *
  * The start time can be unknown, for example if PowerShell does not respond during a boot. The owner's named pipe then
- * decides on Windows (see `lock-pipe.ts`). Without a pipe, the lock counts as held, except as in `isAbandoned`.
+ * decides on Windows (see `lock-pipe.ts`). Without a pipe, the lock is replaced only if it is older than the last boot
+ * and the folder's database is unused.
  *
  * The lock is created as a hard link to a complete file, so it is never read half-written. exFAT and some network
  * shares lack hard links, so there the file is written directly. A process that finds an empty lock file therefore
@@ -65,8 +66,11 @@ interface Owner {
   readonly pipe: string | undefined
 }
 
-/** `unknown` means that a process has the owner's ID, and that nothing shows whether it is the owner. */
-type LockState = 'held' | 'stale' | 'unknown'
+/**
+ * `before-boot` means that the lock's age is the only evidence against the process that has the owner's ID. The lock is
+ * probably stale, but it would look the same after the clock was set forward.
+ */
+type LockState = 'held' | 'stale' | 'before-boot'
 
 /**
  * Returns a process's start time (clock ticks since boot) and the boot ID as one string, which distinguishes the
@@ -141,8 +145,8 @@ async function stateOf (path: string, text: string): Promise<LockState> {
   if (owner.pid === process.pid) return 'stale'
   const start = await processStart(owner.pid)
   if (start !== undefined) return await isWrittenBefore(path, start) ? 'stale' : 'held'
-  if (owner.pipe === undefined || process.platform !== 'win32') return 'unknown'
-  return await isPipeGone(owner.pipe) ? 'stale' : 'held'
+  if (owner.pipe !== undefined && process.platform === 'win32') return await isPipeGone(owner.pipe) ? 'stale' : 'held'
+  return await isWrittenBefore(path, Date.now() - 1000 * uptime()) ? 'before-boot' : 'held'
 }
 
 /**
@@ -153,12 +157,12 @@ const isWrittenBefore = async (path: string, time: number): Promise<boolean> =>
   await stat(path).then(({ mtimeMs }) => time > mtimeMs + 2000, () => false)
 
 /**
- * Returns true if a folder's lock is older than the last boot, and no process has the folder's database open. Neither
- * is enough: a lock also looks that old after the clock was set forward, and some commands hold it without opening the
- * database. This takes LevelDB's lock for a moment, so only a process that is about to lock the folder may call it.
+ * Returns true if `path` is the lock of a folder whose database no process has open. That alone does not make the lock
+ * stale, because some commands hold it without opening the database. This takes LevelDB's lock for a moment, so only a
+ * process that is about to lock the folder may call it.
  */
-async function isAbandoned (path: string): Promise<boolean> {
-  if (basename(path) !== lockName || !await isWrittenBefore(path, Date.now() - 1000 * uptime())) return false
+async function guardsUnusedDatabase (path: string): Promise<boolean> {
+  if (basename(path) !== lockName) return false
   const { isDatabaseUnused } = await import('../store/level-lock.ts')
   return await isDatabaseUnused(join(dirname(path), databaseName))
 }
@@ -186,11 +190,14 @@ const held = new Set<string>()
  */
 export const lockFolder = async (folder: string): Promise<FolderLock> => await lockFile(join(folder, lockName))
 
-/** Returns true if a running process holds the lock of a folder, or may hold it. Takes no lock, and writes nothing. */
+/**
+ * Returns true if a running process holds the lock of a folder, as far as that can be told without taking any lock. Only
+ * `lockFolder` gives the right to change the folder.
+ */
 export async function isFolderLocked (folder: string): Promise<boolean> {
   const path = join(folder, lockName)
   const text = await readIfExists(path)
-  return text !== undefined && await stateOf(path, text) !== 'stale'
+  return text !== undefined && await stateOf(path, text) === 'held'
 }
 
 /** Throws FolderLockedError if no lock file can be written in a folder. Does not take the lock. */
@@ -234,7 +241,7 @@ export async function lockFile (path: string): Promise<FolderLock> {
         continue
       }
       const state = await stateOf(path, text)
-      if (state === 'held' || (state === 'unknown' && !await isAbandoned(path))) {
+      if (state === 'held' || (state === 'before-boot' && !await guardsUnusedDatabase(path))) {
         throw new FolderLockedError(path, 'someone else has the lock')
       }
       await removeStale(path, text, `${temporary}.stale`)

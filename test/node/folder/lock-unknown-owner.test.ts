@@ -98,9 +98,11 @@ describe('without a pipe', () => {
     expect(await readdir(folder)).toEqual(['cluster.lock'])
   })
 
-  test('a check does not open the database', async () => {
+  test('a check goes by the age of the lock, and does not open the database', async () => {
     const before = await readdir(database)
+    await writeLock({ isBeforeBoot: false })
+    expect(await isFolderLocked(folder)).toBe(true)
     await writeLock({ isBeforeBoot: true })
-    expect([await isFolderLocked(folder), await readdir(database)]).toEqual([true, before])
+    expect([await isFolderLocked(folder), await readdir(database)]).toEqual([false, before])
   })
 })
