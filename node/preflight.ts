@@ -24,6 +24,7 @@ import { requireManagersList } from './folder/member-list.ts'
 import { readTokenFile, tokenFiles } from './folder/tokens.ts'
 import { listen, listenOptions } from './http/listen.ts'
 import { RaftFolder } from './raft/raft-folder.ts'
+import { requireLevelBinary } from './store/level-store.ts'
 import { hasStore } from './store/replace-store.ts'
 import { codeOf, readIfExists } from './system/files.ts'
 
@@ -77,6 +78,7 @@ export async function inspectStart (components: StartComponents, { resync = fals
       findings.warn(file, ` cannot be read, so all tokens in it are rejected: ${errorText(error)}`)
     })
   }
+  await check('datastore', async () => await requireLevelBinary(folder.at(config.datastore.leveldb.folder)))
   if (!resync) {
     await check('datastore', async () => {
       await inspectStore(folder, config)

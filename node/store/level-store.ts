@@ -60,6 +60,11 @@ export async function openLevelStore (folder: string, options: LevelStoreOptions
   return await retryIfFull(options, async () => await openOnce(folder, options))
 }
 
+/** Throws if this system has no LevelDB binary. Touches no file, because the database is closed before it opens. */
+export async function requireLevelBinary (folder: string): Promise<void> {
+  await new ClassicLevel(folder, { createIfMissing: false }).close()
+}
+
 async function retryIfFull<T> ({ onFull }: LevelStoreOptions, write: () => Promise<T>): Promise<T> {
   try {
     return await write()

@@ -1,10 +1,11 @@
 import { once } from 'node:events'
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { createRequire } from 'node:module'
 import type { AddressInfo } from 'node:net'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { runService } from '../../../../node/commands/service/program.ts'
 import { lockFolder } from '../../../../node/folder/lock.ts'
 import { certificate } from '../../http/certificate.ts'
@@ -192,6 +193,17 @@ test('reports an address in use, unless a server is running in the folder', asyn
     stdout: '',
     stderr: expect.stringContaining('a server is running in this folder') as string
   })
+})
+
+test('reports a missing LevelDB binary, and creates no database to find out', async () => {
+  const before = await readdir(folder)
+  expect([(await check()).code, await readdir(folder)]).toEqual([0, before])
+  const binding = createRequire(import.meta.url)('classic-level/binding.js') as Record<'db_init', () => unknown>
+  const init = vi.spyOn(binding, 'db_init').mockImplementation(() => {
+    throw new Error('no usable binary')
+  })
+  onTestFinished(() => init.mockRestore())
+  expect(await check()).toMatchObject({ code: 1, stdout: expect.stringContaining('no usable binary') as string })
 })
 
 test('does not take the lock of the folder, and so leaves a stale one in place', async () => {
