@@ -27,7 +27,7 @@ export default defineConfig({
             {
               name: 'shared',
               test:
-                /(?:src[\\/](?:api[\\/]http[\\/](?:media-types|range)|async[\\/]semaphore)|web[\\/]media[\\/][\w-]+)\.ts$/
+                /(?:src[\\/](?:api[\\/]http[\\/](?:media-types|range)|base[\\/]async[\\/]semaphore)|web[\\/]media[\\/][\w-]+)\.ts$/
             },
             { name: 'views', test: /views[\\/](?:pin|name|add[\\/]add|settings|invite)\.tsx$/ }
           ]

@@ -12,8 +12,9 @@ import { dirname, join } from 'node:path'
 import type { Plugin as VitePlugin } from 'vite'
 import { build as buildForBrowsers } from 'vite'
 import { browserPlugins } from './browser-plugins.ts'
+import { requireImportable, requireKnownPackages } from './check-output.ts'
 import { notice } from './licenses.ts'
-import { packagesOf, readPackage } from './packages.ts'
+import { packagesOf, readPackage, withSlashes } from './packages.ts'
 import { sbom } from './sbom.ts'
 import { encodeSourceTable } from './source-table.ts'
 import { levelFolder, substitutionsForNode } from './substitutions.ts'
@@ -115,7 +116,7 @@ async function buildBundle (name: 'client' | 'daemon'): Promise<void> {
 
 /** Returns the output name of a browser module. Libraries go to `vendor/`, which `sideEffects` in package.json lists. */
 const browserFile = ({ name }: { readonly name: string }): string =>
-  `${name.replace(/^(?:node_modules|_virtual)\//, 'vendor/').replaceAll('node_modules/', '')}.js`
+  `${withSlashes(name).replace(/^(?:node_modules|_virtual)\//, 'vendor/').replaceAll('node_modules/', '')}.js`
 
 /**
  * Builds the entry points for an application's bundler. They are built together, so that they share their classes.
@@ -215,8 +216,11 @@ async function buildPackage (): Promise<void> {
   for (const name of programs) await chmod(join(dist, 'bin', `${name}.js`), 0o755)
   await writeFile(join(dist, 'web-node.js'), webForNode)
   const packages = await packagesOf(bundledModules)
+  requireKnownPackages(packages)
   await writeFile(join(dist, 'sbom.cdx.json'), `${JSON.stringify(sbom(await readPackage(root), packages), null, 2)}\n`)
   await writeFile(join(dist, 'LICENSES.txt'), await notice(packages))
+  const loaded = ['index.js', 'client.js', 'node.js', 'web-node.js', 'chunks/client.cjs', 'chunks/daemon.cjs']
+  await requireImportable(loaded.map((file) => join(dist, file)))
 }
 
 if (!process.argv.includes('--if-changed') || !isCurrent(wholePackage)) {

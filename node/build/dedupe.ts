@@ -1,9 +1,6 @@
 /** Bundles each package version once, even if npm installed several copies. The code of a package is never changed. */
 import type { Plugin } from 'vite'
-import { readPackage } from './packages.ts'
-
-/** Splits a path at the innermost `node_modules` into package folder, package name and remainder. */
-const located = /^(.*\/node_modules\/((?:@[^/]+\/)?[^/]+))(\/.*)$/
+import { locateModule, readPackage } from './packages.ts'
 
 /** Packages that have no side effects but do not declare it. Marking them enables tree shaking. */
 const pure: ReadonlySet<string> = new Set(['@dnsquery/dns-packet', '@leichtgewicht/ip-codec', 'utf8-codec'])
@@ -23,12 +20,13 @@ export function dedupe (): Plugin {
     async resolveId (source, importer, options) {
       if (importer === undefined || /^[./\0]/.test(source)) return null
       const found = await this.resolve(source, importer, { ...options, skipSelf: true })
-      const [, folder, name, rest] = located.exec(found?.id ?? '') ?? []
-      if (found === null || folder === undefined || name === undefined || rest === undefined) return found
+      const located = locateModule(found?.id ?? '')
+      if (found === null || located === undefined) return found
+      const { folder, name, file } = located
       const key = `${name}@${await versionOf(folder)}`
       const first = chosen.get(key) ?? folder
       chosen.set(key, first)
-      return { ...found, id: first + rest, ...pure.has(name) ? { moduleSideEffects: false } : {} }
+      return { ...found, id: `${first}/${file}`, ...pure.has(name) ? { moduleSideEffects: false } : {} }
     }
   }
 }

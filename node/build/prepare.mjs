@@ -32,15 +32,19 @@ if (hasTools()) process.exitCode = run(node, ['node/build/build.ts', '--if-chang
 else if (process.env.npm_lifecycle_event === 'prepack') {
   process.stderr.write('Installing the build tools. This takes a minute or two…\n')
   // The log level overrides an inherited `--silent`, which would hide both the progress and the errors.
-  const flags = ['--include=dev', '--dry-run=false', '--no-audit', '--no-fund', '--loglevel=error']
-  process.exitCode = run('npm', ['ci', ...flags], {
-    shell: process.platform === 'win32'
+  // On Windows, npm is a batch file, which only a shell can start.
+  process.exitCode = run('npm ci --include=dev --dry-run=false --no-audit --no-fund --loglevel=error', [], {
+    shell: true
   })
 } else if (isInstallation()) {
   process.stderr.write(`pinswarm cannot be installed this way, because npm did not install its build tools.
 npm may also have removed an earlier installation. Run this command instead. In a clone, omit GIT_URL.
 
   npm install --global "./$(npm pack --silent GIT_URL)"
+
+In cmd on Windows:
+
+  for /f %f in ('npm pack --silent GIT_URL') do npm install --global ./%f
 `)
   process.exitCode = 1
 } else process.stderr.write('Skipping the build: the development dependencies are not installed.\n')

@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Package } from './packages.ts'
+import { withSlashes } from './packages.ts'
 import { substitutionNotes } from './substitutions.ts'
 
 const purlOf = ({ name, version }: Package): string =>
@@ -23,13 +24,13 @@ function componentOf (item: Package, type: 'application' | 'library'): object {
 /** Returns the folder that Node.js loads a package from, when a module in the folder `from` imports it. */
 function locate (name: string, from: string): string | undefined {
   const folder = join(from, 'node_modules', name)
-  if (existsSync(folder)) return folder
+  if (existsSync(folder)) return withSlashes(folder)
   return dirname(from) === from ? undefined : locate(name, dirname(from))
 }
 
 /** Returns the SBOM of a project that bundles `packages`, as CycloneDX 1.6 JSON. */
 export function sbom (project: Package, packages: readonly Package[]): object {
-  const byFolder = new Map(packages.map((item) => [item.folder, purlOf(item)]))
+  const byFolder = new Map(packages.map((item) => [withSlashes(item.folder), purlOf(item)]))
   const unique = [...new Map(packages.map((item) => [purlOf(item), item])).values()]
   const dependency = (item: Package, declared: Package['dependencies'] = {}): object => ({
     ref: purlOf(item),
