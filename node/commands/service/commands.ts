@@ -115,7 +115,7 @@ Quotas count the owner's files in the whole cluster.`,
       },
       examples: [
         [
-          'token create ana --scope read,pin,unpin --name-prefix ana/ --max-pins 1000 --expires 720h',
+          'token create ana --scope "read,pin,unpin" --name-prefix ana/ --max-pins 1000 --expires 720h',
           'let ana manage up to 1,000 files for 30 days'
         ],
         ['token create ana --scope publish --max-bytes 1GB', 'let ana upload 1 GB, and see only her own files']

@@ -4,6 +4,7 @@
  */
 import type { CID } from 'multiformats/cid'
 import { type AbortOptions, errorText } from '../../base/component.ts'
+import { portableWord } from '../../base/encoding/shell-words.ts'
 import { CodedError } from '../../base/error-codes.ts'
 import { PinRefusedError } from '../../base/errors.ts'
 import type { AddEntry } from '../../content/adder/adder.ts'
@@ -85,10 +86,12 @@ export class SharedContentCheck {
     const hidden = segmentsOf(path).find((name) => name.startsWith('.') && !this.allowed.includes(name))
     if (hidden === undefined) return
     const quoted = (text: string): string => JSON.stringify(text.toWellFormed())
+    // The shell of the client is unknown here.
+    const argument = portableWord(hidden) === undefined ? 'NAME' : `"${hidden}"`
     throw new CodedError(
-      `a shared version must not contain ${quoted(path)}, because it is hidden. Remove it, or use --allow-hidden ${
-        quoted(hidden)
-      }`,
+      `a shared version must not contain ${
+        quoted(path)
+      }, because it is hidden. Remove it, or use --allow-hidden ${argument}`,
       { errorCode: 'hidden_file' }
     )
   }

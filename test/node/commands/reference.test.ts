@@ -71,6 +71,7 @@ test('docs/reference/cli.md matches the help texts', async () => {
     'As in Go programs, an option takes one or two dashes, its value follows a space or `=`, and a boolean option accepts '
     + '`=true` or `=false`. If a boolean option is repeated, the last value applies. Everything after `--` is an argument. `[$NAME]` in a description is an environment variable '
     + 'that applies if the option is omitted.',
+    'In PowerShell, add `.cmd` to the name of a program. PowerShell has no `<`, and before version 7.4 it changes the bytes that pass through `|` and `>`, so run such examples in cmd.',
     ...(await Promise.all(programs.map(sectionsOf))).flat()
   ]
   await expect(`${page.join('\n\n')}\n`).toMatchFileSnapshot('../../../docs/reference/cli.md')

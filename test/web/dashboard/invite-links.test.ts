@@ -29,3 +29,15 @@ it.each([
   } as const
   expect(inviteLinks(new URL(page), link, { enabled: true, sites }).map(({ reach }) => reach)).toEqual(expected)
 })
+
+it('names the ports of a link to the join page', () => {
+  const link = {
+    clusterName: 'c',
+    addresses: [multiaddr(at('/ip4/192.168.1.2/udp/4002/webrtc-direct'))],
+    role: 'member',
+    trustedPeers: '*',
+    allowLightPeers: false
+  } as const
+  const [first] = inviteLinks(new URL('http://127.0.0.1:9094/webui/'), link, { enabled: true, sites: [site] })
+  expect(first?.ports).toContain('TCP port 9099 (HTTPS) and UDP port 4002 (WebRTC)')
+})

@@ -34,7 +34,7 @@ pinning, queued, remote, sharded, unexpectedly_unpinned, unpin_error, unpin_queu
     ['status --summary', 'show whether the files are safe'],
     ['status --all', 'show all files'],
     ['status photos', 'show one file'],
-    ['status --filter error,queued', 'show failed and queued files'],
+    ['status --filter "error,queued"', 'show failed and queued files'],
     ['status --local --filter pinning', 'show the files that the contacted machine is fetching'],
     ['status --owner ana --filter error', "show the failed files that were added with ana's tokens"],
     ['status --limit 100 --after bafy…', 'show the 100 files that follow the given CID']

@@ -40,7 +40,8 @@ In an open one, only \`consensus.crdt.trusted_peers\` of the other machines deci
     `A page can be a member only on HTTPS or localhost. --phone makes the running pinswarm serve a join page over HTTPS, on port
 9099 if that is free, and saves this as \`cluster.join_page_multiaddress\`. The port serves only the dashboard's files and
 the private cluster connection, not the API. Unless \`cluster.tls_cert_file\` is set, the machine generates a certificate,
-which the browser warns about. To close the port, remove the key or use Invite in the dashboard.`,
+which the browser warns about. Some phones then need the UDP port of WebRTC Direct too, which is 9098 by default. The
+output names the ports to open in a firewall. To close the join page, remove the key or use Invite in the dashboard.`,
   run: async (context) => await (await import('./invite.ts')).invite(context, context.flags)
 })
 
@@ -71,7 +72,7 @@ without an invitation.`,
   },
   examples: [
     ['join eyJ2Ijoz…', 'use the output of `invite`'],
-    ['join < invitation.txt', 'read the invitation from a file'],
+    ['join < invitation.txt', 'read the invitation from a file; in PowerShell, pipe it from Get-Content'],
     ['join /ip4/192.0.2.1/tcp/9096/p2p/12D3KooW…', 'join through a pinswarm or Go peer; prompts for the secret'],
     ['join --drop-pins', 'unpin the content that this machine kept from its previous cluster']
   ]

@@ -1,7 +1,9 @@
 /** `invite`: prints instructions for joining this cluster from another peer or a browser. */
 import type { PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
-import { networkInterfaces } from 'node:os'
+import { homedir, networkInterfaces } from 'node:os'
+import { join } from 'node:path'
+import { shellWord } from '../../../../src/base/encoding/shell-words.ts'
 import type { Config } from '../../../../src/config/config.ts'
 import { replicationMode } from '../../../../src/config/replication.ts'
 import { noRaftFollowers } from '../../../../src/config/sections/raft.ts'
@@ -36,10 +38,11 @@ export interface InviteFlags {
 
 /**
  * Maximum length of an invitation that is printed for copying, in characters. A longer invitation must be passed in a
- * file, because shell arguments are limited to 128 KiB and terminals truncate pasted text much earlier.
+ * file, because cmd on Windows limits a command to 8,191 characters, including the paths that `pinswarm.cmd` adds.
  */
-const maxCopied = 16_384
+const maxCopied = 7500
 const file = 'invitation.txt'
+const fromFileInPowerShell = `In PowerShell, which has no \`<\`: Get-Content ${file} | pinswarm.cmd join -`
 const inviteError = (reason: string): CommandError => new CommandError('creating the invitation', reason)
 const rewardsHint = 'To be paid for storage, add: --max-storage 500GB --pay-to <scheme:address>'
 const followerHint =
@@ -92,7 +95,7 @@ function forPeers (
   const environment = [
     `CLUSTER_SECRET=${withSecret ? config.cluster.secret : 'SECRET'}`,
     ...config.cluster.memberListKey === '' ? [] : [`CLUSTER_MEMBERLISTKEY=${config.cluster.memberListKey}`],
-    ...clusterName === 'ipfs-cluster' ? [] : [`CLUSTER_CRDT_CLUSTERNAME=${quoted(clusterName)}`],
+    ...clusterName === 'ipfs-cluster' ? [] : [`CLUSTER_CRDT_CLUSTERNAME=${shellWord(clusterName, 'posix')}`],
     // The commands below enable repair with CRDT, but not with Raft.
     ...role === 'reader'
       ? ['CLUSTER_FOLLOWERMODE=true']
@@ -119,14 +122,15 @@ function forPeers (
     'In a clone of pinswarm, after `npm ci` (also starts it):',
     `  npm start -- join ${text}`,
     'On this computer, as a second server with its own folder:',
-    `  IPFS_CLUSTER_PATH=~/.ipfs-cluster-2 ${invocation.start} join ${text}`,
+    `  ${invocation.start} -c ${quoted(join(homedir(), '.ipfs-cluster-2'))} join ${text}`,
+    isLong ? fromFileInPowerShell : 'In PowerShell, add .cmd to the name of the program, as in npm.cmd.',
     ...config.rewards === undefined ? [] : [rewardsHint],
     ''
   ]
   if (isRaft) {
     return [
       ...byInvitation,
-      'Or with environment variables, which also works for Go peers:',
+      'Or with environment variables in a POSIX shell, such as bash, which also works for Go peers:',
       `  ${environment} ipfs-cluster-service init --consensus raft && ipfs-cluster-service daemon --bootstrap ${address}`,
       '',
       'The new machine will be a Raft voter. The cluster works only while more than half of its members are running.',
@@ -135,7 +139,7 @@ function forPeers (
   }
   return [
     ...byInvitation,
-    'Or join with environment variables. Their values are saved only if the machine has no configuration yet:',
+    'Or join with environment variables in a POSIX shell, such as bash. They are saved only if the machine has no configuration yet:',
     '',
     'On another machine, in a clone of pinswarm after `npm ci`:',
     `  ${environment} npm start -- --bootstrap ${address}`,
@@ -166,8 +170,8 @@ const certificateNote = (fingerprint: string | undefined): readonly string[] =>
   ]
 
 /** Returns the instructions for `--phone`: one link with its QR code, and the links for other networks. */
-function forPhones (
-  { urls: [first = '', ...others], fingerprint }: JoinLinks,
+export function forPhones (
+  { urls: [first = '', ...others], fingerprint, ports }: JoinLinks,
   { withSecret, issued }: LinkOptions,
   qrCode: (text: string) => string | undefined
 ): readonly string[] {
@@ -182,7 +186,7 @@ function forPhones (
     qrCode(first)?.trimEnd() ?? 'No QR code: the link lists too many trusted machines.',
     ...certificateNote(fingerprint),
     '',
-    `If the page does not load, check that the phone can reach ${new URL(first).host} through any firewall.`,
+    ...ports === undefined ? [] : [wrap(ports, defaultColumns)],
     ...others.length === 0 ? [] : ['Links for the other addresses of this server:', ...others.map((url) => `  ${url}`)]
   ]
 }
@@ -243,7 +247,9 @@ function commandSummary (
       'The invitation lists too many trusted machines to be copied from a terminal.',
       `Run this command again with \`> ${file}\`, and on the other machine:`,
       '',
-      `  pinswarm join - < ${file}`
+      `  pinswarm join - < ${file}`,
+      '',
+      fromFileInPowerShell
     ]
   }
   return [
@@ -255,7 +261,7 @@ function commandSummary (
     '',
     `  pinswarm join ${whole}`,
     ...[
-      'If systemd runs its server, use `pinswarm service join`, and start the service.',
+      'In PowerShell, type pinswarm.cmd.\nIf systemd runs its server, use `pinswarm service join`, and start the service.',
       config.rewards !== undefined && rewardsHint,
       addresses.every((address) => isPrivate(multiaddr(address)))
       && 'This machine has only private addresses. For machines outside its network, set\ncluster.announce_multiaddress to its public address, and invite again.',

@@ -7,7 +7,7 @@ import type { Config } from '../../../../src/config/config.ts'
 import type { JoinRole } from '../../../../src/network/join/join-link.ts'
 import { decodeJoinLink, encodeJoinFragment } from '../../../../src/network/join/join-link.ts'
 import type { JoinPageState } from '../../../../src/network/join/join-page.ts'
-import { joinPageLink } from '../../../../src/network/join/join-page.ts'
+import { joinPageLink, joinPagePorts } from '../../../../src/network/join/join-page.ts'
 import { isLoopback } from '../../../../src/network/transport/addresses.ts'
 import type { NameResolver } from '../../../../src/network/transport/dial/dns-addresses.ts'
 import type { Interfaces } from '../../../apis/invitation.ts'
@@ -67,6 +67,8 @@ export interface JoinLinks {
   readonly isLocal: boolean
   /** Set if the links open a page with a generated certificate. */
   readonly fingerprint?: string | undefined
+  /** Names the ports that the first link needs, if it opens the join page. */
+  readonly ports?: string | undefined
 }
 
 /** Builds the join links. Returns none if there is no browser-dialable address or no dashboard. */
@@ -80,9 +82,11 @@ export function joinLinks (
   const { secret, ...link } = invitationOf(config, self, addresses)
   const invitation = decodeJoinLink(issued?.fragment ?? '')?.invitation
   const invited = { ...link, role, invitation, secret: withSecret ? secret : undefined }
-  if (url === undefined && joinPage !== undefined && joinPage.sites.length > 0) {
+  const best = joinPage?.sites[0]
+  if (url === undefined && joinPage !== undefined && best !== undefined) {
     const urls = joinPage.sites.map((site) => joinPageLink(site, joinPage, invited))
-    return { urls, short: urls[0], isLocal: false, fingerprint: joinPage.fingerprint }
+    const ports = joinPagePorts(best, joinPage, invited)
+    return { urls, short: urls[0], isLocal: false, fingerprint: joinPage.fingerprint, ports }
   }
   if (link.addresses.length === 0) return { urls: [], isLocal: false }
   const withAddresses = (some: readonly Multiaddr[]): string => encodeJoinFragment({ ...invited, addresses: some })

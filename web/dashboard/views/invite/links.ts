@@ -2,7 +2,7 @@
 import type { JoinLink } from '../../../../src/network/join/join-link.ts'
 import { encodeJoinFragment } from '../../../../src/network/join/join-link.ts'
 import type { JoinPageState } from '../../../../src/network/join/join-page.ts'
-import { joinPageLink } from '../../../../src/network/join/join-page.ts'
+import { joinPageLink, joinPagePorts } from '../../../../src/network/join/join-page.ts'
 
 export interface InviteLink {
   readonly url: string
@@ -12,6 +12,8 @@ export interface InviteLink {
   readonly reach: 'this computer' | 'same network' | 'anywhere'
   /** Set if the link opens a page with a generated certificate. */
   readonly fingerprint?: string | undefined
+  /** Names the ports that the link needs, if it opens the join page. */
+  readonly ports?: string | undefined
 }
 
 const isLoopback = (address: string): boolean => /^\/(ip4\/127\.|ip6\/::1\/|dns[46]?\/localhost\/)/.test(address)
@@ -45,7 +47,8 @@ export function inviteLinks (
       url: joinPageLink(site, joinPage, link),
       host: new URL(site.url).host,
       reach: site.is_private ? 'same network' : 'anywhere',
-      fingerprint: joinPage.fingerprint
+      fingerprint: joinPage.fingerprint,
+      ports: joinPagePorts(site, joinPage, link)
     })),
     ...own.filter(({ reach }) => reach === 'this computer')
   ]

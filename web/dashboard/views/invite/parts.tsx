@@ -39,7 +39,7 @@ export function Links ({ links }: { readonly links: readonly InviteLink[] }): JS
   const [host, setHost] = useState<string>()
   const link = links.find((each) => each.host === host) ?? links[0]
   if (link === undefined) return null
-  const { url, reach, fingerprint } = link
+  const { url, reach, fingerprint, ports } = link
   const options = links.map((each) =>
     [each.host, each.reach === 'this computer' ? 'This computer' : each.host] as const
   )
@@ -57,6 +57,7 @@ export function Links ({ links }: { readonly links: readonly InviteLink[] }): JS
             <CopyButton text={url} label="Copy the link" caption="Copy" />
             {reach === 'this computer' && <LinkButton href={url} icon="open" external>Open in a new tab</LinkButton>}
           </div>
+          {ports !== undefined && <p class="muted">{ports}</p>}
           {fingerprint !== undefined && <CertificateNote fingerprint={fingerprint} />}
         </div>
       </div>

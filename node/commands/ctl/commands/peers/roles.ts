@@ -54,7 +54,7 @@ Without an argument, shows the mode and the roles.`,
   examples: [
     ['peers mode', 'show the member list'],
     ['peers mode closed', 'ask for the role of each unlisted machine, and close the cluster'],
-    ['peers mode closed --members attic,nas', 'give the answers in advance, for scripts']
+    ['peers mode closed --members "attic,nas"', 'give the answers in advance, for scripts']
   ],
   flags: { ...decisionFlags, force, ...allFlag },
   needsAdmin: () => true,

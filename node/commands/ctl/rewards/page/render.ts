@@ -1,7 +1,7 @@
 /** Renders the public page of a community. It has no script and loads nothing. */
 import { plural } from '../../../../../src/base/encoding/counts.ts'
+import { portableWord, shellWord } from '../../../../../src/base/encoding/shell-words.ts'
 import { money, type SummaryJson, termsText, whatAnAuditShows } from '../../../../../src/features/rewards/views.ts'
-import { quoted } from '../../../invocation.ts'
 import { humanBytes } from '../../format/humanize.ts'
 import { Html, html } from './html.ts'
 
@@ -69,6 +69,9 @@ function contactOf (contact: string): Html {
   return /^[^\s@:]+@[^\s@:]+$/.test(contact) ? html`<a href="mailto:${contact}">${contact}</a>` : html`${contact}`
 }
 
+/** Quotes a URL. The reader's shell is unknown, so this falls back to POSIX only if no form works in every shell. */
+const urlArgument = (url: string): string => portableWord(url) ?? shellWord(url, 'posix')
+
 function steps ({ contact, packageUrl, invitation, hasSecret }: PageOptions): readonly Html[] {
   const needed = [
     ...packageUrl === '' ? ['the pinswarm package'] : [],
@@ -78,7 +81,7 @@ function steps ({ contact, packageUrl, invitation, hasSecret }: PageOptions): re
   return [
     ...needed.length === 0 ? [] : [html`<li>Ask ${whom} for ${needed.join(' and ')}.</li>`],
     html`<li>Install pinswarm. It needs Node.js 22.19 or later.
-<pre>npm install --global ${packageUrl === '' ? './pinswarm-*.tgz' : quoted(packageUrl)}</pre></li>`,
+<pre>npm install --global ${packageUrl === '' ? './pinswarm-VERSION.tgz' : urlArgument(packageUrl)}</pre></li>`,
     html`<li>Join, and keep the command running. Replace ${invitation === '' && html`<code>INVITATION</code>, `}the size
 and <code>ADDRESS</code>, which is your payout address, such as <code>iban:…</code> or <code>eth:0x…</code>.
 <pre>pinswarm join ${invitation === '' ? 'INVITATION' : invitation} --max-storage 500GB --pay-to ADDRESS</pre></li>`,
