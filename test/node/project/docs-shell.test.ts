@@ -82,7 +82,7 @@ const excluded: ReadonlyArray<readonly [page: RegExp, begin: RegExp]> = [
   [/from-go/, /^/],
   [
     /README|development/,
-    /^(?:(?:npm ci \S+ && )?npm (?:test|run (?:check|test|bench|fuzz))|GO_CLUSTER_BIN|TEST_REQUIRES)/
+    /^(?:(?:npm ci \S+\n)?npm (?:test|run (?:check|test|bench|fuzz))|GO_CLUSTER_BIN|TEST_REQUIRES)/
   ]
 ]
 
