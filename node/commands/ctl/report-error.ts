@@ -7,7 +7,7 @@ import { printable } from '../../../src/base/encoding/printable.ts'
 import type { Candidates } from '../../../src/base/errors.ts'
 import { isPinswarm } from '../cli/command.ts'
 import { errorLine } from '../cli/errors.ts'
-import { StepError } from '../cli/flags.ts'
+import { StepError, UsageError } from '../cli/flags.ts'
 import type { Streams } from '../prompt.ts'
 import type { Encoding } from './output.ts'
 import { prettyJson } from './output.ts'
@@ -94,7 +94,13 @@ async function reportApiError (
  * the Go implementation prints it there for this command.
  */
 export async function reportError (error: unknown, command: FailedCommand, streams: ErrorStreams): Promise<number> {
-  if (named(error, 'ApiError')) return await reportApiError(error as ApiError, command, streams)
+  if (named(error, 'ApiError')) {
+    const { code, cause } = error as ApiError
+    // The client reports every failed request as an ApiError, even if the input of an upload could not be read.
+    // Among the errors of Node.js, only those of the file system have a path.
+    const isLocal = code === 0 && (cause instanceof UsageError || (cause instanceof Error && 'path' in cause))
+    return await (isLocal ? reportError(cause, command, streams) : reportApiError(error as ApiError, command, streams))
+  }
   const { program } = command
   if (named(error, 'DamageError')) {
     streams.err(`${printable(isPinswarm(program) ? errorLine(program, error) : errorText(error))}\n`)

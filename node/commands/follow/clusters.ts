@@ -3,6 +3,7 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { errorText } from '../../../src/base/component.ts'
 import { exists } from '../../folder/setup.ts'
+import { listedKind } from '../../system/entry-kind.ts'
 import { codeOf } from '../../system/files.ts'
 import { FollowError, programName } from './context.ts'
 
@@ -20,8 +21,8 @@ $ ${programName} <clusterName> info --help  - Help for the "info" subcommand (sa
 
 async function foldersIn (base: string): Promise<readonly string[]> {
   try {
-    return (await readdir(base, { withFileTypes: true })).filter((each) => each.isDirectory()).map(({ name }) => name)
-      .sort()
+    return (await readdir(base, { withFileTypes: true }))
+      .filter((each) => listedKind(each, join(base, each.name)) === 'directory').map(({ name }) => name).sort()
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return []
     throw new FollowError(`reading ${base}: ${errorText(error)}`, { cause: error })

@@ -15,6 +15,7 @@ import { lockFolder, whileHolding } from '../../folder/lock.ts'
 import { exists } from '../../folder/setup.ts'
 import { openLevelStore } from '../../store/level-store.ts'
 import { hasStore } from '../../store/replace-store.ts'
+import { listedKind } from '../../system/entry-kind.ts'
 import { followerClient } from './client.ts'
 import type { FollowContext } from './context.ts'
 import { FollowError, notInitialized } from './context.ts'
@@ -64,7 +65,7 @@ async function online (context: FollowContext): Promise<boolean> {
  */
 async function storeOf ({ path, at }: FollowContext['folder']): Promise<string | undefined> {
   const folders = (await readdir(path, { withFileTypes: true })).filter((each) =>
-    each.isDirectory() && !foreignEngines.includes(each.name)
+    listedKind(each, at(each.name)) === 'directory' && !foreignEngines.includes(each.name)
   ).map(({ name }) => name)
   // Try the default name first.
   for (const name of ['leveldb', ...folders]) if (await hasStore(at(name))) return at(name)

@@ -57,7 +57,9 @@ const flags = {
   layout: text('balanced|trickle', 'DAG layout of files (default: balanced)'),
   hidden: toggle('include directory entries whose names start with a dot', 'H'),
   ...walkFlags,
-  skipUnreadable: toggle('report and skip entries that cannot be read, instead of failing'),
+  skipUnreadable: toggle(
+    'report and skip entries that cannot be read, and add the rest. With --wait, the exit code is then 1'
+  ),
   encryptTo: repeated(
     'age1…',
     'encrypt each file to this age public key; can be repeated. Names and sizes stay visible'
@@ -280,5 +282,7 @@ them. It never shortens the file's life: without --expire-in, the file no longer
     }
     if (!given.wait) await warnIfShort(context, pinned)
     walk.requireUnmodified('the added content')
+    // With --wait, exit code 0 tells a script that it may delete the original.
+    if (given.wait) walk.requireAllRead()
   }
 })

@@ -1,13 +1,11 @@
 /** Checks a site before it is published, for files that the gateway would not serve as the author expects. */
-import { readlinkSync } from 'node:fs'
-import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import { shortList } from '../../../../src/base/format-list.ts'
 import { headersFile } from '../../../../src/content/sites/headers.ts'
 import { followLinks, type SiteEntry } from '../../../../src/content/sites/symlinks.ts'
 import type { Tree } from '../../../../src/content/versions/changes.ts'
 import { sitePrefix } from '../../../../src/content/versions/syntax.ts'
 import { SharedContentCheck } from '../../../../src/features/publishing/shared-content.ts'
-import { chunksOf, onDisk } from '../upload/files.ts'
+import { chunksOf, linkTargetOf } from '../upload/files.ts'
 import type { LocalContent } from './local-content.ts'
 
 export const isSite = (name: string): boolean => name.startsWith(sitePrefix)
@@ -31,7 +29,7 @@ export async function siteNotes (content: LocalContent): Promise<readonly string
   if (content.kind === 'file') return []
   const entries = new Map<string, SiteEntry<string>>()
   for await (const { path, relative, kind } of content.paths()) {
-    const link = kind === 'symlink' ? nameOfBytes(readlinkSync(onDisk(path), 'buffer')) : undefined
+    const link = kind === 'symlink' ? linkTargetOf(path) : undefined
     entries.set(relative, { node: `${relative}/`, link })
   }
   const broken: string[] = []

@@ -14,11 +14,13 @@ import {
   readSync
 } from 'node:fs'
 import { readdir } from 'node:fs/promises'
+import { getSystemErrorMap } from 'node:util'
 import type { Content, UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { bytesOfName, nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import type { AddEntry, EntryAttributes } from '../../../../src/content/adder/adder.ts'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
+import { type EntryKind, kindOf, listedKind } from '../../../system/entry-kind.ts'
 import { codeOf } from '../../../system/files.ts'
 import { UsageError } from '../command.ts'
 import { type OwnFolder, ownFolderOf } from './own-folders.ts'
@@ -30,7 +32,7 @@ export interface WalkOptions {
   readonly skipUnreadable?: boolean | undefined
   readonly preserveMode?: boolean | undefined
   readonly preserveMtime?: boolean | undefined
-  readonly onUnreadable?: ((reason: string) => void) | undefined
+  readonly onUnreadable?: ((found: Found, reason: string) => void) | undefined
   /** Called for a data folder of pinswarm or kubo. Such a folder is left out, unless it is the source itself. */
   readonly onOwnFolder?: ((found: Found, folder: OwnFolder) => void) | undefined
 }
@@ -40,20 +42,18 @@ export type OnModified = (path: string, what: 'removed' | 'changed') => void
 
 /** Files up to this size in bytes are read in a single call. */
 const smallFile = 256 * 1024
-const reasons: Readonly<Record<string, string>> = {
-  ENOENT: 'no such file or directory',
-  EACCES: 'permission denied',
-  EISDIR: 'is a directory'
-}
 
 /** Converts a path for file system calls. A name that is not valid UTF-8 is passed as raw bytes. */
 export const onDisk = (path: string): string | Buffer => path.isWellFormed() ? path : Buffer.from(bytesOfName(path))
 
+const reasons: ReadonlyMap<string, string> = new Map([...getSystemErrorMap().values(), ['EISDIR', 'is a directory']])
+
+/** Describes a file system error without its call and path, as in "permission denied". */
+export const reasonOf = (error: unknown): string => reasons.get(codeOf(error) ?? '') ?? errorText(error)
+
 /** Converts a file system error to a UsageError that names the file. */
-export function fileError (call: string, path: string, cause: unknown): UsageError {
-  const code = codeOf(cause) ?? errorText(cause)
-  return new UsageError(`${call} ${path.toWellFormed()}: ${reasons[code] ?? code}`, { cause })
-}
+export const fileError = (call: string, path: string, cause: unknown): UsageError =>
+  new UsageError(`${call} ${path.toWellFormed()}: ${reasonOf(cause)}`, { cause })
 
 export function statOf (path: string): Stats {
   try {
@@ -63,24 +63,29 @@ export function statOf (path: string): Stats {
   }
 }
 
+export function linkTargetOf (path: string): string {
+  try {
+    return nameOfBytes(readlinkSync(onDisk(path), 'buffer'))
+  } catch (cause) {
+    throw fileError('readlink', path, cause)
+  }
+}
+
 export interface Found {
   readonly path: string
   /** The path below the added directory, or an empty string for the path that was named on the command line. */
   readonly relative: string
-  readonly kind: 'file' | 'directory' | 'symlink' | 'other'
+  readonly kind: EntryKind
 }
 
-const kindOf = (entry: Pick<Stats, 'isFile' | 'isDirectory' | 'isSymbolicLink'>): Found['kind'] =>
-  entry.isFile() ? 'file' : entry.isDirectory() ? 'directory' : entry.isSymbolicLink() ? 'symlink' : 'other'
-
 /** Handles an unreadable entry: reports it to `onUnreadable` if it may be skipped, and throws otherwise. */
-function skip ({ relative }: Found, cause: unknown, { skipUnreadable, onUnreadable }: WalkOptions): void {
-  if (relative === '') throw cause
+function skip (found: Found, cause: unknown, { skipUnreadable, onUnreadable }: WalkOptions): void {
+  if (found.relative === '') throw cause
   if (skipUnreadable !== true) {
     const remedy = skipUnreadable === false ? '--skip-unreadable to add the rest' : '--exclude to leave it out'
     throw new UsageError(`${errorText(cause)}. Use ${remedy}`, { cause })
   }
-  onUnreadable?.(errorText(cause))
+  onUnreadable?.(found, errorText(cause))
 }
 
 /**
@@ -94,7 +99,10 @@ async function childrenOf (parent: Found, { includes, onOwnFolder }: WalkOptions
     }
   )
   const pathOf = (name: string): string => `${parent.path}${parent.path.endsWith('/') ? '' : '/'}${name}`
-  const named = entries.map((entry) => ({ name: nameOfBytes(entry.name), kind: kindOf(entry) }))
+  const named = entries.map((entry) => {
+    const name = nameOfBytes(entry.name)
+    return { name, kind: listedKind(entry, onDisk(pathOf(name))) }
+  })
   const files = new Set(named.flatMap(({ name, kind }) => kind === 'file' || kind === 'symlink' ? name : []))
   const own = await ownFolderOf(files, (name) => onDisk(pathOf(name)))
   if (own !== undefined) onOwnFolder?.(parent, own)
@@ -161,8 +169,14 @@ function contentOf (
     return undefined
   }
   const before = fstatSync(file)
-  if (before.size > smallFile) return streamed(path, file, before, onModified)
+  let isStreamed = false
   try {
+    if (before.size > smallFile) {
+      // A file of a cloud service that is offline can be opened, but not read. Detect that while it can be skipped.
+      readSync(file, Buffer.alloc(1), 0, 1, 0)
+      isStreamed = true
+      return streamed(path, file, before, onModified)
+    }
     // Read one extra byte to detect that the file has grown.
     const content = Buffer.allocUnsafe(before.size + 1)
     const length = readSync(file, content)
@@ -175,7 +189,7 @@ function contentOf (
   } catch (cause) {
     throw fileError('read', path, cause)
   } finally {
-    closeSync(file)
+    if (!isStreamed) closeSync(file)
   }
 }
 
@@ -204,26 +218,44 @@ function entryOf (
     ...storesAttributes(options) && attributesOf(path)
   }
   if (kind === 'directory') return { kind, ...entry }
-  if (kind === 'symlink') return { kind, ...entry, target: nameOfBytes(readlinkSync(onDisk(path), 'buffer')) }
+  if (kind === 'symlink') return { kind, ...entry, target: linkTargetOf(path) }
   const content = contentOf(path, relative === '', onModified)
   return content && { kind, ...entry, content }
 }
 
-/** Yields the upload entries for the tree at `path`, with `name` as its root. */
+/**
+ * Yields the upload entries for the tree at `path`, with `name` as its root. Throws at the end if skipping the unreadable
+ * entries has left no file. That aborts the upload, so that nothing is pinned.
+ */
 export async function* entriesAt (
   path: string,
   name: string,
   options: WalkOptions,
   onModified: OnModified
 ): AsyncGenerator<UploadEntry> {
-  for await (const found of walk(path, options)) {
+  let firstFailure: string | undefined
+  let hasFile = false
+  const watched: WalkOptions = {
+    ...options,
+    onUnreadable: (found, reason) => {
+      firstFailure ??= reason
+      options.onUnreadable?.(found, reason)
+    }
+  }
+  for await (const found of walk(path, watched)) {
     let entry: UploadEntry | undefined
     try {
       entry = entryOf(found, name, options, onModified)
     } catch (error) {
-      skip(found, error, options)
+      skip(found, error, watched)
     }
+    hasFile ||= entry?.kind === 'file'
     if (entry !== undefined) yield entry
+  }
+  if (firstFailure !== undefined && !hasFile) {
+    throw new UsageError(
+      `nothing was added, because no file in ${path.toWellFormed()} can be read (${firstFailure}). Check its permissions, and that its files are available on this computer`
+    )
   }
 }
 

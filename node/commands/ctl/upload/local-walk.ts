@@ -2,6 +2,7 @@
  * Walks local files for `add` and `publish`. Selects the entries to upload, and reports the entries that are left out.
  */
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
+import { plural } from '../../../../src/base/encoding/counts.ts'
 import { printable } from '../../../../src/base/encoding/printable.ts'
 import { shortList } from '../../../../src/base/format-list.ts'
 import { storesAttributes } from '../../../../src/content/adder/attributes.ts'
@@ -62,6 +63,8 @@ export class LocalWalk {
   readonly #exclusions: Exclusions
   readonly #special = new Set<string>()
   readonly #modified = new Set<string>()
+  /** The skipped entries that have content, which sockets, FIFOs and devices do not. */
+  readonly #unread = new Set<string>()
   readonly #notes = new Set<string>()
 
   static async of (flags: Values<typeof walkFlags>, policy: WalkPolicy): Promise<LocalWalk> {
@@ -90,7 +93,10 @@ export class LocalWalk {
       includes: (found) =>
         selection?.has(found.relative) !== false && this.#admits(found, isExcluded)
         && (found.kind !== 'file' || skips?.(found) !== true),
-      onUnreadable: (reason) => void this.#notes.add(`skipped: ${reason}`),
+      onUnreadable: (found, reason) => {
+        this.#notes.add(`skipped: ${reason}`)
+        if (found.kind !== 'other') this.#unread.add(found.path)
+      },
       onOwnFolder: (found, folder) => this.#reportOwn(found, folder)
     })
     return {
@@ -128,6 +134,16 @@ export class LocalWalk {
     if (this.#modified.size === 0) return
     throw new Error(
       `${subject} may be inconsistent: ${shortList(this.#modified)} while being read${remedy && `. ${remedy}`}`
+    )
+  }
+
+  /** Throws if content was skipped because it could not be read. */
+  requireAllRead (): void {
+    if (this.#unread.size === 0) return
+    throw new Error(
+      `the added content lacks ${
+        plural(this.#unread.size, 'entry', 'entries')
+      } that could not be read. Keep the original, or leave out such entries with --exclude`
     )
   }
 

@@ -4,6 +4,7 @@ import { createReadStream, existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
+import { errorText } from '../../../../src/base/component.ts'
 import { splitCredentials } from '../../../../src/base/encoding/basic-auth.ts'
 import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import { proxiedFetch } from '../../../http/proxied-fetch.ts'
@@ -13,8 +14,18 @@ import type { LocalSource, LocalWalk, ReadOptions } from './local-walk.ts'
 
 export const isUrl = (path: string): boolean => /^https?:\/\//i.test(path)
 
-async function* bytesOf (stream: ReadableStream<Uint8Array> | null): AsyncGenerator<Uint8Array> {
-  if (stream !== null) yield* stream
+/** Converts the failure of stdin or a URL to a UsageError, so that it is not reported as a failure of the server. */
+function inputError (input: string, cause: unknown): UsageError {
+  const detail = cause instanceof Error && cause.cause !== undefined ? `: ${errorText(cause.cause)}` : ''
+  return new UsageError(`cannot read ${input}: ${errorText(cause)}${detail}`, { cause })
+}
+
+async function* bytesOf (input: string, stream: AsyncIterable<Uint8Array> | null): AsyncGenerator<Uint8Array> {
+  try {
+    if (stream !== null) yield* stream
+  } catch (cause) {
+    throw inputError(input, cause)
+  }
 }
 
 /** Returns the percent-decoded last segment of a URL's path, or else its host name. */
@@ -29,9 +40,11 @@ function nameOfUrl (url: string): string {
 
 async function fromUrl (url: string, name: string, signal: AbortSignal): Promise<UploadEntry> {
   const { address, headers } = splitCredentials(url)
-  const response = await proxiedFetch(address, { headers, signal })
+  const response = await proxiedFetch(address, { headers, signal }).catch((cause: unknown) => {
+    throw inputError(address, cause)
+  })
   if (!response.ok) throw new UsageError(`${address} returned HTTP ${response.status}`)
-  return { kind: 'file', path: name, content: bytesOf(response.body), source: url }
+  return { kind: 'file', path: name, content: bytesOf(address, response.body), source: url }
 }
 
 /**
@@ -130,7 +143,7 @@ export async function* entriesOf (
 ): AsyncGenerator<UploadEntry> {
   for (const { path, name, local } of sources) {
     if (local !== undefined) yield* local.entries(name, options)
-    else if (path === '-') yield { kind: 'file', path: name, content: process.stdin as AsyncIterable<Uint8Array> }
+    else if (path === '-') yield { kind: 'file', path: name, content: bytesOf('stdin', process.stdin) }
     else yield await fromUrl(path, name, signal)
   }
 }
