@@ -4,6 +4,7 @@ import { concat } from '../../base/encoding/bytes.ts'
 import { bytesOfName } from '../../base/encoding/file-names.ts'
 import type { ContentNode } from '../../content/ipfs/dag/content-reader.ts'
 import { readContent } from '../../content/ipfs/dag/content-reader.ts'
+import { isWindowsFolderMode } from '../../content/ipfs/dag/folder-mode.ts'
 import { ApiError } from '../errors.ts'
 import type { Read } from './target.ts'
 
@@ -66,8 +67,9 @@ function headerOf (header: Header): Uint8Array {
 async function* entriesOf (node: ContentNode, path: string, read: Read): AsyncGenerator<Uint8Array> {
   const { kind, mtime = 0 } = node
   const size = kind === 'file' ? Number(node.size) : 0
+  const stored = kind === 'directory' && isWindowsFolderMode(node.mode) ? undefined : node.mode
   // Drop setuid, setgid and sticky bits.
-  const mode = (node.mode ?? (kind === 'file' ? 0o644 : 0o755)) & 0o777
+  const mode = (stored ?? (kind === 'file' ? 0o644 : 0o755)) & 0o777
   yield headerOf({ path, kind, size, mode, mtime, target: kind === 'symlink' ? node.target : '' })
   if (kind === 'file') {
     yield* node.content()

@@ -6,11 +6,13 @@ import { printable } from '../../../../src/base/encoding/printable.ts'
 import { backupFlags, readingBackup } from '../backup/backup-flags.ts'
 import { command, isForPerson, text, UsageError } from '../command.ts'
 import { sourceOf } from '../content-source.ts'
-import { type Destination, download } from '../download.ts'
+import { type Deviation, download } from '../download/download.ts'
+import { safeFileName } from '../download/file-names.ts'
+import { createNew } from '../download/new-file.ts'
+import { requireExact } from '../download/report.ts'
 import { searchTimeout, timeoutOf } from '../duration-flags.ts'
 import { storedPath } from '../lookup/named-pins.ts'
 import { explainMissing, namesNote, resolveReadable, type Target } from '../lookup/resolve.ts'
-import { createNew, safeFileName } from '../new-file.ts'
 import { decryptionOf, identity, printFile } from './cat.ts'
 
 /** Returns the last segment of a path. Replaces `.` and `..`, so that the name cannot escape the output folder. */
@@ -62,7 +64,7 @@ export const get = command({
   description:
     `Downloads a file or directory from the cluster or from a backup, under its name, its CID or the last segment of its path.
 A file appears only once it is complete. Names and link targets are preserved byte for byte, and stored modes and modification times are
-restored. If the file system treats two names as equal, one entry is skipped and reported, and the exit code is 1.
+restored. An entry that the file system cannot create is renamed or skipped. The command then lists it, and exits with 1.
 
 With a NAME or with --format car, an existing file or directory is never changed.
 
@@ -97,24 +99,17 @@ removed before the last backup, add --snapshot.`,
       return
     }
     const isNew = isCar || target.pin !== undefined
-    const name = isNew ? newNameOf(target, isCar ? '.car' : '') : nameOf(target.path)
-    const path = await isFolder(wanted) ? join(wanted, name) : wanted
-    const save = async (to: string): Promise<readonly Destination[]> => {
+    const isInside = await isFolder(wanted)
+    const path = isNew && isInside ? join(wanted, newNameOf(target, isCar ? '.car' : '')) : wanted
+    const save = async (to: string): Promise<readonly Deviation[]> => {
       if (isCar) return await saveCar(await openCar(), to, signal).then(() => [])
-      const byPath = target.reader !== undefined
-      const entries = await download(source, target.path, to, { signal, timeout, decrypt, byPath })
-      return entries.map((entry) => ({ ...entry, path: join(path, relative(to, entry.path)) }))
+      const [byPath, name] = [target.reader !== undefined, !isNew && isInside ? nameOf(target.path) : undefined]
+      const found = await download(source, target.path, to, { signal, timeout, decrypt, byPath, name })
+      return found.map((each) => 'path' in each ? { ...each, path: join(path, relative(to, each.path)) } : each)
     }
-    const skipped = await (isNew ? createNew(path, save, err) : save(path))
+    const deviations = await (isNew ? createNew(path, save, err) : save(path))
       .catch((error: unknown) => explainMissing(error, target, args[0]))
     if (isNew && isForPerson(context)) err(`Saved as ${printable(path)}\n`)
-    for (const entry of skipped) {
-      err(`skipped ${entry.source}: the name ${printable(entry.path)} conflicts with another entry\n`)
-    }
-    if (skipped.length > 0) {
-      throw new Error(
-        `entries skipped because of a name conflict: ${skipped.length}. Download each with: get <CID> -o <path>`
-      )
-    }
+    requireExact(deviations, err)
   })
 })

@@ -2,6 +2,7 @@
  * Turns files and directories on disk into upload entries, reading them on demand. Small files are read in a single
  * call, which makes uploading thousands of them cheap.
  */
+import { createHash } from 'node:crypto'
 import type { Stats } from 'node:fs'
 import {
   closeSync,
@@ -14,6 +15,7 @@ import {
   readSync
 } from 'node:fs'
 import { readdir } from 'node:fs/promises'
+import { pipeline } from 'node:stream/promises'
 import { getSystemErrorMap } from 'node:util'
 import type { Content, UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { errorText } from '../../../../src/base/component.ts'
@@ -61,6 +63,18 @@ export function statOf (path: string): Stats {
   } catch (cause) {
     throw fileError('lstat', path, cause)
   }
+}
+
+async function digestOf (path: string): Promise<string> {
+  const hash = createHash('sha256')
+  await pipeline(createReadStream(onDisk(path)), hash)
+  return hash.digest('hex')
+}
+
+/** Returns true if both paths are regular files with the same bytes. */
+export async function haveSameContent (one: string, other: string): Promise<boolean> {
+  const [a, b] = [statOf(one), statOf(other)]
+  return a.isFile() && b.isFile() && a.size === b.size && await digestOf(one) === await digestOf(other)
 }
 
 export function linkTargetOf (path: string): string {

@@ -1,15 +1,13 @@
 /** Turns command-line arguments (paths, URLs and stdin) into upload entries. */
-import { createHash } from 'node:crypto'
-import { createReadStream, existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { pipeline } from 'node:stream/promises'
 import type { UploadEntry } from '../../../../src/api/multipart/writer.ts'
 import { errorText } from '../../../../src/base/component.ts'
 import { splitCredentials } from '../../../../src/base/encoding/basic-auth.ts'
 import { nameOfBytes } from '../../../../src/base/encoding/file-names.ts'
 import { proxiedFetch } from '../../../http/proxied-fetch.ts'
 import { UsageError } from '../command.ts'
-import { onDisk, statOf, type Totals } from './files.ts'
+import { haveSameContent, onDisk, statOf, type Totals } from './files.ts'
 import type { LocalSource, LocalWalk, ReadOptions } from './local-walk.ts'
 
 export const isUrl = (path: string): boolean => /^https?:\/\//i.test(path)
@@ -86,17 +84,9 @@ interface SourceOptions {
 /** Formats a source for error messages, without URL credentials. */
 const shown = ({ path }: Source): string => isUrl(path) ? splitCredentials(path).address : path.toWellFormed()
 
-async function digestOf (path: string): Promise<string> {
-  const hash = createHash('sha256')
-  await pipeline(createReadStream(onDisk(path)), hash)
-  return hash.digest('hex')
-}
-
 async function isSame (one: Source, other: Source): Promise<boolean> {
   if (one.identity === other.identity) return true
-  if (one.local === undefined || other.local === undefined) return false
-  const [a, b] = [statOf(one.path), statOf(other.path)]
-  return a.isFile() && b.isFile() && a.size === b.size && await digestOf(one.path) === await digestOf(other.path)
+  return one.local !== undefined && other.local !== undefined && await haveSameContent(one.path, other.path)
 }
 
 function sourceOf (given: string, { stdinName, recursive, walk }: SourceOptions): Source {

@@ -1,11 +1,13 @@
-/** Tests that `ipfs-cluster-ctl get` writes every entry as stored, or reports it as skipped. */
+/** Tests that `ipfs-cluster-ctl get` writes every entry as stored, or reports it as renamed or skipped. */
 import * as dagPb from '@ipld/dag-pb'
+import fc from 'fast-check'
 import { UnixFS } from 'ipfs-unixfs'
 import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
 import { execFile } from 'node:child_process'
-import {
+import fs, {
   chmodSync,
+  existsSync,
   lstatSync,
   mkdirSync,
   readdirSync,
@@ -14,26 +16,59 @@ import {
   symlinkSync,
   writeFileSync
 } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { download } from '../../../../node/commands/ctl/download/download.ts'
+import { isWindowsName } from '../../../../node/commands/ctl/download/file-names.ts'
 import type * as uploadFiles from '../../../../node/commands/ctl/upload/files.ts'
+import type { RemoteNode } from '../../../../src/api/client/content.ts'
+import { openApiOf } from '../../../../src/api/openapi-document.ts'
 import { bytesOfName } from '../../../../src/base/encoding/file-names.ts'
 import { encodeDirectory } from '../../../../src/content/adder/pb-node.ts'
 import { initKubo, kuboEnv } from '../../../kubo/repository.ts'
 import { has, needs } from '../../../prerequisites.ts'
 import { runningCluster } from '../../../src/cluster/test-cluster.ts'
+import { temporaryFolder } from '../../temporary-folder.ts'
+import { storedName } from './download/stored-name.ts'
 import { ctlFor } from './peer.ts'
 
-/** Simulates a file system that ignores case and Unicode normalization, as on macOS. */
-const disk = vi.hoisted(() => ({ isInsensitive: false }))
+/**
+ * Simulates other file systems below `out`. `isInsensitive` ignores case and Unicode normalization, as on macOS. `isFat`
+ * rejects some characters and removes final dots, as Linux does on FAT.
+ */
+const disk = vi.hoisted(() => ({ isInsensitive: false, isFat: false }))
 vi.mock('../../../../node/commands/ctl/upload/files.ts', async (original) => {
   const actual = await original<typeof uploadFiles>()
-  const fold = (path: string): string => path.replace(/\/out\/.*/s, (below) => below.toLowerCase().normalize('NFC'))
-  return { ...actual, onDisk: (path: string) => actual.onDisk(disk.isInsensitive ? fold(path) : path) }
+  const fold = (name: string): string => name.toLowerCase().normalize('NFC')
+  function resolve (folder: string, given: string): string {
+    if (disk.isFat && /[:?]/.test(given)) throw systemError('EINVAL')
+    const name = disk.isFat ? given.replace(/\.+$/, '') : given
+    const present = disk.isInsensitive && existsSync(folder) ? readdirSync(folder) : []
+    return `${folder}/${present.find((each) => fold(each) === fold(name)) ?? name}`
+  }
+  const onDisk = (path: string) => {
+    const [, top, below = ''] = /^(.*?\/out)\/(.+)$/s.exec(path) ?? []
+    return actual.onDisk(top === undefined ? path : below.split('/').reduce(resolve, top))
+  }
+  return { ...actual, onDisk }
 })
 
-const setUp = async (): ReturnType<typeof ctlFor> => await ctlFor((await runningCluster(1)).at(0).peer)
+afterEach(() => {
+  Object.assign(disk, { isInsensitive: false, isFat: false })
+  vi.restoreAllMocks()
+  syncBuiltinESMExports()
+})
+
+const systemError = (code: string): Error => Object.assign(new Error(code), { code })
+function failCalls (call: 'chmod' | 'symlink', code: string): void {
+  vi.spyOn(fs.promises, call).mockRejectedValue(systemError(code))
+  syncBuiltinESMExports()
+}
+
+const setUp = async (): ReturnType<typeof ctlFor> =>
+  await ctlFor((await runningCluster(1)).at(0).peer, { describe: openApiOf })
 const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1')
 
 /**
@@ -93,24 +128,141 @@ describe.each([
     ['directories', directory(['x', file('1')]), directory(['x', file('2')])],
     ['a file and a link', file('1'), link('2')],
     ['a directory and a file', directory(['x', file('1')]), file('2')]
-  ])('when the entries are %s, writes one and reports the other as skipped', async (_, one, other) => {
-    const { ctl, folder } = await setUp()
+  ])('when the entries are %s, renames one, and a second run changes nothing', async (_, one, other) => {
     disk.isInsensitive = isInsensitive
-    onTestFinished(() => {
-      disk.isInsensitive = false
-    })
-    const out = join(folder, 'out')
-    const { code, error } = await ctl(
-      'get',
-      directory([first, one], [second, other], ['z', file('z')]).toString(),
-      '-o',
-      out
-    )
-    const skipped = [one, other].filter((cid) => error.includes(`skipped ${cid}: `))
-    expect([code, skipped.length]).toEqual([1, 1])
-    const written = Object.values(treeOf(out)).filter((text) => text !== 'directory').toSorted()
-    expect(written).toEqual([skipped[0] === one ? '2' : '1', 'z'])
+    const { get } = await getter(directory([first, one], [second, other], ['z', file('z')]))
+    const result = await get()
+    expect([result.code, result.error.match(/^renamed .*: its name conflicts/gm)?.length]).toEqual([1, 1])
+    const written = Object.values(result.tree).filter((text) => text !== 'directory').map((text) => text.slice(-1))
+    expect(written.toSorted()).toEqual(['1', '2', 'z'])
+    expect(await get()).toEqual(result)
   })
+})
+
+/** Returns a function that downloads `root` into `out/root`, and reads the result. */
+async function getter (root: CID) {
+  const { ctl, folder } = await setUp()
+  const out = join(folder, 'out')
+  mkdirSync(out)
+  // Wrap the content in a folder to give it a name, because an identity CID is too long for a file name.
+  const path = `${directory(['root', root])}/root`
+  const get = async () => {
+    const { code, error } = await ctl('get', path, '-o', out)
+    return { code, error: error.replaceAll(`${out}/`, ''), tree: treeOf(join(out, 'root')) }
+  }
+  return { get, out, root: join(out, 'root') }
+}
+
+test('renames what the file system rejects or changes, and never replaces a file with it', async () => {
+  disk.isFat = true
+  const { get, root } = await getter(directory(['Inc.', directory(['x', file('1')])], ['a:b.txt', file('2')]))
+  expect(await get()).toEqual({
+    code: 1,
+    error: `renamed Inc. to root/Inc_~11ab5050: the file system does not allow its name
+renamed a:b.txt to root/a_b~d3d4fb6d.txt: the file system does not allow its name
+error : the download has finished, but 2 entries were renamed. For an exact copy, use another file system or --format car
+`,
+    tree: { '': 'directory', '/Inc_~11ab5050': 'directory', '/Inc_~11ab5050/x': '1', '/a_b~d3d4fb6d.txt': '2' }
+  })
+  for (const path of ['Inc_~11ab5050/x', 'a_b~d3d4fb6d.txt']) writeFileSync(join(root, path), 'edited')
+  const second = await get()
+  expect(Object.values(second.tree).toSorted()).toEqual(['1', '2', 'directory', 'directory', 'edited', 'edited'])
+  expect(await get()).toEqual(second)
+})
+
+test('shortens a name that is too long, and writes nothing through an existing link', async () => {
+  const { get, out, root } = await getter(
+    directory(['d', directory(['x', file('1')])], [`${'n'.repeat(300)}.txt`, file('2')])
+  )
+  for (const path of [root, join(out, 'elsewhere')]) mkdirSync(path)
+  symlinkSync('../elsewhere', join(root, 'd'))
+  const { code, tree } = await get()
+  expect([code, readdirSync(join(out, 'elsewhere'))]).toEqual([1, []])
+  expect(Object.keys(tree).toSorted().join(' ')).toMatch(/^ \/d \/d~\w{8} \/d~\w{8}\/x \/n{115}~\w{8}\.txt$/)
+})
+
+test('finishes although it can create no links and set no modes', async () => {
+  const { ctl, folder } = await setUp()
+  const [source, out] = [join(folder, 'in'), join(folder, 'out')]
+  mkdirSync(source)
+  writeFileSync(join(source, 'a'), 'one')
+  symlinkSync('a', join(source, 'link'))
+  const root = (await ctl('add', '-r', '-Q', '--preserve-mode', source)).out.trim()
+  failCalls('symlink', 'EPERM')
+  failCalls('chmod', 'EPERM')
+  const { code, error } = await ctl('get', root, '-o', out)
+  expect([code, treeOf(out)]).toEqual([1, { '': 'directory', '/a': 'one' }])
+  expect(error).toMatch(/^skipped \w+: link: the symbolic link cannot be created \(operation not permitted\)\n/)
+  expect(error).toContain('could not set the mode or time of ., a: operation not permitted\n')
+})
+
+test('stops at a full disk', async () => {
+  const { get, root } = await getter(directory(['d', directory()], ['e', directory()]))
+  mkdirSync(root)
+  const { mkdir } = fs.promises
+  vi.spyOn(fs.promises, 'mkdir').mockRejectedValue(systemError('ENOSPC')).mockImplementationOnce(mkdir)
+  syncBuiltinESMExports()
+  expect(await get()).toMatchObject({ code: 1, error: 'error : ENOSPC\n' })
+})
+
+type Stored = string | { readonly mode?: number, readonly entries: ReadonlyArray<readonly [string, Stored]> }
+
+/** Downloads a tree from memory. Its files have the mode that Windows reports. */
+async function downloadTree (root: Stored, path: string, name: string, platform: NodeJS.Platform) {
+  async function* streamOf<T> (items: readonly T[]): AsyncGenerator<T> {
+    yield* items
+  }
+  const nodeOf = (stored: Stored): RemoteNode =>
+    typeof stored === 'string'
+      ? { kind: 'file', size: undefined, mode: 0o666, content: streamOf([Buffer.from(stored)]) }
+      : {
+        kind: 'directory',
+        mode: stored.mode,
+        entries: streamOf(stored.entries.map(([name, child]) => ({
+          name,
+          cid: JSON.stringify(child),
+          size: 0n,
+          type: typeof child === 'string' ? 'file' : 'directory'
+        })))
+      }
+  const node = async (cid: string) => await Promise.resolve({ ...nodeOf(JSON.parse(cid) as Stored), cid })
+  return await download({ node }, JSON.stringify(root), path, { signal: new AbortController().signal, name, platform })
+}
+
+test('on Windows, saves every file of any tree once, inside the target, under a valid name', async () => {
+  disk.isInsensitive = true
+  const entriesOf = <T>(child: fc.Arbitrary<T>) => fc.array(fc.tuple(storedName, child), { maxLength: 5 })
+  const files = fc.constant('')
+  const trees = fc.record({ entries: entriesOf(fc.oneof(files, fc.record({ entries: entriesOf(files) }))) })
+  await fc.assert(
+    fc.asyncProperty(storedName, trees, async (name, shape) => {
+      const contents: string[] = []
+      const filled = (stored: Stored): Stored =>
+        typeof stored === 'string'
+          ? String(contents.push(String(contents.length + 1)))
+          : { entries: stored.entries.map(([each, child]) => [each, filled(child)]) }
+      const [root, folder] = [filled(shape), await temporaryFolder()]
+      mkdirSync(join(folder, 'out'))
+      await downloadTree(root, join(folder, 'out'), name, 'win32')
+      const tree = treeOf(folder)
+      expect(Object.values(tree).filter((text) => text !== 'directory').toSorted()).toEqual(contents.toSorted())
+      expect([readdirSync(folder), readdirSync(join(folder, 'out')).length]).toEqual([['out'], 1])
+      const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).flatMap((path) => path.split('/'))
+      expect(names.filter((each) => !isWindowsName(each))).toEqual([])
+      await downloadTree(root, join(folder, 'out'), name, 'win32')
+      expect(treeOf(folder)).toEqual(tree)
+    }),
+    { seed: 1, numRuns: 40 }
+  )
+})
+
+test.for([0o666, 0o444])('ignores the modes of a folder that was stored on Windows with mode %i', async (mode) => {
+  const folder = await temporaryFolder()
+  mkdirSync(join(folder, 'usual'))
+  writeFileSync(join(folder, 'usual/a'), '')
+  expect(await downloadTree({ mode, entries: [['a', '']] }, folder, 'stored', 'linux')).toEqual([])
+  const modesOf = (name: string) => ['', 'a'].map((path) => lstatSync(join(folder, name, path)).mode)
+  expect(modesOf('stored')).toEqual(modesOf('usual'))
 })
 
 test.runIf(has('kubo') && process.platform === 'linux')(

@@ -1,22 +1,10 @@
-/** Saves a download under a safe name, without replacing anything. */
+/** Saves a download under a new name, without replacing anything. */
 import { randomBytes } from 'node:crypto'
 import { lstatSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { printable } from '../../../src/base/encoding/printable.ts'
-import { retryWhileInUse } from '../../system/rename.ts'
-import { UsageError } from './command.ts'
-
-const maxNameBytes = 255
-const forbidden = /[/\\:*?"<>|\p{Cc}\p{Cs}\p{Bidi_Control}]|[. ]$/gu
-const windowsDevice = /^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)/i
-
-/** Converts any text to one path segment that all common file systems accept. A shortened name keeps its extension. */
-export function safeFileName (text: string): string {
-  const name = (windowsDevice.test(text) ? '_' : '') + text.replaceAll(forbidden, '_')
-  if (Buffer.byteLength(name) <= maxNameBytes) return name
-  const ending = `_${/\.\w{1,16}$/.exec(name)?.[0] ?? ''}`
-  return name.slice(0, new TextEncoder().encodeInto(name, new Uint8Array(maxNameBytes - ending.length)).read) + ending
-}
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { retryWhileInUse } from '../../../system/rename.ts'
+import { UsageError } from '../command.ts'
 
 /** Returns true if `path` exists. Unlike `existsSync`, it also returns true for a dangling symlink. */
 const isTaken = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) !== undefined

@@ -1,0 +1,259 @@
+/** Downloads the file or directory tree of a CID to disk. */
+import { createWriteStream, existsSync } from 'node:fs'
+import { lstat, rm, symlink } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import type { ContentOptions, DirectoryEntry, RemoteNode } from '../../../../src/api/client/content.ts'
+import { forEachConcurrently } from '../../../../src/base/async/concurrently.ts'
+import { abortWith } from '../../../../src/base/async/signals.ts'
+import { isWindowsFolderMode } from '../../../../src/content/ipfs/dag/folder-mode.ts'
+import type { FileMetadata } from '../../../../src/content/ipfs/dag/unixfs-node.ts'
+import { codeOf } from '../../../system/files.ts'
+import { UsageError } from '../command.ts'
+import type { ContentSource } from '../content-source.ts'
+import type { Decrypt } from '../encryption.ts'
+import { onDisk, reasonOf } from '../upload/files.ts'
+import { makeFolder, moveTo, namesIn, partialPathIn, restoreMetadata, type Slot } from './create.ts'
+import { type EntryName, failureText, LocalFolder, type Placed } from './local-folder.ts'
+
+const concurrentFiles = 8
+/** The errors that end a download, because the remaining entries would fail too. */
+const diskFailures: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT', 'EROFS', 'EIO'])
+/** The errors while writing a file that concern only that file. FAT32 reports EFBIG at 4 GiB. */
+const fileFailures: ReadonlySet<string | undefined> = new Set(['ENAMETOOLONG', 'EFBIG'])
+
+/** An entry that was not saved as it is stored. */
+export type Deviation =
+  & {
+    /** The stored path below the root. For the root, it is its name, or empty. */
+    readonly entry: string,
+    readonly reason: string
+  }
+  & (
+    | { readonly kind: 'renamed', readonly path: string }
+    | { readonly kind: 'skipped', readonly source: string }
+    | { readonly kind: 'metadata' }
+  )
+
+export interface DownloadOptions extends ContentOptions {
+  readonly signal: AbortSignal
+  readonly decrypt?: Decrypt | undefined
+  /** Request the entries by path, not by CID. @default false */
+  readonly byPath?: boolean
+  /** The stored name of the root. If it is given, the root is saved in the folder at `path`, like any other entry. */
+  readonly name?: string | undefined
+  /** @default process.platform */
+  readonly platform?: NodeJS.Platform
+}
+
+/** An entry to download. */
+interface Entry extends EntryName {
+  /** The CID or path of the content. */
+  readonly source: string
+  /** The stored path below the root, which is empty for the root. */
+  readonly relative: string
+  readonly folder: Pick<LocalFolder, 'path' | 'place'>
+  /** True below a folder whose mode shows that the stored modes are not real. */
+  readonly hasWindowsModes: boolean
+}
+
+type NodeOf<Kind> = Extract<RemoteNode, { readonly kind: Kind }>
+const shown = ({ relative, name }: Entry): string => relative || name
+
+class Download {
+  readonly #from: Pick<ContentSource, 'node'>
+  readonly #options: DownloadOptions
+  readonly #platform: NodeJS.Platform
+  /** The first failure aborts the other downloads. */
+  readonly #failed = new AbortController()
+  readonly #links: Array<readonly [Entry, NodeOf<'symlink'>]> = []
+  readonly #folders: Array<readonly [entry: string, path: string, metadata: FileMetadata]> = []
+  readonly #deviations: Deviation[] = []
+
+  constructor (from: Pick<ContentSource, 'node'>, options: DownloadOptions) {
+    this.#from = from
+    this.#options = options
+    this.#platform = options.platform ?? process.platform
+    abortWith(this.#failed, options.signal)
+  }
+
+  async run (source: string, path: string): Promise<readonly Deviation[]> {
+    const { signal } = this.#failed
+    const { name, timeout } = this.#options
+    // The caller's timeout applies only to the request for the root. Requests for the entries below the root are limited
+    // only by the peer's own timeout.
+    const root = await this.#from.node(source, { signal, timeout })
+    const folder = await this.#folderOfRoot(root, path)
+    const entry = { name: name ?? '', repetition: 0, source, relative: '', folder, hasWindowsModes: false }
+    await forEachConcurrently(this.#filesOf(root, entry), concurrentFiles, async (file) => {
+      await this.#fetch(file).catch((error: unknown) => this.#failed.abort(error))
+    })
+    signal.throwIfAborted()
+    // Create symlinks last, so that nothing is written through them.
+    for (const [each, link] of this.#links) await this.#writeLink(link, each)
+    // Restore the mode and mtime of directories last, because writing an entry changes its directory's mtime. Restore
+    // children before parents, because a parent's mode may deny access to them.
+    for (const [each, at, metadata] of this.#folders.toSorted(([, a], [, b]) => b.length - a.length)) {
+      await this.#restore(each, at, metadata)
+    }
+    return this.#deviations
+  }
+
+  /** Returns the folder that holds the root. A path that the user has chosen is used as it is. */
+  async #folderOfRoot (root: RemoteNode, path: string): Promise<Entry['folder']> {
+    const { name } = this.#options
+    const slot: Slot = { path, existing: 'replace' }
+    if (name === undefined) {
+      return { path: dirname(path), place: async (_, create) => ({ slot, result: await create(slot) }) }
+    }
+    const own = `${path}/${name}`
+    if (root.kind !== 'directory' && await lstat(own).then((found) => found.isDirectory(), () => false)) {
+      throw new UsageError(`cannot save the file as ${own}: a directory with that name exists`)
+    }
+    // A folder can be writable without being readable.
+    const present = await namesIn(path).catch(() => existsSync(own) ? [name] : [])
+    return new LocalFolder(slot, { present, names: [name], platform: this.#platform })
+  }
+
+  /**
+   * Writes the root, and yields the entries that remain to be downloaded. On an error, it aborts the signal instead of
+   * throwing, so that the running downloads remove their partial files before `run` throws.
+   */
+  async *#filesOf (root: RemoteNode, entry: Entry): AsyncGenerator<Entry> {
+    try {
+      yield* this.#write(root, entry)
+    } catch (error) {
+      this.#failed.abort(error)
+    }
+  }
+
+  async #open ({ source }: Entry): Promise<RemoteNode> {
+    return await this.#from.node(source, { signal: this.#failed.signal, timeout: 0 })
+  }
+
+  /**
+   * Downloads one entry. An entry that is listed as a file may be a subdirectory that the peer could not read in time.
+   * In that case, this method downloads its children too.
+   */
+  async #fetch (entry: Entry): Promise<void> {
+    for await (const child of this.#write(await this.#open(entry), entry)) await this.#fetch(child)
+  }
+
+  /** Writes a node. For a directory, creates its subdirectories and yields the entries that remain to be downloaded. */
+  async *#write (node: RemoteNode, entry: Entry): AsyncGenerator<Entry> {
+    if (node.kind === 'symlink') this.#links.push([entry, node])
+    else if (node.kind === 'file') await this.#writeFile(node, entry)
+    else yield* this.#writeFolder(node, entry)
+  }
+
+  async *#writeFolder (node: NodeOf<'directory'>, entry: Entry): AsyncGenerator<Entry> {
+    // Read all names first, because a substitute must not take the name of a later entry. If the list ends in an error,
+    // the entries before it are still downloaded.
+    const listed: DirectoryEntry[] = []
+    const listing = (async () => {
+      for await (const each of node.entries) listed.push(each)
+    })()
+    await listing.catch(() => {})
+    const hasWindowsModes = isWindowsFolderMode(node.mode)
+    const metadata = { mode: hasWindowsModes ? undefined : node.mode, mtime: node.mtime }
+    const placed = await this.#place(entry, async (slot) => await makeFolder(slot, metadata))
+    if (placed === undefined) return
+    const names = listed.map(({ name }) => name)
+    const folder = new LocalFolder(placed.slot, { present: placed.result, names, platform: this.#platform })
+    const repetitions = new Map<string, number>()
+    for (const { name, cid, type } of listed) {
+      this.#failed.signal.throwIfAborted()
+      const repetition = repetitions.get(name) ?? 0
+      repetitions.set(name, repetition + 1)
+      const source = this.#options.byPath === true ? `${entry.source}/${name}` : cid
+      const relative = entry.relative === '' ? name : `${entry.relative}/${name}`
+      const child = { name, repetition, source, relative, folder, hasWindowsModes }
+      if (type === 'directory') yield* this.#write(await this.#open(child), child)
+      else yield child
+    }
+    await listing
+    this.#folders.push([shown(entry), placed.slot.path, metadata])
+  }
+
+  async #writeFile (node: NodeOf<'file'>, entry: Entry): Promise<void> {
+    const content = this.#options.decrypt?.(node.content, entry.relative || 'the file') ?? node.content
+    const { signal } = this.#failed
+    try {
+      // The umask limits the mode of a new file, so a mode from Windows only decides whether the file is read-only.
+      await this.#writeAtomically(
+        entry,
+        { mode: entry.hasWindowsModes ? undefined : node.mode, mtime: node.mtime },
+        async (partial) =>
+          await pipeline(content, createWriteStream(partial, { mode: (node.mode ?? 0o666) & 0o777 }), { signal })
+      )
+    } catch (error) {
+      if (!fileFailures.has(codeOf(error))) throw error
+      this.#skip(entry, error, reasonOf(error))
+    }
+  }
+
+  async #writeLink ({ target, mtime }: NodeOf<'symlink'>, entry: Entry): Promise<void> {
+    try {
+      await this.#writeAtomically(entry, { mtime }, async (partial) => {
+        await symlink(onDisk(target), partial)
+        // Wine reports success without creating a link.
+        await lstat(partial)
+      })
+    } catch (error) {
+      const remedy = this.#platform === 'win32' ? '. Windows needs Developer Mode for that' : ''
+      this.#skip(entry, error, `the symbolic link cannot be created (${reasonOf(error)})${remedy}`)
+    }
+  }
+
+  /** Creates a file or symlink under a temporary name and then renames it, so that a partial file is never visible. */
+  async #writeAtomically (
+    entry: Entry,
+    metadata: FileMetadata,
+    make: (partial: string | Buffer) => Promise<void>
+  ): Promise<void> {
+    const partial = partialPathIn(entry.folder.path)
+    try {
+      await make(onDisk(partial))
+      await this.#restore(shown(entry), partial, metadata)
+      await this.#place(entry, async (slot) => await moveTo(partial, slot, this.#platform))
+    } finally {
+      await rm(onDisk(partial), { force: true })
+    }
+  }
+
+  /** Creates an entry under its own name or a substitute. Returns undefined if it is skipped. */
+  async #place<T> (entry: Entry, create: (slot: Slot) => Promise<T>): Promise<Placed<T> | undefined> {
+    try {
+      const placed = await entry.folder.place(entry, create)
+      const { renamedBecause: reason, slot: { path } } = placed
+      if (reason !== undefined) this.#deviations.push({ kind: 'renamed', entry: shown(entry), path, reason })
+      return placed
+    } catch (error) {
+      this.#skip(entry, error, failureText(error))
+      return undefined
+    }
+  }
+
+  #skip (entry: Entry, cause: unknown, reason: string): void {
+    if (cause instanceof UsageError || diskFailures.has(codeOf(cause))) throw cause
+    if (entry.relative === '') throw new UsageError(`cannot save ${entry.source}: ${reason}`, { cause })
+    this.#deviations.push({ kind: 'skipped', entry: entry.relative, source: entry.source, reason })
+  }
+
+  async #restore (entry: string, path: string, metadata: FileMetadata): Promise<void> {
+    await restoreMetadata(path, metadata).catch((error: unknown) => {
+      this.#deviations.push({ kind: 'metadata', entry, reason: reasonOf(error) })
+    })
+  }
+}
+
+/**
+ * Downloads a file or tree to `path`. An entry that the file system cannot create is renamed or skipped, and the
+ * download continues. Returns those entries.
+ */
+export const download = async (
+  from: Pick<ContentSource, 'node'>,
+  target: string,
+  path: string,
+  options: DownloadOptions
+): Promise<readonly Deviation[]> => await new Download(from, options).run(target, path)

@@ -1,0 +1,33 @@
+/** Reports the entries that a download did not save as they are stored. */
+import { plural } from '../../../../src/base/encoding/counts.ts'
+import { printable } from '../../../../src/base/encoding/printable.ts'
+import { shortList } from '../../../../src/base/format-list.ts'
+import type { Deviation } from './download.ts'
+
+const entries = ({ length }: readonly unknown[]): string => plural(length, 'entry was', 'entries were')
+
+/** Lists the deviations on stderr, and throws if there are any. */
+export function requireExact (deviations: readonly Deviation[], err: (text: string) => void): void {
+  if (deviations.length === 0) return
+  const print = (line: string): void => err(`${printable(line)}\n`)
+  for (const each of deviations.toSorted((a, b) => a.entry < b.entry ? -1 : 1)) {
+    if (each.kind === 'renamed') print(`renamed ${each.entry} to ${each.path}: ${each.reason}`)
+    if (each.kind === 'skipped') print(`skipped ${each.source}: ${each.entry}: ${each.reason}`)
+  }
+  const { renamed, skipped, metadata } = Object.groupBy(deviations, ({ kind }) => kind)
+  // A file system without modes fails for every entry, so these entries share one line.
+  if (metadata?.[0] !== undefined) {
+    const names = shortList(metadata.map(({ entry }) => entry || '.'))
+    print(`could not set the mode or time of ${names}: ${metadata[0].reason}`)
+  }
+  const counts = [
+    renamed && `${entries(renamed)} renamed`,
+    skipped && `${entries(skipped)} skipped`,
+    metadata && `${entries(metadata)} saved without the stored mode or time`
+  ].filter((text) => text !== undefined)
+  throw new Error(
+    `the download has finished, but ${
+      counts.join(', and ')
+    }. For an exact copy, use another file system or --format car`
+  )
+}
