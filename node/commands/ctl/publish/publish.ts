@@ -166,7 +166,8 @@ async function publishLocal (context: Context, name: string, path: string): Prom
     preserveMode: flags.preserveMode || undefined,
     preserveMtime: flags.preserveMtime || undefined
   }
-  const { preserveMode, preserveMtime } = flags
+  // On Windows, the CIDs that pinswarm up to 0.5.0 has cached include invented modes, and must not be reused.
+  const [preserveMode, preserveMtime] = [walk.lacksModes ? 'read-only' : flags.preserveMode, flags.preserveMtime]
   const cache = new FileCache(folder, name, { path: content.path, preserveMode, preserveMtime })
   if (!flags.full) await cache.load()
   const upload = { name, content, totals, options, cache }

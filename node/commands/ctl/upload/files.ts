@@ -3,7 +3,7 @@
  * call, which makes uploading thousands of them cheap.
  */
 import { createHash } from 'node:crypto'
-import type { Stats } from 'node:fs'
+import type { BigIntStats, Stats } from 'node:fs'
 import {
   closeSync,
   createReadStream,
@@ -34,6 +34,8 @@ export interface WalkOptions {
   readonly skipUnreadable?: boolean | undefined
   readonly preserveMode?: boolean | undefined
   readonly preserveMtime?: boolean | undefined
+  /** False on Windows, whose files have no modes. @default true */
+  readonly hasModes?: boolean
   readonly onUnreadable?: ((found: Found, reason: string) => void) | undefined
   /** Called for a data folder of pinswarm or kubo. Such a folder is left out, unless it is the source itself. */
   readonly onOwnFolder?: ((found: Found, folder: OwnFolder) => void) | undefined
@@ -207,11 +209,18 @@ function contentOf (
   }
 }
 
+/**
+ * Returns the mode to store on Windows, where Node.js reports 0666 for every entry, or 0444 if it is read-only. Only
+ * the latter is real, and only for a file: Windows sets the attribute on folders that have a custom icon.
+ */
+const windowsModeOf = (stats: BigIntStats): number | undefined =>
+  stats.isFile() && (Number(stats.mode) & 0o200) === 0 ? 0o444 : undefined
+
 /** Returns the mode and the modification time of an entry, or undefined if the entry no longer exists. */
-function attributesOf (path: string): EntryAttributes | undefined {
+function attributesOf (path: string, { hasModes = true }: WalkOptions): EntryAttributes | undefined {
   try {
     const stats = lstatSync(onDisk(path), { bigint: true, throwIfNoEntry: false })
-    return stats && { mode: Number(stats.mode) & 0o7777, mtimeNs: stats.mtimeNs }
+    return stats && { mode: hasModes ? Number(stats.mode) & 0o7777 : windowsModeOf(stats), mtimeNs: stats.mtimeNs }
   } catch (cause) {
     throw fileError('lstat', path, cause)
   }
@@ -229,7 +238,7 @@ function entryOf (
   if (kind === 'other') throw new UsageError(`${path.toWellFormed()} is neither a file nor a directory`)
   const entry = {
     path: relative === '' ? root : `${root}/${relative}`,
-    ...storesAttributes(options) && attributesOf(path)
+    ...storesAttributes(options) && attributesOf(path, options)
   }
   if (kind === 'directory') return { kind, ...entry }
   if (kind === 'symlink') return { kind, ...entry, target: linkTargetOf(path) }

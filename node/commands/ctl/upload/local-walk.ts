@@ -27,6 +27,8 @@ export interface WalkPolicy extends Pick<WalkOptions, 'skipUnreadable'> {
   readonly includesHidden: (name: string) => boolean
   /** Leave out sockets, FIFOs and devices, instead of treating them as unreadable. @default false */
   readonly skipsSpecial?: boolean
+  /** @default process.platform */
+  readonly platform?: NodeJS.Platform
 }
 
 export interface ReadOptions {
@@ -58,7 +60,9 @@ export class LocalWalk {
   /** The paths of the sources that are data folders of a peer or of kubo, and therefore contain a private key. */
   readonly withKeys = new Set<string>()
   readonly hasAttributes: boolean
-  readonly #options: Pick<WalkOptions, 'preserveMode' | 'preserveMtime' | 'skipUnreadable'>
+  /** True if `--preserve-mode` is given on Windows, where it stores only which files are read-only. */
+  readonly lacksModes: boolean
+  readonly #options: Pick<WalkOptions, 'preserveMode' | 'preserveMtime' | 'hasModes' | 'skipUnreadable'>
   readonly #policy: WalkPolicy
   readonly #exclusions: Exclusions
   readonly #special = new Set<string>()
@@ -76,7 +80,8 @@ export class LocalWalk {
     policy: WalkPolicy,
     exclusions: Exclusions
   ) {
-    this.#options = { preserveMode, preserveMtime, skipUnreadable: policy.skipUnreadable }
+    this.lacksModes = preserveMode && (policy.platform ?? process.platform) === 'win32'
+    this.#options = { preserveMode, preserveMtime, hasModes: !this.lacksModes, skipUnreadable: policy.skipUnreadable }
     this.hasAttributes = storesAttributes(this.#options)
     this.#policy = policy
     this.#exclusions = exclusions
@@ -116,6 +121,9 @@ export class LocalWalk {
   warnings (): string {
     return [
       ...this.#notes,
+      ...this.lacksModes
+        ? ['warning: Windows has no file modes, so --preserve-mode stores only which files are read-only']
+        : [],
       ...Array.from(
         this.withKeys,
         (path) => `warning: ${path} is the folder of a server. Every member can read the private key in it`

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, test, vi } from 'vitest'
 import { runCtl } from '../../../../node/commands/ctl/program.ts'
+import { LocalWalk } from '../../../../node/commands/ctl/upload/local-walk.ts'
 import { createApi } from '../../../../src/api/api.ts'
 import { scopedCluster } from '../../../../src/api/auth/scoped-cluster.ts'
 import type { Grant } from '../../../../src/api/auth/tokens.ts'
@@ -179,6 +180,20 @@ describe('modes and times', () => {
     const { add, run, folder } = await setUp(tree)
     await run('pinswarm', 'get', (await add('-Q', ...both)).stdout.trim(), '-o', join(folder, 'out'))
     expect(statSync(join(folder, 'out/run'))).toMatchObject({ mode: 0o100750, mtimeMs: 1_000_000 })
+  })
+
+  test('include only the mode of read-only files on Windows', async () => {
+    const { site } = await setUp('mkdir icon; touch a locked; chmod 666 a; chmod 444 icon locked')
+    const flags = { exclude: [], ignoreFile: [], preserveMode: true, preserveMtime: false }
+    const walk = await LocalWalk.of(flags, { includesHidden: () => true, platform: 'win32' })
+    const modes = (await collect(walk.open(site).entries('site'))).map(({ path, mode }) => [path, mode])
+    expect(modes).toEqual([
+      ['site', undefined],
+      ['site/a', undefined],
+      ['site/icon', undefined],
+      ['site/locked', 0o444]
+    ])
+    expect(walk.warnings()).toContain('Windows has no file modes')
   })
 
   test('are refused if they would be dropped', async () => {

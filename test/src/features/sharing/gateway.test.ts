@@ -1,6 +1,8 @@
 /** Tests the responses of the gateway. */
 import { CarBlockIterator } from '@ipld/car'
 import * as dagCbor from '@ipld/dag-cbor'
+import * as dagPb from '@ipld/dag-pb'
+import { UnixFS } from 'ipfs-unixfs'
 import { expect, it } from 'vitest'
 import { clientOf } from '../../../../src/api/gateway/limits.ts'
 import { collect } from '../../../contract/values.ts'
@@ -92,6 +94,16 @@ it('refuses a TAR archive with a name that leads outside its directory', async (
   for (const name of ['..', '../x']) {
     const root = await peer.share(await peer.directory({ [name]: 'x' }))
     expect(await peer.text(`/ipfs/${root}?format=tar`)).toMatch(/^500 .* cannot be extracted safely/)
+  }
+})
+
+it('gives a folder with a mode from Windows the default mode in a TAR archive', async () => {
+  const peer = new TestContent()
+  for (const [mode, expected] of [[0o666, 0o755], [0o700, 0o700]] as const) {
+    const Data = new UnixFS({ type: 'directory', mode }).marshal()
+    const root = await peer.share(await peer.block(dagPb.encode({ Data, Links: [] }), dagPb.code))
+    const archive = await (await peer.get(`/ipfs/${root}?format=tar`)).text()
+    expect(Number.parseInt(archive.slice(100, 107), 8)).toBe(expected)
   }
 })
 
