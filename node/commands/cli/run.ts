@@ -7,6 +7,7 @@ import { dashed, helpFlag, UsageError } from './flags.ts'
 import { helpText } from './help.ts'
 import type { Parsed } from './parse.ts'
 import { byName, parseFlags } from './parse.ts'
+import { expandArguments, expandFlags } from './paths.ts'
 
 /** A parsed command line. */
 export interface Invocation<C> {
@@ -70,7 +71,8 @@ export async function runProgram<C> (
   program: Program<C>,
   args: readonly string[],
   streams: Streams,
-  execute: (invocation: Invocation<C>) => Promise<number>
+  execute: (invocation: Invocation<C>) => Promise<number>,
+  platform = process.platform
 ): Promise<number> {
   const findFlag = (name: string): Flag<unknown> | undefined =>
     allCommands(program).map(([, { flags = {} }]) => byName(flags).get(name)?.[1]).find((flag) => flag !== undefined)
@@ -116,6 +118,11 @@ export async function runProgram<C> (
         rest = next[2]
       } else if (first === 'help' || first === 'h') rest = [...others, '--help']
       else break
+    }
+    if (platform === 'win32') {
+      const values = expandFlags(parsed.values, { ...program.flags, ...command.flags })
+      parsed = { ...parsed, values, args: expandArguments(parsed.args, command.usage) }
+      globals = expandFlags(globals, program.flags ?? {})
     }
   } catch (error) {
     if (!(error instanceof UsageError)) throw error
