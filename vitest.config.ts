@@ -14,6 +14,7 @@ const networkTimeout = (15 + Number(process.env['NETWORK_SOAK_MINUTES'] ?? 0)) *
 function project (suite: TestSuite, index: number): TestProjectInlineConfiguration {
   const { name, tier, browser, sharesModules, workers = availableParallelism() } = suite
   const include = [...filesOf(suite)]
+  const timeout = include.some((file) => /^test\/(?:network|systems)\//.test(file)) ? networkTimeout : stepTimeout
   const test = {
     name,
     include,
@@ -21,8 +22,8 @@ function project (suite: TestSuite, index: number): TestProjectInlineConfigurati
     provide: { waitTimeout },
     // The later tiers poll daemons, whose responses take CPU time.
     expect: { poll: { timeout: waitTimeout, interval: tier === 'quick' || browser !== undefined ? 50 : 200 } },
-    testTimeout: include.some((file) => file.startsWith('test/network/')) ? networkTimeout : stepTimeout,
-    hookTimeout: stepTimeout,
+    testTimeout: timeout,
+    hookTimeout: timeout,
     isolate: sharesModules !== true,
     maxWorkers: workers,
     // The network scenarios limit their use of the CPU themselves.

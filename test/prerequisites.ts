@@ -6,7 +6,7 @@
  * describe.runIf(has('kubo'))(`a peer with kubo${needs('kubo')}`, () => {})
  */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, rmdirSync } from 'node:fs'
+import { existsSync, globSync, mkdtempSync, rmdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { lastRelease } from './releases.ts'
@@ -27,6 +27,12 @@ export function firefoxProgram (): string | undefined {
   if (given === '') return onPath('firefox-esr') ?? onPath('firefox')
   return existsSync(given) ? given : undefined
 }
+
+/** Returns the path of WebKitGTK's browser, which is not on PATH, or undefined. */
+export const miniBrowser = (): string | undefined => globSync('/usr/{lib/*,libexec}/webkit*gtk-*/MiniBrowser')[0]
+
+/** The folder with Debian's libraries for Arm64 programs. */
+export const armLibraries = '/usr/aarch64-linux-gnu'
 
 const installed = (...programs: readonly string[]): boolean => programs.every((name) => onPath(name) !== undefined)
 
@@ -73,6 +79,20 @@ const prerequisites = {
   buildah: {
     isMet: () => installed('buildah', 'debootstrap'),
     remedy: 'install buildah and debootstrap (Debian packages them)'
+  },
+  wine: {
+    isMet: () => process.arch === 'x64' && installed('wine', 'wineserver'),
+    remedy: 'install wine and wine64 (Debian packages them) on an x64 machine'
+  },
+  qemu: {
+    isMet: () =>
+      installed('qemu-aarch64-static')
+      && ['libstdc++.so.6', 'libatomic.so.1'].every((name) => existsSync(join(armLibraries, 'lib', name))),
+    remedy: "install Debian's qemu-user-static, libc6-arm64-cross, libstdc++6-arm64-cross and libatomic1-arm64-cross"
+  },
+  webkit: {
+    isMet: () => installed('WebKitWebDriver', 'Xvfb') && miniBrowser() !== undefined,
+    remedy: "install Debian's webkit2gtk-driver, glib-networking, xvfb and fonts-dejavu-core"
   },
   nginx: { isMet: () => installed('nginx'), remedy: 'install nginx and put it on PATH' },
   caddy: { isMet: () => installed('caddy'), remedy: 'install Caddy and put it on PATH' }

@@ -156,6 +156,7 @@ const publicApi = ['{src,node,web}/{index,public-types}.ts', 'src/api/{client.ts
 const sharedWithGo = ['src/{api/json,base/encoding/{go,msgpack},model/pin,network/{monitor,rpc,transport},pinset}']
 const documents = ['docs/**', '*.md']
 const ofPackage = { ...check, program: 'test/package.ts', alsoReads: documents }
+const ofSystem = { ...vitest, tier: 'all', alsoReads: documents } as const
 
 /** The suites whose servers time out under load, and the checks, which run at the lowest priority. */
 const withShortTimers: readonly Suite[] = [
@@ -260,6 +261,9 @@ const alone: readonly Suite[] = [
   { ...playwright, name: 'crowds', tier: 'all', include: crowds, workers: 1 },
   { ...playwright, name: 'firefox-pages', tier: 'all', browser: 'firefox', include: ['e2e/**/*'], workers: 1 },
   { ...vitest, name: 'network', tier: 'all', include: ['network/{load,phone}'], workers: 1 },
+  { ...ofSystem, name: 'windows', include: ['systems/windows'] },
+  { ...ofSystem, name: 'arm', include: ['systems/arm'] },
+  { ...ofSystem, name: 'webkit', include: ['systems/webkit'] },
   { ...vitest, name: 'public-ipfs', tier: 'all', include: ['network/public-ipfs/*'], workers: 1 },
   { ...vitest, name: 'community', tier: 'all', include: ['network/community/*'], workers: 1 },
   { ...vitest, name: 'aging-mistakes', tier: 'all', include: ['aging/planted'] },
