@@ -1,8 +1,6 @@
 /** Tests that suggested commands fit the user's shell. */
 import fc from 'fast-check'
 import { execFileSync } from 'node:child_process'
-import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { installedName } from '../../../node/commands/invocation.ts'
 import { shellOf } from '../../../node/system/shell.ts'
@@ -42,28 +40,4 @@ it('sh reads any quoted name as one argument', () => {
   const words = names.flatMap((name) => [shellWord(name, 'posix'), portableWord(name) ?? shellWord(name, 'posix')])
   const printed = execFileSync('sh', ['-c', `printf '%s\\0' ${words.join(' ')}`], { encoding: 'utf8' })
   expect(printed.split('\0').slice(0, -1)).toEqual(names.flatMap((name) => [name, name]))
-})
-
-const root = join(import.meta.dirname, '../../..')
-const linesOf = async (page: string, language: string): Promise<readonly string[]> =>
-  [...(await readFile(join(root, page), 'utf8')).matchAll(/^```(\w+)\n([^]*?)\n```$/gm)]
-    .flatMap(([, name, block = '']) => name === language ? block.split('\n') : [])
-
-/** Checks for syntax that cmd or PowerShell lacks, or reads differently: comments, `&&`, variables, lists and so on. */
-const needsPosix = (line: string): boolean =>
-  /[$`]/.test(line) || /[#'~,;*]|&&|^\w+=/.test(line.replaceAll(/"[^"]*"/g, ''))
-
-it('the commands of the README work in every shell, except for the one that has a variant for cmd', async () => {
-  expect((await linesOf('README.md', 'sh')).filter(needsPosix)).toEqual([expect.stringMatching(/^npm install /)])
-  expect(await linesOf('README.md', 'bat')).toEqual([expect.stringContaining(' npm install ')])
-})
-
-it('the examples in the help have no syntax that only a POSIX shell understands', async () => {
-  const lines = (await linesOf('docs/reference/cli.md', 'text')).filter((_, index, all) =>
-    all[index - 1]?.startsWith('# ')
-  )
-  expect(lines.length).toBeGreaterThan(100)
-  // On Windows, the program itself expands `~` in the paths of `add`.
-  const others = lines.filter((line) => !line.includes(' completion ')).map((line) => line.replace(/( add .*)~/, '$1'))
-  expect(others.filter(needsPosix)).toEqual([])
 })

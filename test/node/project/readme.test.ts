@@ -99,3 +99,24 @@ test('every link in the docs points to an existing file and heading', async () =
   )
   expect(broken).toEqual([])
 })
+
+const linesOf = (page: string, language: string): readonly string[] =>
+  [...(pages.get(page) ?? '').matchAll(/^```(\w+)\n([^]*?)\n```$/gm)]
+    .flatMap(([, name, block = '']) => name === language ? block.split('\n') : [])
+
+/** Checks for syntax that cmd or PowerShell lacks, or reads differently: comments, `&&`, variables, lists and so on. */
+const needsPosix = (line: string): boolean =>
+  /[$`]/.test(line) || /[#'~,;*]|&&|^\w+=/.test(line.replaceAll(/"[^"]*"/g, ''))
+
+test('the commands of the README work in every shell, except for the one that has a variant for cmd', () => {
+  expect(linesOf('README.md', 'sh').filter(needsPosix)).toEqual([expect.stringMatching(/^npm install /)])
+  expect(linesOf('README.md', 'bat')).toEqual([expect.stringContaining(' npm install ')])
+})
+
+test('the examples in the help have no comments, variables, single quotes or unquoted lists', () => {
+  const lines = linesOf('docs/reference/cli.md', 'text').filter((_, index, text) => text[index - 1]?.startsWith('# '))
+  expect(lines.length).toBeGreaterThan(100)
+  // On Windows, the program itself expands `~` in the paths of `add`.
+  const others = lines.filter((line) => !line.includes(' completion ')).map((line) => line.replace(/( add .*)~/, '$1'))
+  expect(others.filter(needsPosix)).toEqual([])
+})
