@@ -39,11 +39,14 @@ const shellWord = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
 /** All programs write to files, because Node.js in Wine cannot write to a Unix pipe. */
 export class Computer {
   readonly system: System
+  /** The default folder of pinswarm. */
+  readonly dataFolder: string
   /** The folder for the output of programs. */
   readonly #outputs: string
 
   constructor (system: System, outputs: string) {
     this.system = system
+    this.dataFolder = join(system.home, '.ipfs-cluster')
     this.#outputs = outputs
   }
 

@@ -1,7 +1,7 @@
-/** The setting of every suite: a Linux server and one more computer, in a home network without a route to the outside. */
-import { mkdir } from 'node:fs/promises'
+/** Creates the computers of a suite, in a home network without a route to the outside. */
+import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, beforeAll } from 'vitest'
+import { afterAll, beforeAll, beforeEach } from 'vitest'
 import { ensureBuilt } from '../built.ts'
 import type { Host } from '../network/host.ts'
 import { Internet } from '../network/internet.ts'
@@ -19,7 +19,10 @@ export const linux: Setup = async (host, folder, tarball) => {
   return { host, home: folder, installed, pinswarm, env: { HOME: folder } }
 }
 
-/** Creates one computer for each setup before the tests of a suite, and removes them afterwards. */
+/**
+ * Creates one computer for each setup before the tests of a suite, and removes them afterwards. Each test starts without
+ * their default data folders.
+ */
 export function homeNetwork<Name extends string> (setups: Readonly<Record<Name, Setup>>): (name: Name) => Computer {
   const computers = new Map<string, Computer>()
   let internet: Internet | undefined
@@ -34,6 +37,9 @@ export function homeNetwork<Name extends string> (setups: Readonly<Record<Name, 
       await mkdir(folder)
       computers.set(name, new Computer(await setup(host, folder, tarball), internet.folder))
     }
+  })
+  beforeEach(async () => {
+    for (const { dataFolder } of computers.values()) await rm(dataFolder, { recursive: true, force: true })
   })
   afterAll(async () => {
     for (const { system } of computers.values()) await system.shutDown?.()

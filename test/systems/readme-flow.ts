@@ -1,13 +1,11 @@
 /** The steps of the README, on a computer beside a Linux server. */
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { beforeEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { eventually } from '../network/schedule.ts'
 import type { Computer } from './computer.ts'
-
-const dataFolderOf = ({ system }: Computer): string => join(system.home, '.ipfs-cluster')
 
 export async function invitationOf (computer: Computer): Promise<string> {
   const printed = await computer.run(['invite', '--uses', '1'])
@@ -30,14 +28,8 @@ export async function waitForCopies (server: Computer, names: readonly string[])
   })
 }
 
-/** Defines the tests. Each of them starts without data folders. */
+/** Defines the tests that every system with Node.js must pass. */
 export function readmeFlow (computer: (name: 'member' | 'server') => Computer): void {
-  beforeEach(async () => {
-    for (const name of ['member', 'server'] as const) {
-      await rm(dataFolderOf(computer(name)), { recursive: true, force: true })
-    }
-  })
-
   test('runs the commands of the README, and invites a Linux server', async () => {
     const [member, server] = [computer('member'), computer('server')]
     const { installed } = member.system
@@ -58,7 +50,7 @@ export function readmeFlow (computer: (name: 'member' | 'server') => Computer): 
     expect((await member.run(['status'])).match(/> (?:member|server) +: PINNED/g)).toHaveLength(4)
 
     await first.stop()
-    expect(existsSync(join(dataFolderOf(member), 'cluster.lock'))).toBe(false)
+    expect(existsSync(join(member.dataFolder, 'cluster.lock'))).toBe(false)
     expect(await server.run(['cat', 'manual/versions.md'])).toBe(page)
   })
 

@@ -49,15 +49,18 @@ export async function openBrowser ({ host, home }: System): Promise<Page> {
 
   const post = async (path: string, body?: object): Promise<unknown> =>
     await request('POST', `/session/${sessionId}${path}`, body)
-  const find = async (xpath: string): Promise<string> => {
-    const found = await eventually(async () => await post('/element', { using: 'xpath', value: xpath }))
-    return `/element/${(found as Record<typeof elementKey, string>)[elementKey]}`
+  // As in Playwright, an action waits while its element is missing, covered or being replaced.
+  const act = async (xpath: string, action: string, body?: object): Promise<void> => {
+    await eventually(async () => {
+      const found = await post('/element', { using: 'xpath', value: xpath }) as Record<typeof elementKey, string>
+      await post(`/element/${found[elementKey]}/${action}`, body)
+    })
   }
   return {
     open: async (url) => void await post('/url', { url }),
     reload: async () => void await post('/refresh'),
-    click: async (xpath) => void await post(`${await find(xpath)}/click`),
-    selectFile: async (xpath, path) => void await post(`${await find(xpath)}/value`, { text: path }),
+    click: async (xpath) => await act(xpath, 'click'),
+    selectFile: async (xpath, path) => await act(xpath, 'value', { text: path }),
     shows: async (text) => {
       await eventually(async () => {
         expect(await post('/execute/sync', { script: 'return document.body.innerText', args: [] })).toContain(text)

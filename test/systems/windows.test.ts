@@ -1,11 +1,130 @@
 /** Runs the Windows builds of Node.js and of the addons in Wine. */
-import { describe } from 'vitest'
+import { globSync } from 'node:fs'
+import { chmod, mkdir, readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { eventually } from '../network/schedule.ts'
 import { has, needs } from '../prerequisites.ts'
+import type { Computer } from './computer.ts'
 import { homeNetwork, linux } from './home-network.ts'
-import { readmeFlow } from './readme-flow.ts'
+import { invitationOf, readmeFlow, waitForCopies } from './readme-flow.ts'
 import { windows } from './wine.ts'
+
+/** Creates these files below the home folder. Each contains its own path. */
+async function createFiles ({ system }: Computer, paths: readonly string[]): Promise<void> {
+  for (const path of paths) {
+    await mkdir(dirname(join(system.home, path)), { recursive: true })
+    await writeFile(join(system.home, path), path)
+  }
+}
+
+/** Returns a command that lets cmd parse `line`. As an argument, the line would get Wine's quoting first. */
+async function inCmd ({ system }: Computer, line: string): Promise<readonly string[]> {
+  await writeFile(join(system.home, 'typed.bat'), `@${line}\r\n`)
+  return ['wine', 'cmd', '/c', 'typed.bat']
+}
+
+/** Gives the process ID in a lock file to a program that runs until the test ends, as a reboot can. */
+async function reuseProcessId ({ system }: Computer, lockFile: string): Promise<void> {
+  const pidFile = join(system.home, 'other.pid')
+  const script = 'fs.writeFileSync(process.argv[1], `${process.pid}\\n`); setInterval(() => {}, 1000)'
+  const other = system.host.spawn(['wine', 'node', '--eval', script, `Z:${pidFile}`], system.env)
+  onTestFinished(() => void other.kill('SIGKILL'))
+  await eventually(async () => expect(await readFile(pidFile, 'utf8')).toContain('\n'))
+  const lock = JSON.parse(await readFile(lockFile, 'utf8')) as object
+  await writeFile(lockFile, JSON.stringify({ ...lock, pid: Number(await readFile(pidFile, 'utf8')) }))
+}
 
 describe.runIf(has('wine', 'network'))(`Windows${needs('wine', 'network')}`, () => {
   const computer = homeNetwork({ server: linux, member: windows })
   readmeFlow(computer)
+
+  test('stores the files of a OneDrive folder, and expands wildcards', async () => {
+    const pc = computer('member')
+    await createFiles(pc, ['cloud/cat.txt', 'work/plan.txt', 'one.md', 'two.md', 'three.txt'])
+    // Wine shows a Unix link to a folder as a reparse point that is no link, as Windows does with a OneDrive folder.
+    await symlink('../cloud', join(pc.system.home, 'work/photos'))
+    await pc.start()
+
+    await pc.run(['add', '-r', '--name', 'added', 'work'])
+    await pc.run(['publish', '--name', 'published', '~\\work'])
+    expect(await pc.run(['cat', 'added/photos/cat.txt', 'published/photos/cat.txt'])).toBe('cloud/cat.txt'.repeat(2))
+    expect((await pc.run(['add', '*.md'])).match(/\w+\.(?:md|txt)$/gm)).toEqual(['one.md', 'two.md'])
+  })
+
+  test('downloads a folder with entries that Windows cannot create, and stores modes that work on Linux', async () => {
+    const [pc, server] = [computer('member'), computer('server')]
+    const files = ['notes/10:30.txt', 'notes/aux.c', 'notes/plain.txt', 'notes/why?.txt']
+    await createFiles(server, files)
+    await symlink('plain.txt', join(server.system.home, 'notes/latest'))
+    await server.start()
+    await server.run(['add', '-r', 'notes'])
+    await pc.start(['join', await invitationOf(server)])
+    await waitForCopies(server, ['notes/'])
+
+    await pc.run(['backup', 'backup'])
+    for (const [target, flags] of [['from-cluster', []], ['from-backup', ['--backup', 'backup']]] as const) {
+      const { code, stderr } = await pc.attempt(['get', ...flags, '-o', target, 'notes'])
+      expect(code, stderr).toBe(1)
+      for (const entry of ['10:30.txt', 'aux.c', 'why?.txt', 'latest']) expect(stderr).toContain(entry)
+      const folder = join(pc.system.home, target)
+      const names = await readdir(folder)
+      expect(names.filter((name) => /[:?]|^aux\./.test(name))).toEqual([])
+      const contents = await Promise.all(names.map(async (name) => await readFile(join(folder, name), 'utf8')))
+      expect(contents.toSorted()).toEqual(files)
+    }
+
+    await createFiles(pc, ['letters/2026/draft.txt', 'letters/2026/sent.txt'])
+    await chmod(join(pc.system.home, 'letters/2026/sent.txt'), 0o444)
+    await pc.run(['add', '-r', '--preserve-mode', 'letters'])
+    await waitForCopies(server, ['letters/'])
+    await server.run(['get', 'letters'])
+    // The other bits depend on the umask.
+    const modeOf = async (path: string): Promise<number> => (await stat(join(server.system.home, path))).mode & 0o702
+    expect(await modeOf('letters/2026')).toBe(0o700)
+    expect(await modeOf('letters/2026/draft.txt')).toBe(0o600)
+    expect(await modeOf('letters/2026/sent.txt')).toBe(0o400)
+  })
+
+  test('starts after a shutdown although the process ID is reused, and reports lost changes below a non-ASCII path', async () => {
+    const pc = computer('member')
+    const [folder, config] = [join(pc.system.home, 'Данные é'), ['-c', 'Данные é']]
+    await createFiles(pc, ['kept.txt'])
+    const first = await pc.start(config)
+    await pc.run([...config, 'add', '--wait', 'kept.txt'])
+    expect((await pc.attempt(config)).stderr).toContain('a server is running')
+    await first.kill()
+
+    await reuseProcessId(pc, join(folder, 'cluster.lock'))
+    const second = await pc.start(config)
+    expect(await second.output()).not.toContain('has lost changes')
+    expect(await pc.run([...config, 'cat', 'kept.txt'])).toBe('kept.txt')
+    await pc.run([...config, 'rm', 'kept.txt'])
+    await second.kill()
+
+    // Damage only the last record. The loss of the first, a counter, would be noticed in another way.
+    const log = globSync(join(folder, 'leveldb/*.log')).toSorted().at(-1) ?? expect.fail('no write-ahead log')
+    await writeFile(log, (await readFile(log)).map((byte, index, { length }) => index === length - 1 ? ~byte : byte))
+    expect(await (await pc.start(config)).output()).toContain('has lost changes')
+  })
+
+  test('prints commands that work in cmd, and warns about a folder outside the profile', async () => {
+    const pc = computer('member')
+    const config = ['-c', 'C:\\Shared Data']
+    await createFiles(pc, ['my note.txt'])
+    const summary = await (await pc.start(config)).output()
+    expect(summary).toContain('outside your user profile')
+    const runPrinted = async (line: string | undefined): Promise<string> => {
+      const { code, stdout, stderr } = await pc.execute(await inCmd(pc, line ?? expect.fail(summary)))
+      expect(code, `${line}: ${stdout}${stderr}`).toBe(0)
+      return stdout
+    }
+    await runPrinted(/^ +Add a file +(.+)/m.exec(summary)?.[1]?.replace(/FILE$/, '"my note.txt"'))
+
+    const invitation = await runPrinted(/^ +A second peer +(.+)/m.exec(summary)?.[1])
+    const line = /^On this computer.*\n +(.+)/m.exec(invitation)?.[1] ?? expect.fail(invitation)
+    const second = await pc.launch(await inCmd(pc, line))
+    expect(await second.output()).not.toContain('outside your user profile')
+    await eventually(async () => expect(await pc.run([...config, 'ls'])).toMatch(/^my note\.txt .* 2 +safe\b/m))
+  })
 })
