@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { existsSync, fstatSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { printableLines } from '../../src/base/encoding/printable.ts'
+import { isSupervised } from '../autostart/supervised.ts'
 import { defaultColumns } from '../commands/cli/wrap.ts'
 
 /**
@@ -59,8 +60,11 @@ export const processStreams = {
   },
   onSignal: (listener: (signal: string) => void): () => void => {
     for (const signal of signals) process.on(signal, listener)
+    const onEnd = (): void => listener('a stop request')
+    const supervisor = isSupervised(process.env) ? process.stdin.once('end', onEnd).resume() : undefined
     return () => {
       for (const signal of signals) process.off(signal, listener)
+      supervisor?.off('end', onEnd)
     }
   },
   serving: (): void => {

@@ -22,7 +22,7 @@ import { isCurrent, recordBuild, wholePackage } from './up-to-date.ts'
 
 const root = join(import.meta.dirname, '../..')
 const dist = join(root, 'dist')
-const programs = ['pinswarm', 'ipfs-cluster-service', 'ipfs-cluster-follow', 'ipfs-cluster-ctl']
+const programs = ['pinswarm', 'ipfs-cluster-service', 'ipfs-cluster-follow', 'ipfs-cluster-ctl', 'supervisor']
 
 /** Matches the native addons, which are never bundled. */
 const addons = /^(?:node-datachannel|classic-level\/binding\.js)(?:\/|$)/

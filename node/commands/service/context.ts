@@ -54,7 +54,9 @@ export class CommandError extends StepError {
 
 /** Explains a lock that a running server holds. Go's message would name another program. */
 export const runningText = ({ path }: FolderLockedError): string =>
-  `a server is running in ${dirname(path)}. Stop it first. If none is running, remove ${path}`
+  `a server is running in ${
+    dirname(path)
+  }. Stop it first, with Ctrl-C or \`pinswarm autostart off\`. If none is running, remove ${path}`
 
 /** Prints an error that ends the program, and returns the exit code. */
 export function reportError (program: string, error: unknown, { err }: Pick<Streams, 'err'>): number {

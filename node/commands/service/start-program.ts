@@ -31,6 +31,31 @@ const listed = (name: string, client: Command): Command<ServiceContext> => ({
     )
 })
 
+const autostart = command({
+  summary: 'Keep the server running without a terminal, also after a reboot',
+  notes:
+    `This needs no root or administrator rights. It uses a systemd user unit on Linux, a launchd agent on macOS, and a
+scheduled task on Windows. Each folder has its own autostart; select the folder with --config.`,
+  commands: {
+    on: command({
+      summary: 'Start or restart the server in the background, and turn autostart on',
+      notes:
+        `The server restarts after a crash. If it already runs in a terminal, the background server takes over when you stop
+it there. Run this command again after you have upgraded pinswarm or edited service.json.`,
+      run: async (context) => await (await import('./autostart.ts')).turnOn(context)
+    }),
+    off: command({
+      summary: 'Stop the background server, and turn autostart off',
+      run: async (context) => await (await import('./autostart.ts')).turnOff(context)
+    }),
+    status: command({
+      summary: 'Show whether the server runs, when it starts, and where its log is',
+      notes: 'The exit code is 0 if the server runs and the system will start it again, and 1 otherwise.',
+      run: async (context) => await (await import('./autostart.ts')).showStatus(context)
+    })
+  }
+})
+
 export const startProgram: Program<ServiceContext> = {
   name: 'pinswarm',
   version: `pinswarm version ${version}`,
@@ -46,11 +71,12 @@ terminal for the commands.`,
   sections: {
     'Everyday commands': ['add', 'publish', 'ls', 'get', 'status', 'backup', 'restore'],
     Files: ['cat', 'rm', 'name', 'share', 'unshare', 'pin', 'recover', 'import-kubo'],
-    Machines: ['invite', 'join', 'peers', 'settings', 'health']
+    Machines: ['invite', 'join', 'autostart', 'peers', 'settings', 'health']
   },
   examples: [
     ['', 'start pinswarm on this machine'],
     ['invite', 'print the command that adds another machine'],
+    ['autostart on', 'keep it running in the background, also after a reboot'],
     ['add -r photos', 'add a folder'],
     ['ls photos', 'list the files in it'],
     ['get photos/cat.jpg', 'download one of them'],
@@ -75,6 +101,7 @@ The IPFS Cluster programs are available as \`pinswarm service\`, \`pinswarm ctl\
           context.flags as StartFlags & JoinFlags
         )
     }),
+    autostart,
     ...folderCommands,
     ...Object.fromEntries([...clientCommands].map(([name, client]) => [name, listed(name, client)]))
   },

@@ -9,16 +9,17 @@ import { webPageWarning } from '../../../src/config/open-apis.ts'
 import { JoinFailedError } from '../../../src/pinset/consensus/raft/errors.ts'
 import { webUiFolder } from '../../apis/webui.ts'
 import { linkBase, publicListeners } from '../../features/sharing/listeners.ts'
-import { defaultFolder, folderAt, inspectFolder } from '../../folder/folder.ts'
+import { inspectFolder } from '../../folder/folder.ts'
 import { localToken } from '../../folder/local-tokens.ts'
 import { needsSetup, parsePeers, setUpFolder } from '../../folder/setup.ts'
 import { publicNetworkNotice } from '../../ipfs/public/notice.ts'
 import type { NodePeer } from '../../node-peer.ts'
 import { wrapLine } from '../cli/wrap.ts'
 import { humanBytes } from '../ctl/format/humanize.ts'
-import { invocation, quoted } from '../invocation.ts'
+import { invocation } from '../invocation.ts'
 import type { ServiceContext } from './context.ts'
 import { CommandError, doing } from './context.ts'
+import { commandFor } from './folder-command.ts'
 import { takeFreePorts } from './free-ports.ts'
 import { reportJoin, unreachedText } from './join/join-report.ts'
 import type { JoinFlags } from './join/join.ts'
@@ -47,13 +48,12 @@ const pinsText = { shared: 'shared pins', all: 'all pins' }
 function readyBlock (
   peer: NodePeer,
   folder: string,
-  isDefaultFolder: boolean,
+  pinswarm: string,
   token: string | undefined,
   columns: number | undefined
 ): string {
   const { ipfsConnector: ipfs, consensus, api: { restapi } } = peer.config
   const isTls = restapi !== undefined && restapi.sslCertFile !== ''
-  const pinswarm = `${invocation.pinswarm}${isDefaultFolder ? '' : ` -c ${quoted(folder)}`}`
   const content = ipfs.kind === 'ipfshttp'
     ? [`kubo at ${ipfs.ipfshttp.nodeMultiaddress.toString()}, using its own network settings`]
     : ipfs.helia.network === 'private'
@@ -93,6 +93,7 @@ function readyBlock (
     ['Folder', [folder]],
     ['Add a file', peer.config.cluster.followerMode ? [] : [`${pinswarm} add FILE`]],
     [isTerminal ? 'Add a machine' : 'A second peer', [`${pinswarm} invite`]],
+    ['Keep running', [`${pinswarm} autostart on`]],
     ['Warning', warning === undefined ? [] : prose([`${warning}.`])]
   ]
   return [
@@ -131,11 +132,6 @@ export async function start (
   }
   // A new peer automatically picks free ports if another peer already uses the default ports.
   if (isNew || flags.randomports) await takeFreePorts(context)
-  // Suggested commands can omit `-c <folder>` only if this folder is the default, both with and without
-  // IPFS_CLUSTER_PATH.
-  const isDefaultFolder = [environment, { HOME: environment['HOME'] }].every((each) =>
-    folder.path === folderAt(defaultFolder(each)).path
-  )
   const { runPeer } = await import('./run-peer.ts')
   await runPeer(context, {
     command: invocation.start,
@@ -143,7 +139,7 @@ export async function start (
     trust: !flags.noTrust,
     onReady: async (peer) => {
       context.out(
-        readyBlock(peer, folder.path, isDefaultFolder, await shownToken(context, peer.config), context.columns)
+        readyBlock(peer, folder.path, commandFor(context), await shownToken(context, peer.config), context.columns)
       )
       onReady?.(peer)
     }

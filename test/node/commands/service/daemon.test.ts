@@ -8,6 +8,9 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { queryState } from '../../../../node/autostart/control.ts'
+import { saveRegistration, serviceAt } from '../../../../node/autostart/registration.ts'
+import { version } from '../../../../src/base/version.ts'
 import { decodeJoinLink } from '../../../../src/network/join/join-link.ts'
 import { freePort } from '../../../ports.ts'
 import { end, programPath, run } from '../../../processes.ts'
@@ -103,6 +106,18 @@ const waitForLog = async (daemon: Daemon, text: string | RegExp): Promise<void> 
 const ready = '** IPFS Cluster is READY **'
 
 describe('a daemon', () => {
+  test('reports its start to the supervisor of autostart, and shuts down if the supervisor is killed', async () => {
+    const peer = await makePeer('alpha')
+    const service = serviceAt(join(home, 'service'))
+    await saveRegistration(service, { folder: peer.folder, script: '', nodes: [] })
+    const supervisor = launch(peer, [service.directory], 'supervisor')
+    await vi.waitFor(async () => expect(await queryState(service)).toEqual({ phase: 'running', version }), waitOptions)
+    expect(await readFile(service.log, 'utf8')).toContain('Initializing')
+    supervisor.child.kill('SIGKILL')
+    await vi.waitFor(async () => expect(await readdir(peer.folder)).not.toContain('cluster.lock'), waitOptions)
+    expect(await queryState(service)).toBeUndefined()
+  })
+
   test('logs the lines that scripts rely on, restarts after SIGKILL, and exits cleanly on SIGTERM', async () => {
     const peer = await makePeer('alpha')
     const daemon = launch(peer)

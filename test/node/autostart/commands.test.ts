@@ -1,0 +1,257 @@
+/** Tests the `autostart` commands and the real supervisor, with mocks of the service manager and of the server. */
+import { existsSync } from 'node:fs'
+import { mkdtemp, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { queryState } from '../../../node/autostart/control.ts'
+import { readRegistration, saveRegistration, type Service, serviceOf } from '../../../node/autostart/registration.ts'
+import type { ServiceManager } from '../../../node/autostart/service-manager.ts'
+import { supervise } from '../../../node/autostart/supervisor.ts'
+import { showStatus, turnOff, turnOn } from '../../../node/commands/service/autostart.ts'
+import { folderAt } from '../../../node/folder/folder.ts'
+import { setUpFolder } from '../../../node/folder/setup.ts'
+import { createLogger } from '../../../node/observations/logger.ts'
+import { type Clock, systemClock } from '../../../src/base/component.ts'
+import { version } from '../../../src/base/version.ts'
+
+/** A server that appends its process ID to `starts` in its folder, and fails while the file `fault` exists there. */
+const mockServer = `
+  folder=$2
+  echo $$ >> "$folder/starts"
+  if [ -e "$folder/fault" ]; then echo "error starting cluster: port 9096 is in use" >&2; exit 1; fi
+  if [ -e "$folder/removed" ]; then exit 0; fi
+  echo "a line of the log" >&2
+  echo ${version}
+  read line
+  echo "shut down gracefully" >&2`
+
+const clock: Clock = { ...systemClock, sleep: async (ms, options) => await systemClock.sleep(ms / 50, options) }
+
+let [home, folder] = ['', '']
+let enabled = new Set<string>()
+let supervisors: Array<readonly [AbortController, Promise<void>]> = []
+
+function startSupervisor (service: Service, shell = '/bin/sh'): Promise<void> {
+  const stop = new AbortController()
+  const running = supervise({ service, program: [shell, '-c', mockServer, 'server'], clock }, stop)
+  supervisors.push([stop, running.catch(() => {})])
+  return running
+}
+
+const manager: ServiceManager = {
+  describe: ({ name }) => `mock ${name}`,
+  check: async () => {},
+  install: (service) => {
+    enabled.add(service.name)
+    void startSupervisor(service)
+    return Promise.resolve()
+  },
+  uninstall: ({ name }) => Promise.resolve(void enabled.delete(name)),
+  isEnabled: ({ name }) => Promise.resolve(enabled.has(name)),
+  startsAtBoot: () => Promise.resolve(false),
+  bootAdvice: 'To start it at boot, do this.'
+}
+
+async function createServer (name: string): Promise<string> {
+  await setUpFolder(folderAt(join(home, name)), { ipfs: 'helia', environment: {} })
+  return join(home, name)
+}
+
+beforeEach(async () => {
+  home = await mkdtemp(join(tmpdir(), 'pinswarm-autostart-'))
+  folder = await createServer('my server')
+  enabled = new Set()
+  supervisors = []
+})
+afterEach(async () => {
+  for (const [stop, running] of supervisors) {
+    stop.abort()
+    await running
+  }
+  await rm(home, { recursive: true, force: true })
+})
+
+interface RunOptions {
+  readonly path?: string
+  readonly variables?: Readonly<Record<string, string>>
+  readonly system?: Partial<ServiceManager>
+}
+
+async function run (command: typeof turnOn | typeof turnOff, { path = folder, variables, system }: RunOptions = {}) {
+  let stdout = ''
+  const code = await command(
+    {
+      folder: folderAt(path),
+      environment: { HOME: home, ...variables },
+      logger: createLogger({ write: () => {} }),
+      out: (text) => stdout += text,
+      err: () => {}
+    },
+    { ...manager, ...system }
+  )
+  return { code, stdout }
+}
+
+const service = async (): Promise<Service> => await serviceOf(folder, { HOME: home })
+const phase = async (): Promise<string | undefined> => (await queryState(await service()))?.phase
+const log = async (): Promise<string> => await readFile((await service()).log, 'utf8')
+const starts = async (path = folder): Promise<number[]> =>
+  (await readFile(join(path, 'starts'), 'utf8')).trim().split('\n').map(Number)
+
+it('starts the server, says when it starts and where its log is, and stops it gracefully', async () => {
+  expect(await run(showStatus)).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('Autostart is off') as string
+  })
+  const { code, stdout } = await run(turnOn)
+  expect(code, stdout).toBe(0)
+  expect(stdout).toContain('running in the background')
+  expect(stdout).toContain('only when you log in')
+  expect(stdout).toContain(manager.bootAdvice)
+  expect(stdout).toContain((await service()).log)
+  const atBoot = await run(showStatus, { system: { startsAtBoot: () => Promise.resolve(true) } })
+  expect(atBoot.stdout).toMatch(/Starts +at boot/)
+  expect(atBoot.stdout).not.toContain(manager.bootAdvice)
+
+  expect((await run(turnOff)).stdout).toContain('Autostart is off')
+  expect(await log()).toMatch(/a line of the log\nshut down gracefully\n/)
+  expect([await phase(), enabled.size]).toEqual([undefined, 0])
+  expect((await run(turnOff)).stdout).toContain('already off')
+})
+
+it('restarts the server if autostart is turned on again, also through a link to the folder', async () => {
+  await run(turnOn)
+  await symlink(folder, join(home, 'link'))
+  expect((await run(turnOn, { path: join(home, 'link') })).code).toBe(0)
+  expect(await starts()).toHaveLength(2)
+  expect(await log()).toContain('shut down gracefully')
+  expect(enabled.size).toBe(1)
+})
+
+it('restarts a server that was killed', async () => {
+  await run(turnOn)
+  for (const pid of await starts()) process.kill(pid, 'SIGKILL')
+  await vi.waitFor(async () => expect([(await starts()).length, await phase()]).toEqual([2, 'running']))
+  expect(await log()).toContain('restarts in 1 s: it was ended by SIGKILL')
+})
+
+it('reports why the server fails, and keeps trying with growing delays', async () => {
+  await writeFile(join(folder, 'fault'), '')
+  const { code, stdout } = await run(turnOn)
+  expect(code).toBe(1)
+  expect(stdout).toContain('restarted automatically: starting cluster: port 9096 is in use')
+  await vi.waitFor(async () => expect(await log()).toContain('restarts in 4 s'))
+  await rm(join(folder, 'fault'))
+  await vi.waitFor(async () => expect((await run(showStatus)).code).toBe(0))
+})
+
+it('does not restart a server that has exited without an error', async () => {
+  await run(turnOn)
+  await writeFile(join(folder, 'removed'), '')
+  for (const pid of await starts()) process.kill(pid, 'SIGKILL')
+  await Promise.all(supervisors.map(([, running]) => running))
+  expect(await starts()).toHaveLength(2)
+  expect(await run(showStatus)).toMatchObject({ code: 1, stdout: expect.stringContaining('not running') as string })
+})
+
+it('leaves a server in a terminal alone, and takes over when it stops', async () => {
+  await writeFile(join(folder, 'cluster.lock'), JSON.stringify({ pid: process.ppid, started: '' }))
+  const { code, stdout } = await run(turnOn)
+  expect(code, stdout).toBe(0)
+  expect(stdout).toContain('probably in a terminal')
+  expect(existsSync(join(folder, 'starts'))).toBe(false)
+  await rm(join(folder, 'cluster.lock'))
+  await vi.waitFor(async () => expect(await phase()).toBe('running'))
+})
+
+it('waits for a folder whose disk is missing, without creating it', async () => {
+  await run(turnOn)
+  const [pid = NaN] = await starts()
+  await rename(folder, join(home, 'unplugged'))
+  process.kill(pid, 'SIGKILL')
+  await vi.waitFor(async () => expect(await phase()).toBe('folder-missing'))
+  expect((await run(showStatus)).code).toBe(1)
+  expect(existsSync(folder)).toBe(false)
+  await rename(join(home, 'unplugged'), folder)
+  await vi.waitFor(async () => expect(await phase()).toBe('running'))
+})
+
+it('keeps the servers of several folders apart, and turns off that of a deleted folder', async () => {
+  const other = await createServer('other')
+  await run(turnOn)
+  expect((await run(turnOn, { path: other })).stdout).toContain(`--config:\n  ${folder}\n`)
+  await rm(other, { recursive: true })
+  expect((await run(turnOff, { path: other })).stdout).toContain('Autostart is off')
+  expect([await phase(), await starts(), [...enabled]]).toEqual([
+    'running',
+    [expect.any(Number)],
+    [(await service()).name]
+  ])
+})
+
+it('runs one supervisor for a folder, and none after autostart was turned off', async () => {
+  await run(turnOn)
+  await startSupervisor(await service())
+  expect(await phase()).toBe('running')
+  await run(turnOff)
+  await startSupervisor(await service())
+  expect(await starts()).toHaveLength(1)
+})
+
+it('ends the supervisor with an error if Node.js has disappeared, so that the system looks for it again', async () => {
+  await saveRegistration(await service(), { folder, script: '', nodes: [] })
+  await expect(startSupervisor(await service(), join(home, 'gone'))).rejects.toThrow('ENOENT')
+  expect(await phase()).toBeUndefined()
+})
+
+it.each([
+  ['Node.js has moved', { nodes: ['/gone/node'] }],
+  ['pinswarm has moved', { script: '/gone/supervisor.js' }]
+])('reports that %s, and repairs that', async (fault, change) => {
+  await run(turnOn)
+  await saveRegistration(await service(), {
+    folder,
+    script: '',
+    nodes: [],
+    ...await readRegistration(await service()),
+    ...change
+  })
+  const { code, stdout } = await run(showStatus)
+  expect(code).toBe(1)
+  expect(stdout).toMatch(new RegExp(`${fault}: /gone/.*\nTo repair this, run: .* autostart on`))
+  expect((await run(turnOn)).code).toBe(0)
+})
+
+it('reports a service that was disabled with the tools of the system', async () => {
+  await run(turnOn)
+  enabled.clear()
+  expect(await run(showStatus)).toMatchObject({ code: 1, stdout: expect.stringContaining('as enabled') as string })
+})
+
+it('refuses a folder without a server, instead of creating a cluster', async () => {
+  await expect(run(turnOn, { path: join(home, 'empty') })).rejects.toThrow('there is no server in')
+  expect([existsSync(join(home, 'empty')), enabled.size]).toEqual([false, 0])
+})
+
+it('refuses only those variables that change the configuration', async () => {
+  const harmless = { CLUSTER_CREDENTIALS: 'ana:secret', CLUSTER_CRDT_CLUSTERNAME: 'ipfs-cluster' }
+  await expect(run(turnOn, { variables: { ...harmless, CLUSTER_RESTAPI_BASICAUTHCREDENTIALS: 'ana:secret' } }))
+    .rejects.toThrow('would run without CLUSTER_RESTAPI_BASICAUTHCREDENTIALS. Put')
+  expect((await run(turnOn, { variables: harmless })).code).toBe(0)
+})
+
+it('keeps the server running if the session cannot manage services', async () => {
+  await run(turnOn)
+  await expect(run(turnOn, { system: { check: () => Promise.reject(new Error('no session')) } })).rejects.toThrow(
+    'no session'
+  )
+  expect((await run(showStatus)).code).toBe(0)
+})
+
+it('leaves autostart off if the system refuses the service', async () => {
+  await expect(run(turnOn, { system: { install: () => Promise.reject(new Error('denied')) } })).rejects.toThrow(
+    'denied'
+  )
+  expect((await run(showStatus)).stdout).toContain('Autostart is off')
+})
