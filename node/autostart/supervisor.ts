@@ -17,7 +17,7 @@ import { fileVersion } from '../system/files.ts'
 import { appendLine } from './bounded-log.ts'
 import { serveControl, stopTimeout, type SupervisorState } from './control.ts'
 import { readRegistration, type Service } from './registration.ts'
-import { supervisedVariable } from './supervised.ts'
+import { startedPrefix, supervisedVariable } from './supervised.ts'
 
 export interface SupervisorComponents {
   readonly service: Service
@@ -116,7 +116,10 @@ class Supervisor {
       windowsHide: true
     })
     let errorLine: string | undefined
-    createInterface(child.stdout).on('line', (version) => this.state = { phase: 'running', version })
+    createInterface(child.stdout).on('line', (line) => {
+      if (line.startsWith(startedPrefix)) this.state = { phase: 'running', version: line.slice(startedPrefix.length) }
+      else appendLine(service.log, line)
+    })
     createInterface(child.stderr).on('line', (line) => {
       appendLine(service.log, line)
       // The program prints the error that ends it last, and without the timestamp of a log line.

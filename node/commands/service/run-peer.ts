@@ -5,7 +5,7 @@ import type { AbortOptions } from '../../../src/base/component.ts'
 import { version } from '../../../src/base/version.ts'
 import type { Config } from '../../../src/config/config.ts'
 import { multiaddrText } from '../../../src/config/schema/value-types.ts'
-import { isSupervised } from '../../autostart/supervised.ts'
+import { isSupervised, startedPrefix } from '../../autostart/supervised.ts'
 import type { Loaded } from '../../folder/folder.ts'
 import { loadFolder } from '../../folder/folder.ts'
 import { FolderLockedError } from '../../folder/lock.ts'
@@ -103,7 +103,7 @@ async function runUntilStopped (context: ServiceContext, options: RunOptions): P
     void peer.ended.then((reason) => abort.abort(end = reason))
     try {
       await reloader.start()
-      if (isSupervised(environment)) context.out(`${version}\n`)
+      if (isSupervised(environment)) context.out(`${startedPrefix}${version}\n`)
       await serve(peer, context, options, abort.signal)
       if (end !== undefined && end.name !== 'RemovedError') throw new CommandError('running the server', end)
     } finally {

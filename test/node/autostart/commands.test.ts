@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { queryState } from '../../../node/autostart/control.ts'
 import { readRegistration, saveRegistration, type Service, serviceOf } from '../../../node/autostart/registration.ts'
 import type { ServiceManager } from '../../../node/autostart/service-manager.ts'
+import { startedPrefix } from '../../../node/autostart/supervised.ts'
 import { supervise } from '../../../node/autostart/supervisor.ts'
 import { showStatus, turnOff, turnOn } from '../../../node/commands/service/autostart.ts'
 import { folderAt } from '../../../node/folder/folder.ts'
@@ -19,10 +20,11 @@ import { version } from '../../../src/base/version.ts'
 const mockServer = `
   folder=$2
   echo $$ >> "$folder/starts"
+  echo "a message of an addon"
   if [ -e "$folder/fault" ]; then echo "error starting cluster: port 9096 is in use" >&2; exit 1; fi
   if [ -e "$folder/removed" ]; then exit 0; fi
   echo "a line of the log" >&2
-  echo ${version}
+  echo "${startedPrefix}${version}"
   read line
   echo "shut down gracefully" >&2`
 
@@ -115,7 +117,9 @@ it('starts the server, says when it starts and where its log is, and stops it gr
   expect(atBoot.stdout).not.toContain(manager.bootAdvice)
 
   expect((await run(turnOff)).stdout).toContain('Autostart is off')
-  expect(await log()).toMatch(/a line of the log\nshut down gracefully\n/)
+  for (const line of ['a message of an addon', 'a line of the log', 'shut down gracefully']) {
+    expect(await log()).toContain(line)
+  }
   expect([await phase(), enabled.size]).toEqual([undefined, 0])
   expect((await run(turnOff)).stdout).toContain('already off')
 })
