@@ -2,6 +2,7 @@
 import { startTimer } from '../../../src/base/async/signals.ts'
 import { type Clock, errorText } from '../../../src/base/component.ts'
 import { codeOf, lacksDescriptors } from '../../system/files.ts'
+import { quoted } from '../../system/shell.ts'
 import { isDiskFull } from '../disk-full.ts'
 
 export interface CallOptions {
@@ -37,7 +38,9 @@ export function accessRemedy (folder: string, cause: unknown): string | undefine
   if (reason === 'EROFS') return `${sandbox}. Otherwise, check the disk and its mount`
   if (reason !== 'EACCES') return undefined
   const user = process.getuid?.()
-  return `The server's user must be the owner${user === undefined ? '' : `: run \`chown -R ${user} "${folder}"\``}. `
+  return `The server's user must be the owner${
+    user === undefined ? '' : `: run \`chown -R ${user} ${quoted(folder)}\``
+  }. `
     + `${sandbox}, and cannot use a home folder`
 }
 

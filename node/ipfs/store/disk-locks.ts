@@ -1,6 +1,7 @@
 /** The locks of the disks that one open store uses. */
 import { within } from '../../../src/base/async/signals.ts'
 import { type Logger, systemClock } from '../../../src/base/component.ts'
+import { quoted } from '../../system/shell.ts'
 import { DiskLock } from '../disks/lock.ts'
 import { storeCommand } from './layout.ts'
 import { WrongDiskError } from './store-id.ts'
@@ -11,7 +12,7 @@ const releaseTimeout = 5000
 export const lockedDisk = (peer: string, folder: string): WrongDiskError =>
   new WrongDiskError(
     `another process uses ${folder}, such as a copy of this server. Stop one of them. If this server is the copy and has `
-      + `other disks, you can run \`${storeCommand(peer)} disk forget "${folder}"\``
+      + `other disks, you can run \`${storeCommand(peer)} disk forget ${quoted(folder)}\``
   )
 
 export class DiskLocks {

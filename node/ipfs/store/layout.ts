@@ -7,6 +7,7 @@ import { namesIn } from '../../store/level-folder.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { writeDurable } from '../../system/durable-write.ts'
 import { codeOf } from '../../system/files.ts'
+import { quoted } from '../../system/shell.ts'
 
 export type StoreFormat = HeliaConfig['format']
 
@@ -28,7 +29,7 @@ export const recordsFolder = (store: string, format: StoreFormat): string =>
 export const conversionMarker = (store: string): string => join(store, 'converting')
 
 /** Returns the start of a `store` command for this peer, for use in messages. */
-export const storeCommand = (peer: string): string => `pinswarm -c "${peer}" store`
+export const storeCommand = (peer: string): string => `pinswarm -c ${quoted(peer)} store`
 
 export const statIfExists = async (path: string): Promise<Stats | undefined> =>
   await stat(path).catch((error: unknown) => {

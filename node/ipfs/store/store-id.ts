@@ -10,6 +10,7 @@ import { namesIn } from '../../store/level-folder.ts'
 import { makeFolder } from '../../system/chown.ts'
 import { codeOf, lacksDescriptors } from '../../system/files.ts'
 import { syncFolder } from '../../system/fsync-directory.ts'
+import { quoted } from '../../system/shell.ts'
 import type { DirectReads } from '../disks/direct-reads.ts'
 import { accessRemedy } from '../disks/health.ts'
 import { packIdOf } from '../packs/records.ts'
@@ -108,7 +109,7 @@ export async function requireDisk (
   reads?: DirectReads
 ): Promise<void> {
   const folder = pathOfDisk(store, disk)
-  const remedy = `\`${storeCommand(peer)} disk forget "${folder}"\` to give it up`
+  const remedy = `\`${storeCommand(peer)} disk forget ${quoted(folder)}\` to give it up`
   const found = await readId(folder, reads).catch((cause: unknown) => {
     if (lacksDescriptors(cause)) throw cause
     const advice = accessRemedy(folder, cause) ?? `Check the disk, or run ${remedy}`
@@ -119,7 +120,7 @@ export async function requireDisk (
   throw wrongId(
     folder,
     found,
-    hasPacks ? `\`${storeCommand(peer)} disk add --force "${folder}"\` to use its packs` : remedy
+    hasPacks ? `\`${storeCommand(peer)} disk add --force ${quoted(folder)}\` to use its packs` : remedy
   )
 }
 

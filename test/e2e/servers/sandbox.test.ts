@@ -93,7 +93,7 @@ test.skipIf(!canSandbox)(
       code: 1,
       text: expect.stringContaining(`ReadWritePaths=-${readOnly}`)
     })
-    expect(await disk('add', foreign)).toEqual({ code: 1, text: expect.stringContaining(`chown -R 0 "${foreign}"`) })
+    expect(await disk('add', foreign)).toEqual({ code: 1, text: expect.stringContaining(`chown -R 0 ${foreign}`) })
     expect(await states()).toEqual(['active'])
     expect(spawnSync('chown', ['-R', '0', foreign]).status).toBe(0)
     expect(await disk('add', foreign)).toEqual({ code: 0, text: expect.stringContaining('The running server uses it') })

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { errorText, type Logger } from '../../../../src/base/component.ts'
 import { namesIn } from '../../../store/level-folder.ts'
 import { openLevelStore } from '../../../store/level-store.ts'
+import { quoted } from '../../../system/shell.ts'
 import { isCounterName } from '../../disks/counter.ts'
 import { removeLock } from '../../disks/lock.ts'
 import type { ScanProgress } from '../../packs/audit.ts'
@@ -106,8 +107,8 @@ async function prepare ({ peer, store }: StoreFolders, target: StoreFormat): Pro
 function tooManyDisks (store: string, disks: readonly ListedDisk[]): Error {
   const usesFirst = disks.some(({ folder, emptying }) => folder === firstDisk && emptying !== true)
   const commands = [
-    ...usesFirst ? [] : [`add ${packsFolder(store)}`],
-    ...disks.filter(({ folder }) => folder !== firstDisk).map(({ folder }) => `empty ${folder}`)
+    ...usesFirst ? [] : [`add ${quoted(packsFolder(store))}`],
+    ...disks.filter(({ folder }) => folder !== firstDisk).map(({ folder }) => `empty ${quoted(folder)}`)
   ].map((command) => `\`store disk ${command}\``)
   return new Error(`block files use only the first disk. Before you convert, run ${commands.join(', then ')}`)
 }
