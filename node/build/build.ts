@@ -182,9 +182,9 @@ async function buildTypes (): Promise<void> {
   const [code] = await once(tsc, 'exit') as [number | null]
   if (code !== 0) throw new Error('failed to generate the type declarations')
   // tsc keeps the .ts import extensions in declarations, so rewrite them to .js.
-  for (const entry of await readdir(join(dist, 'types'), { recursive: true, withFileTypes: true })) {
-    if (!entry.isFile()) continue
-    const path = join(entry.parentPath, entry.name)
+  for (const name of await readdir(join(dist, 'types'), { recursive: true })) {
+    if (!name.endsWith('.d.ts')) continue
+    const path = join(dist, 'types', name)
     await writeFile(
       path,
       (await readFile(path, 'utf8')).replaceAll(/(from |import\()(['"])(\.{1,2}\/[^'"]+)\.ts\2/g, '$1$2$3.js$2')

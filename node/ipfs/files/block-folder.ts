@@ -7,6 +7,7 @@ import { dirname, join, resolve } from 'node:path'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { forEachConcurrently } from '../../../src/base/async/concurrently.ts'
 import { errorText, type Logger } from '../../../src/base/component.ts'
+import { listedKind } from '../../system/entry-kind.ts'
 import { rename } from '../../system/rename.ts'
 import { blockFile, isBlockName, temporary } from './block-names.ts'
 import { stat, syncFile, writeFile } from './file-io.ts'
@@ -80,7 +81,9 @@ export class BlockFolder {
   /** Ignores other folders, such as the unreadable `lost+found` of a separate disk. */
   async subfolders (): Promise<readonly string[]> {
     const entries = await readdir(this.path, { withFileTypes: true })
-    return entries.filter((entry) => entry.isDirectory() && entry.name.length === 2)
+    return entries.filter((entry) =>
+      entry.name.length === 2 && listedKind(entry, join(this.path, entry.name)) === 'directory'
+    )
       .map(({ name }) => join(this.path, name))
   }
 
