@@ -39,6 +39,7 @@ interface KnownMember extends Member {
 export type MembersComponents =
   & Pick<PeerContext, 'self' | 'options' | 'transport' | 'consensus' | 'monitor' | 'rpc' | 'clock' | 'log'>
   & {
+    /** @internal */
     readonly scale: ClusterScale,
     readonly store?: Store | undefined,
     readonly onChange: (member: Member) => void

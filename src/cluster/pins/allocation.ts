@@ -15,6 +15,7 @@ import { candidatesFor, exclusionOf, noSpace } from './candidates.ts'
 export interface AllocationComponents
   extends Pick<PeerContext, 'options' | 'consensus' | 'monitor' | 'allocator' | 'admission'>
 {
+  /** @internal */
   readonly scale: ClusterScale
   readonly replicas: Pick<HolderService, 'mayHold'>
   /** Returns the IDs of the peers that are being drained. */
