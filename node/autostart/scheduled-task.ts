@@ -6,10 +6,13 @@ import { bytesIfExists, writeAtomic } from '../system/files.ts'
 import type { Registration, Service } from './registration.ts'
 import { type ManagerComponents, outputOf, type ServiceManager } from './service-manager.ts'
 
-/** `conhost --headless` runs a console program without a window. A Windows path cannot contain a quotation mark. */
-const action = (words: readonly string[]): string => `<Exec>
+/**
+ * Returns an action that runs Node.js without a window. Node.js 22 can abort if its console has no title, so it is given
+ * one. The paths need no escapes, because a Windows path cannot contain a quotation mark.
+ */
+const action = (node: string, script: string, directory: string): string => `<Exec>
       <Command>%SystemRoot%\\System32\\conhost.exe</Command>
-      <Arguments>--headless ${escapeMarkup(words.map((word) => `"${word}"`).join(' '))}</Arguments>
+      <Arguments>--headless ${escapeMarkup(`"${node}" --title=pinswarm "${script}" "${directory}"`)}</Arguments>
     </Exec>`
 
 /**
@@ -48,7 +51,7 @@ export const taskDefinition = (
     <Priority>5</Priority>
   </Settings>
   <Actions Context="Author">
-    ${[...nodes.slice(0, 1), 'node.exe'].map((node) => action([node, script, service.directory])).join('\n    ')}
+    ${[...nodes.slice(0, 1), 'node.exe'].map((node) => action(node, script, service.directory)).join('\n    ')}
   </Actions>
 </Task>
 `

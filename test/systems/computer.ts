@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
+import { shellWord } from '../../src/base/encoding/shell-words.ts'
 import type { Host } from '../network/host.ts'
 import { eventually } from '../network/schedule.ts'
 
@@ -34,7 +35,7 @@ export interface Server {
   readonly kill: () => Promise<void>
 }
 
-const shellWord = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
+const quoted = (word: string): string => shellWord(word, 'posix')
 
 /** All programs write to files, because Node.js in Wine cannot write to a Unix pipe. */
 export class Computer {
@@ -54,7 +55,7 @@ export class Computer {
   async execute (command: readonly string[], cwd = this.system.home): Promise<Result> {
     const folder = await mkdtemp(join(this.#outputs, 'command-'))
     const [out, err] = [join(folder, 'stdout'), join(folder, 'stderr')]
-    const line = `${this.#line(command, cwd)} < /dev/null > ${shellWord(out)} 2> ${shellWord(err)}`
+    const line = `${this.#line(command, cwd)} < /dev/null > ${quoted(out)} 2> ${quoted(err)}`
     const [code] = await once(this.system.host.spawn(['sh', '-c', line], this.system.env), 'exit') as [number | null]
     return { code, stdout: await readFile(out, 'utf8'), stderr: await readFile(err, 'utf8') }
   }
@@ -85,7 +86,7 @@ export class Computer {
     const folder = await mkdtemp(join(this.#outputs, 'server-'))
     const [log, pidFile] = [join(folder, 'log'), join(folder, 'pid')]
     await writeFile(log, '')
-    const line = `echo $$ > ${shellWord(pidFile)}; ${this.#line(command, home)} > ${shellWord(log)} 2>&1`
+    const line = `echo $$ > ${quoted(pidFile)}; ${this.#line(command, home)} > ${quoted(log)} 2>&1`
     const terminal = host.spawn(['script', '-qec', line, '/dev/null'], env)
     terminal.stdout.resume()
     const exited = once(terminal, 'exit')
@@ -107,6 +108,6 @@ export class Computer {
   }
 
   #line (command: readonly string[], cwd: string): string {
-    return `cd ${shellWord(cwd)} && exec ${command.map(shellWord).join(' ')}`
+    return `cd ${quoted(cwd)} && exec ${command.map(quoted).join(' ')}`
   }
 }
