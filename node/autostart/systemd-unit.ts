@@ -68,6 +68,6 @@ export function systemdUnit ({ run, user }: ManagerComponents): ServiceManager {
     isEnabled: async (service) => (await outputOf(systemctl('is-enabled', unitOf(service)))).trim() === 'enabled',
     startsAtBoot: async () =>
       (await outputOf(run('loginctl', 'show-user', String(user.uid), '--property=Linger'))).trim() === 'Linger=yes',
-    bootAdvice: 'To start it at boot, and keep it running after you log out, run: loginctl enable-linger'
+    bootAdvice: 'It stops when you log out. To keep it running, and start it at boot, run:\n  loginctl enable-linger'
   }
 }

@@ -65,11 +65,13 @@ async function findApi (path: string, environment: Environment): Promise<LocalAp
     const { readLocalToken } = await import('../folder/local-tokens.ts')
     return { ...api, adminToken: await readLocalToken(folder, 'admin').catch(() => undefined) }
   }
-  throw new UsageError(
-    `pinswarm is not running in ${folder.path}, or has no REST API. Start it with \`${invocation.start}${
-      path === '' ? '' : ` -c ${quoted(path)}`
-    }\`, or select another machine with --config or --host. If it was started, its log says what it is waiting for`
-  )
+  const { readRegistration, serviceOf } = await import('../autostart/registration.ts')
+  const registration = await serviceOf(folder.path, environment).then(readRegistration).catch(() => undefined)
+  const option = path === '' ? '' : ` -c ${quoted(path)}`
+  const remedy = registration === undefined
+    ? `Start it with \`${invocation.start}${option}\`, or select another machine with --config or --host. If it was started, its log says what it is waiting for`
+    : `Autostart is on, so it may still be starting. Check that with \`${invocation.pinswarm}${option} autostart status\``
+  throw new UsageError(`pinswarm is not running in ${folder.path}, or has no REST API. ${remedy}`)
 }
 
 async function runAs (

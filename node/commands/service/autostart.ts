@@ -126,7 +126,7 @@ export async function turnOff (context: Context, manager = systemManager(context
     }
     print(context, [
       wasOn
-        ? `Autostart is off for ${context.folder.path}, and its background server is stopped. The folder is unchanged.`
+        ? `Autostart is off for ${context.folder.path}, and its background server is stopped. Its files and settings are kept.`
         : `Autostart was already off for ${context.folder.path}.`,
       ...await otherFolders(context, service)
     ])
@@ -148,7 +148,7 @@ function stateText (state: SupervisorState | undefined): string {
     case undefined:
       return 'not running'
     case 'starting':
-      return 'still starting. The log says what it is waiting for'
+      return 'starting. If this takes long, see the log'
     case 'running':
       return 'running in the background'
     case 'folder-in-use':
@@ -156,7 +156,7 @@ function stateText (state: SupervisorState | undefined): string {
     case 'folder-missing':
       return 'waiting for the folder, which is missing or has no configuration'
     case 'failing':
-      return `failed, and is restarted automatically: ${state.reason}`
+      return `restarting after a failure: ${state.reason}`
   }
 }
 

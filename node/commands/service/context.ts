@@ -7,6 +7,7 @@ import type { NodeLogger } from '../../observations/logger.ts'
 import { commandFactory, isPinswarm } from '../cli/command.ts'
 import { errorLine } from '../cli/errors.ts'
 import { StepError } from '../cli/flags.ts'
+import { invocation, quoted } from '../invocation.ts'
 import type { Streams } from '../prompt.ts'
 
 export interface ServiceContext extends Streams {
@@ -52,11 +53,15 @@ export class CommandError extends StepError {
   }
 }
 
+/** Says how to stop the server of a folder. Without `-c`, the command could stop another server. */
+export const waysToStop = (folder: string): string =>
+  `with Ctrl-C or \`${invocation.pinswarm} -c ${quoted(folder)} autostart off\``
+
 /** Explains a lock that a running server holds. Go's message would name another program. */
 export const runningText = ({ path }: FolderLockedError): string =>
-  `a server is running in ${
-    dirname(path)
-  }. Stop it first, with Ctrl-C or \`pinswarm autostart off\`. If none is running, remove ${path}`
+  `a server is running in ${dirname(path)}. Stop it first, ${
+    waysToStop(dirname(path))
+  }. If none is running, remove ${path}`
 
 /** Prints an error that ends the program, and returns the exit code. */
 export function reportError (program: string, error: unknown, { err }: Pick<Streams, 'err'>): number {

@@ -32,7 +32,7 @@ const listed = (name: string, client: Command): Command<ServiceContext> => ({
 })
 
 const autostart = command({
-  summary: 'Keep the server running without a terminal, also after a reboot',
+  summary: 'Run the server in the background, and start it at login or boot',
   notes:
     `This needs no root or administrator rights. It uses a systemd user unit on Linux, a launchd agent on macOS, and a
 scheduled task on Windows. Each folder has its own autostart; select the folder with --config.`,
@@ -76,7 +76,7 @@ terminal for the commands.`,
   examples: [
     ['', 'start pinswarm on this machine'],
     ['invite', 'print the command that adds another machine'],
-    ['autostart on', 'keep it running in the background, also after a reboot'],
+    ['autostart on', 'run it in the background, and start it at login'],
     ['add -r photos', 'add a folder'],
     ['ls photos', 'list the files in it'],
     ['get photos/cat.jpg', 'download one of them'],

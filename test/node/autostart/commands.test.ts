@@ -15,6 +15,8 @@ import { setUpFolder } from '../../../node/folder/setup.ts'
 import { createLogger } from '../../../node/observations/logger.ts'
 import { type Clock, systemClock } from '../../../src/base/component.ts'
 import { version } from '../../../src/base/version.ts'
+import { runInProcess } from '../commands/run-in-process.ts'
+import { runPinswarm } from '../commands/run-pinswarm.ts'
 
 /** A server that appends its process ID to `starts` in its folder, and fails while the file `fault` exists there. */
 const mockServer = `
@@ -144,7 +146,7 @@ it('reports why the server fails, and keeps trying with growing delays', async (
   await writeFile(join(folder, 'fault'), '')
   const { code, stdout } = await run(turnOn)
   expect(code).toBe(1)
-  expect(stdout).toContain('restarted automatically: starting cluster: port 9096 is in use')
+  expect(stdout).toContain('restarting after a failure: starting cluster: port 9096 is in use')
   await vi.waitFor(async () => expect(await log()).toContain('restarts in 4 s'))
   await rm(join(folder, 'fault'))
   await vi.waitFor(async () => expect((await run(showStatus)).code).toBe(0))
@@ -231,6 +233,14 @@ it('reports a service that was disabled with the tools of the system', async () 
   await run(turnOn)
   enabled.clear()
   expect(await run(showStatus)).toMatchObject({ code: 1, stdout: expect.stringContaining('as enabled') as string })
+})
+
+it('refers a client to the status of autostart while the server has no API', async () => {
+  const advice = async (): Promise<string> =>
+    (await runInProcess(runPinswarm, ['-c', folder, 'ls'], { env: { HOME: home } })).stderr
+  expect(await advice()).toContain('Start it with')
+  await run(turnOn)
+  expect(await advice()).toContain(`-c '${folder}' autostart status`)
 })
 
 it('refuses a folder without a server, instead of creating a cluster', async () => {

@@ -28,6 +28,6 @@ export function requireExact (deviations: readonly Deviation[], err: (text: stri
   throw new Error(
     `the download has finished, but ${
       counts.join(', and ')
-    }. For an exact copy, use another file system or --format car`
+    }. For an exact copy, use an empty folder with a short path, another file system, or --format car`
   )
 }

@@ -2,7 +2,7 @@
 import { isLockTaken, lockFolder, whileHolding } from '../../../folder/lock.ts'
 import type { StoreFolders, StoreFormat } from '../../../ipfs/store/layout.ts'
 import { peerReserves, Reserves } from '../../../ipfs/store/reserves.ts'
-import { CommandError, type ServiceContext } from '../context.ts'
+import { CommandError, type ServiceContext, waysToStop } from '../context.ts'
 import { loadConfig } from '../folder-access.ts'
 
 export interface StoreFlags {
@@ -48,7 +48,7 @@ export async function whileStopped<T> ({ peer, reserves }: Located, use: () => P
     throw new CommandError(
       'obtaining execution lock',
       isLockTaken(error)
-        ? `a server or another command is using ${peer}. Stop the server, or wait for that command`
+        ? `a server or another command is using ${peer}. Stop the server ${waysToStop(peer)}, or wait for that command`
         : error
     )
   })

@@ -160,7 +160,7 @@ test('renames what the file system rejects or changes, and never replaces a file
     code: 1,
     error: `renamed Inc. to root/Inc_~11ab5050: the file system does not allow its name
 renamed a:b.txt to root/a_b~d3d4fb6d.txt: the file system does not allow its name
-error : the download has finished, but 2 entries were renamed. For an exact copy, use another file system or --format car
+error : the download has finished, but 2 entries were renamed. For an exact copy, use an empty folder with a short path, another file system, or --format car
 `,
     tree: { '': 'directory', '/Inc_~11ab5050': 'directory', '/Inc_~11ab5050/x': '1', '/a_b~d3d4fb6d.txt': '2' }
   })

@@ -151,7 +151,11 @@ describe('join', () => {
     expect(await service('b', ['join'], { stdin: `${member}\n${secret}\ny\n` })).toMatchObject({
       code: 1,
       stdout: '',
-      stderr: expect.stringContaining(`a server is running in ${join(home, 'b')}. Stop it first`) as string
+      stderr: expect.stringContaining(
+        `a server is running in ${join(home, 'b')}. Stop it first, with Ctrl-C or \`npm start -s -- -c ${
+          join(home, 'b')
+        } autostart off\``
+      ) as string
     })
     await lock.release()
     expect(
