@@ -16,6 +16,8 @@ import { prepare, type Prepared } from './prepare.ts'
 const seed = Number(process.env['FAULT_SEED'] ?? 1)
 /** A cell mostly waits for timers, so several share a core. */
 const concurrency = 8
+/** The time limit of a cell includes the wait for its turn, so it must cover the whole table. In ms. */
+const tableTimeout = 900_000
 
 export function testTable (topology: Topology, isSelected: (part: Part) => boolean): void {
   const folder = mkdtempSync(join(tmpdir(), 'pinswarm-damage-'))
@@ -38,7 +40,7 @@ export function testTable (topology: Topology, isSelected: (part: Part) => boole
     }
   }
 
-  describe.concurrent(topology === 'lone' ? 'a lone server' : 'a pair', () => {
+  describe.concurrent(topology === 'lone' ? 'a lone server' : 'a pair', { timeout: tableTimeout }, () => {
     const rows = parts.filter(isSelected)
     // These come first, so that all clusters are prepared at the same time.
     for (const setup of new Set(rows.map((part) => part.setup ?? 'packs'))) {
