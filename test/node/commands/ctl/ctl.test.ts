@@ -354,6 +354,14 @@ test('a failed download leaves no partial files', async () => {
   if (file === undefined) throw new Error('file entry not found')
   const { cid } = file
   const parts = async (): Promise<readonly string[]> => await readdir(join(folder, 'parts')).catch(() => [])
+  let requests = 0
+  /** Fails the request for the second file while the first one is being written. */
+  const failMidway = async (): Promise<never> => {
+    await vi.waitFor(async () => {
+      expect(await parts()).toHaveLength(1)
+    })
+    throw new Error('the second file is unreadable')
+  }
   cluster.content = async (path, options) =>
     path.includes(root)
       ? {
@@ -361,13 +369,11 @@ test('a failed download leaves no partial files', async () => {
         cid,
         name: 'd',
         entries: async function* () {
-          yield file
-          await vi.waitFor(async () => {
-            expect(await parts()).toHaveLength(1)
-          })
-          yield { ...file, name: '..' }
+          yield* [file, { ...file, name: 'second' }]
         }
       }
+      : requests++ > 0
+      ? await failMidway()
       : {
         kind: 'file',
         cid,
@@ -380,10 +386,8 @@ test('a failed download leaves no partial files', async () => {
           })
         }
       }
-  expect(await inProcess(['get', root, '-o', 'parts'])).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining('invalid directory entry name') as string
-  })
+  const { code, stdout, stderr } = await inProcess(['get', root, '-o', 'parts'])
+  expect([code, stdout.toString() + stderr]).toEqual([2, expect.stringContaining('the second file is unreadable')])
   expect(await parts()).toEqual([])
 })
 
@@ -424,11 +428,11 @@ test('add supports a URL with credentials and a percent-encoded name', async () 
     `http://ana:${password}@127.0.0.1:${(site.address() as AddressInfo).port}/a%20file.txt`
   expect((await inProcess(['add', url('s3cret')])).stdout.toString()).toMatch(/^added \w+ a file\.txt\n$/)
   const refused = await inProcess(['add', url('wr0ng')])
-  expect([refused.code, refused.stdout.toString()]).toEqual([
+  expect([refused.code, refused.stderr]).toEqual([
     1,
     expect.stringMatching(/\/a%20file\.txt returned HTTP 401\n$/) as string
   ])
-  expect(refused.stdout.toString()).not.toContain('wr0ng')
+  expect(refused.stdout.toString() + refused.stderr).not.toContain('wr0ng')
 })
 
 test('supports stdin, multiple paths and Go-style flags', async () => {
