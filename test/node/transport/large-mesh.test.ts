@@ -24,7 +24,12 @@ function unsettledMeshes (members: readonly Libp2pTransport[]): string[][] {
 it('delivers every message with at most 8 neighbors in each mesh, if half of the members accept connections', async () => {
   const random = seededRandom(1)
   const members = await Promise.all(Array.from({ length: count }, async (_, index) => {
-    const options = { pubsub: { heartbeatInterval: 25 * count }, ...index < count / 2 && { listen: [] } }
+    // All members share one thread, so the work of the others can delay a dial by seconds.
+    const options = {
+      dialTimeout: 60_000,
+      pubsub: { heartbeatInterval: 25 * count },
+      ...index < count / 2 && { listen: [] }
+    }
     const member = await newMember(options, silentLogger, { dht: false })
     member.adaptTo?.({ size: 2000, isLarge: true, isHub: false, mainHubs: [] })
     const received = new Set<string>([member.peerId.toString()])
