@@ -10,7 +10,6 @@ import { type Registration, type Service, serviceAt } from '../../../node/autost
 import { scheduledTask } from '../../../node/autostart/scheduled-task.ts'
 import { type ManagerComponents, toolRunner } from '../../../node/autostart/service-manager.ts'
 import { systemdUnit } from '../../../node/autostart/systemd-unit.ts'
-import { onPath } from '../../prerequisites.ts'
 
 let home = ''
 let service: Service
@@ -55,7 +54,7 @@ describe('systemd', () => {
     expect(calls).toEqual([`systemctl --user enable ${unit()}`, `systemctl --user restart ${name}.service`])
   })
 
-  it.runIf(onPath('systemd-analyze'))(
+  it.runIf(spawnSync('systemd-analyze', ['--version']).status === 0)(
     'writes a unit that systemd accepts [skipped where absent: systemd-analyze]',
     async () => {
       await systemdUnit(components()).install(service, registration)
