@@ -65,7 +65,7 @@ const flags = {
     'encrypt each file to this age public key; can be repeated. Names and sizes stay visible'
   ),
   chunker: text('chunker', 'size-<bytes>, rabin-<min>-<avg>-<max> or buzhash (default: size-262144)', 's'),
-  rawLeaves: toggle('use raw blocks for leaf nodes'),
+  rawLeaves: ifGiven(toggle('use raw blocks for leaf nodes')),
   cidVersion: ifGiven(integer('CID version; 1 implies --raw-leaves')),
   nocopy: toggle(
     'when adding a URL, store a reference to it instead of its content. Requires the IPFS filestore; implies --raw-leaves'
@@ -95,11 +95,16 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
     throw new UsageError(`bad CID Version: unknown CID version: ${cidVersion}`)
   }
   const hasAttributes = storesAttributes(given)
-  if (hasAttributes && (given.rawLeaves || given.nocopy || isCar)) {
+  if (hasAttributes && (given.rawLeaves === true || given.nocopy || isCar)) {
     throw new UsageError(
       '--preserve-mode and --preserve-mtime cannot be combined with --raw-leaves, --nocopy or --format car'
     )
   }
+  const impliesRawLeaves = (cidVersion > 0 || isV1Profile) && !hasAttributes
+  // Without a profile, CID version 1 overrides `--raw-leaves=false`, as in the Go implementation.
+  const rawLeaves = profile === undefined
+    ? given.rawLeaves === true || impliesRawLeaves
+    : given.rawLeaves ?? impliesRawLeaves
   return {
     ...pinRequest(given, Date.now()),
     profile,
@@ -109,7 +114,7 @@ function requestOf (given: AddFlags, paths: readonly string[]): AddRequest {
     chunker: given.chunker,
     hash: given.hash,
     cidVersion,
-    rawLeaves: given.rawLeaves || ((cidVersion > 0 || isV1Profile) && !hasAttributes) || given.nocopy,
+    rawLeaves: rawLeaves || given.nocopy,
     preserveMode: given.preserveMode || undefined,
     preserveMtime: given.preserveMtime || undefined,
     wrapWithDirectory: given.wrapWithDirectory || (paths.length > 1 && !isCar),

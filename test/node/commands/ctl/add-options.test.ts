@@ -240,6 +240,7 @@ describe('--profile', () => {
     await sh('rm -r site/flat site/sharded')
     await compare('--chunker=size-1000')
     await compare('--cid-version=0')
+    await compare('--raw-leaves=false')
     await compare('--preserve-mode', '--raw-leaves=false')
     await sh('truncate -s 180M site/large')
     await compare()
