@@ -45,6 +45,7 @@ export interface Cors {
 }
 
 const localOrigin = /^https?:\/\/(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/i
+const sameOriginOnly = ['Cross-Origin-Resource-Policy', 'same-origin'] as const
 const safeMethods = new Set(['GET', 'HEAD', 'OPTIONS'])
 
 /** Checks whether the request comes from a page served by this API, or was not sent by a web page at all. */
@@ -100,6 +101,12 @@ export function createCors (
   const mayRead = ({ headers: given }: ApiRequest): boolean =>
     !isPrivate || given.get('sec-fetch-dest') === 'document'
     || admits(given.get('origin') ?? originOf(given.get('referer') ?? ''))
+  /**
+   * Returns true if a page that is not allowed may have sent this request, which has no Origin header. Over plain HTTP
+   * to a LAN address, browsers omit Sec-Fetch-Site too, so only the browser can refuse to embed the response.
+   */
+  const mayBeFromOtherSite = (request: ApiRequest): boolean =>
+    request.headers.get('sec-fetch-site') === null && !mayRead(request)
   const common = (origin: string): HeaderList => [
     ['Access-Control-Allow-Origin', !isPrivate && origins().includes('*') ? '*' : origin],
     ...allowCredentials ? [['Access-Control-Allow-Credentials', 'true'] as const] : []
@@ -132,7 +139,8 @@ export function createCors (
         : isAllowed(request.headers.get('origin') ?? '', request.method)),
     headers: (request) => {
       const origin = request.headers.get('origin')
-      if (origin === null || !isAllowed(origin, request.method)) return vary
+      if (origin === null) return mayBeFromOtherSite(request) ? [...vary, sameOriginOnly] : vary
+      if (!isAllowed(origin, request.method)) return vary
       return [
         ...vary,
         ...common(origin),

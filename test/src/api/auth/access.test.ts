@@ -123,3 +123,15 @@ test('the IPFS proxy admits the callers of the table', async () => {
   }
   expect(await admitted(routes, create, '/api/v0')).toEqual(expected(proxyTable))
 })
+
+test('an open API forbids embedding if it cannot tell that the page is allowed', async () => {
+  const policyFor = async (options: ServiceOptions, headers: HeaderMap): Promise<string | null> =>
+    (await send(createApi(new MemoryCluster(), options), 'GET', '/version', headers)).headers
+      .get('cross-origin-resource-policy')
+  expect(await policyFor(open, {})).toBe('same-origin')
+  expect(await policyFor(open, { referer: 'http://example.com/' })).toBe('same-origin')
+  expect(await policyFor(open, { referer: 'http://localhost:5173/' })).toBeNull()
+  // A request with a ticket gets this header.
+  expect(await policyFor(open, { 'sec-fetch-site': 'none' })).toBeNull()
+  expect(await policyFor(secured, password)).toBeNull()
+})
