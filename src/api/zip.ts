@@ -3,6 +3,7 @@ import { makeZip, predictLength } from 'client-zip'
 import { chunksOf } from '../base/async/stream-chunks.ts'
 import { bytesOfName } from '../base/encoding/file-names.ts'
 import type { ContentNode } from '../content/ipfs/dag/content-reader.ts'
+import { FolderNames, safeFileName } from '../content/ipfs/dag/portable-names.ts'
 import { ApiError, badRequest } from './errors.ts'
 
 export interface ZipEntry {
@@ -47,17 +48,20 @@ const maxPathLength = 1024
 const tooLarge = (reason: string, { remedy = 'Download the folder with `pinswarm get`' }: ZipSource): ApiError =>
   new ApiError(409, `cannot create an archive: ${reason}. ${remedy}`)
 
-/** Replaces the characters that would make an extracted file leave its folder. */
-const safeName = (name: string): string => /^\.{0,2}$/.test(name) ? `_${name}` : name.replaceAll(/[/\\\0]/g, '_')
-
-/** Returns the directory and all entries below it, with their paths as names. */
+/**
+ * Returns the directory and all entries below it, with their paths as names. The system that extracts the archive is
+ * unknown, so an entry is renamed if any common file system would reject its name, or confuse it with another.
+ */
 async function entriesBelow (root: ZipEntry, source: ZipSource): Promise<readonly ZipEntry[]> {
   const found = [root]
   // The loop also visits the entries that it appends.
   for (const parent of found) {
     if (!parent.isDirectory) continue
+    const names = new FolderNames()
     for await (const entry of source.list(parent.cid)) {
-      const name = `${parent.name}/${safeName(entry.name)}`
+      const portable = names.addPortably(entry.name)
+      if (portable === undefined) throw tooLarge(`too many entries of ${parent.name} have the same name`, source)
+      const name = `${parent.name}/${portable}`
       if (found.length === maxEntries) throw tooLarge(`the folder has more than ${maxEntries} entries`, source)
       if (name.length > maxPathLength) throw tooLarge(`a path is longer than ${maxPathLength} characters`, source)
       source.onEntry?.(name)
@@ -87,7 +91,7 @@ export async function zipOf (
   name: string,
   source: ZipSource
 ): Promise<{ readonly size: bigint, readonly content: AsyncIterable<Uint8Array> }> {
-  const entries = await entriesBelow({ name: safeName(name), cid, size: 0n, isDirectory: true }, source)
+  const entries = await entriesBelow({ name: safeFileName(name) || '_', cid, size: 0n, isDirectory: true }, source)
   const members = function* () {
     for (const entry of entries) {
       const name = bytesOfName(entry.name)

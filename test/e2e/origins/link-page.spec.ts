@@ -73,7 +73,7 @@ test(
     // The archive is not compressed, so the content of each file follows its name.
     const zip = await readFile(await download.path(), 'utf8')
     expect(zip.match(/Holiday\/photo (\d+)\.svg<svg [^>]*width="\1"/g)).toHaveLength(500)
-    expect(zip).toContain('Holiday/zoo/<b>.txtzoo/<b>.txt')
+    expect(zip).toMatch(/Holiday\/zoo\/_b_~\w{8}\.txtzoo\/<b>\.txt/)
 
     await page.getByRole('link', { name: 'zoo' }).click()
     await expect(page.getByRole('link', { name: '<b>.txt' })).toBeVisible()

@@ -1,9 +1,9 @@
 /** Chooses the names under which the entries of a stored folder are saved. */
 import { join } from 'node:path'
+import { FolderNames, isWindowsName } from '../../../../src/content/ipfs/dag/portable-names.ts'
 import { codeOf } from '../../../system/files.ts'
 import { reasonOf } from '../upload/files.ts'
 import { dropsFinalDot, type Slot } from './create.ts'
-import { FolderNames, isWindowsName } from './file-names.ts'
 
 export interface EntryName {
   readonly name: string

@@ -1,8 +1,7 @@
 /** Tests the conversion of stored names to names that a file system accepts. */
 import fc from 'fast-check'
-import { win32 } from 'node:path'
 import { expect, test } from 'vitest'
-import { FolderNames, isWindowsName, safeFileName } from '../../../../../node/commands/ctl/download/file-names.ts'
+import { FolderNames, isWindowsName, safeFileName } from '../../../../../src/content/ipfs/dag/portable-names.ts'
 import { storedName } from './stored-name.ts'
 
 test('knows the names that Windows allows', () => {
@@ -45,8 +44,8 @@ test('substitutes are valid, distinct from all other names, and independent of t
       const taken = new Set([...names, ...lookalikes].map(fold))
       expect(new Set(second.map(fold).filter((name) => !taken.has(name))).size).toBe(2 * names.length)
       for (const name of [...first, ...second, ...names.map(safeFileName)]) {
-        expect([isWindowsName(name), Buffer.byteLength(name) <= 255], name).toEqual([true, true])
-        expect(win32.dirname(win32.resolve('C:\\out', name))).toBe('C:\\out')
+        expect([isWindowsName(name), new TextEncoder().encode(name).length <= 255], name).toEqual([true, true])
+        expect(name).not.toMatch(/^\.{0,2}$|[/\\:]/)
       }
     }),
     { seed: 1, numRuns: 200 }

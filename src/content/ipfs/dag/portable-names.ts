@@ -1,6 +1,7 @@
 /** Converts stored names to names that a file system accepts. */
-import { createHash } from 'node:crypto'
-import { bytesOfName } from '../../../../src/base/encoding/file-names.ts'
+import { sha256 } from '@noble/hashes/sha2.js'
+import { toHex } from 'multiformats/bytes'
+import { bytesOfName } from '../../../base/encoding/file-names.ts'
 
 const maxNameBytes = 255
 /** The maximum length of a substitute. Some encrypting file systems allow only 143 bytes. */
@@ -17,6 +18,8 @@ const windowsDevice = /^(?:con|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]|conin\$|c
  */
 export const isWindowsName = (name: string): boolean => !forbiddenOnWindows.test(name) && !windowsDevice.test(name)
 
+const fits = (name: string): boolean => bytesOfName(name).length <= maxNameBytes
+
 const sanitized = (text: string): string => (windowsDevice.test(text) ? '_' : '') + text.replaceAll(forbidden, '_')
 
 /** Inserts `mark` before the extension, and shortens the part before it until the result fits. */
@@ -30,7 +33,7 @@ function marked (name: string, mark: string, maxBytes: number): string {
 /** Converts any text to one path segment that all common file systems accept. A shortened name keeps its extension. */
 export function safeFileName (text: string): string {
   const name = sanitized(text)
-  return Buffer.byteLength(name) <= maxNameBytes ? name : marked(name, '_', maxNameBytes)
+  return fits(name) ? name : marked(name, '_', maxNameBytes)
 }
 
 /** Returns a key that is equal for all names that a common file system may treat as the same. */
@@ -42,7 +45,7 @@ export class FolderNames {
   /** Counts the stored names, and the substitutes that have been handed out, by their folded form. */
   readonly #counts = new Map<string, number>()
 
-  constructor (names: Iterable<string>) {
+  constructor (names: Iterable<string> = []) {
     for (const name of names) this.#counts.set(folded(name), (this.#counts.get(folded(name)) ?? 0) + 1)
   }
 
@@ -52,13 +55,27 @@ export class FolderNames {
   }
 
   /**
+   * Adds an entry, and returns a name for it that is valid on all common file systems, and that no earlier entry has.
+   * That is its own name if possible. Returns undefined if the name has already been repeated too often.
+   */
+  addPortably (name: string): string | undefined {
+    // Bytes that are not valid UTF-8 are kept, because Windows reads them in its legacy encoding.
+    if (name === '' || !isWindowsName(name.toWellFormed()) || !fits(name) || this.#counts.has(folded(name))) {
+      const [substitute] = this.substitutesOf(name, 0)
+      return substitute
+    }
+    this.#counts.set(folded(name), 1)
+    return name
+  }
+
+  /**
    * Yields the names to try if an entry cannot have its own, such as `a_b~5d41402a.txt` for `a:b.txt`. They are valid on
    * all common file systems, and differ from the names and substitutes of all other entries. Each download computes the
    * same ones. `repetition` counts the earlier entries with the same name, which only a malformed folder has.
    */
   *substitutesOf (name: string, repetition: number): Generator<string> {
     for (let attempt = 0; attempt < maxSubstitutes; attempt++) {
-      const hash = createHash('sha256').update(`${repetition} ${attempt} `).update(bytesOfName(name)).digest('hex')
+      const hash = toHex(sha256(bytesOfName(`${repetition} ${attempt} ${name}`)))
       const substitute = marked(sanitized(name), `~${hash.slice(0, 8)}`, maxSubstituteBytes)
       if (this.#counts.has(folded(substitute))) continue
       this.#counts.set(folded(substitute), 1)
