@@ -95,6 +95,12 @@ export interface ResolveOptions extends AbortOptions {
   root?: CID | undefined
   /** The cluster peers to ask first, even if they are not connected. @internal */
   from?: readonly PeerId[] | undefined
+  /**
+   * True if the block is read only to send it. The store may then check a stored checksum instead of the CID's hash, so
+   * such a read is no evidence that a copy is intact.
+   * @internal
+   */
+  isServed?: boolean | undefined
   /** Called while a slow fetch makes progress, if the connector can observe that. */
   onBytes?: (() => void) | undefined
   /** Returns true if a browser tab that is offline should fail at once, instead of waiting for a missing block. */
