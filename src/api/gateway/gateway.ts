@@ -15,6 +15,7 @@ import { followedBy, started } from '../http/representation.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
 import { ApiResponse, isStream } from '../http/response.ts'
 import type { Api } from '../service.ts'
+import { asksForBlocks } from './formats.ts'
 import type { RunningRequest } from './limits.ts'
 import { clientOf, Limits } from './limits.ts'
 import { NotSharedError, visitOf } from './mount.ts'
@@ -156,8 +157,9 @@ export class Gateway implements Api {
 
   async #respond (request: ApiRequest, running: RunningRequest): Promise<ApiResponse> {
     const signal = running.ended
-    this.#limits.admitRequest(running)
     const visit = visitOf(request, signal)
+    if (asksForBlocks(visit.query, visit.headers.get('accept'))) await this.#limits.admitPaced(running)
+    else this.#limits.admitRequest(running)
     const mount = await this.#router.route(visit)
     if (mount instanceof ApiResponse) return mount
     const read = await authorize(

@@ -22,6 +22,9 @@ const stallTime = 5000
  */
 const ownStallTime = 120_000
 
+/** The longest time in ms that a paced request waits for its turn. */
+const maxPacingDelay = 10_000
+
 export const busy = (): ApiError => new ApiError(503, 'the gateway is busy. Try again later')
 
 /** How far a client has read its response. */
@@ -95,6 +98,7 @@ class Slots {
 }
 
 const tooMany = (kind: string): ApiError => new ApiError(429, `too many concurrent ${kind}. Wait for some to finish`)
+const tooFast = (): ApiError => new ApiError(429, 'too many requests. Try again later')
 
 export class Limits {
   readonly #clock: Clock
@@ -114,20 +118,46 @@ export class Limits {
 
   /** Counts a request against the limits until it ends. Throws ApiError if it would exceed one of them. */
   admitRequest (request: RunningRequest): void {
-    const { client } = request
-    if (this.#rate > 0) {
-      const bucket = this.#buckets.get(client)
-        ?? new TokenBucket({ perSecond: this.#rate, burst: 10 * this.#rate }, this.#clock.now)
-      this.#buckets.set(client, bucket)
-      if (!bucket.take(1)) throw new ApiError(429, 'too many requests. Try again later')
-    }
-    const now = monotonicTime(this.#clock)
-    this.#requests.take(client, request, now - ownStallTime)
-    this.#total.take('', request, now - stallTime)
+    if (this.#bucketOf(request)?.take(1) === false) throw tooFast()
+    this.#takeClientSlot(request)
+    this.#takeGlobalSlot(request)
+  }
+
+  /**
+   * Like `admitRequest`, but delays a request that exceeds the client's rate. IPFS nodes request one block at a time,
+   * and kubo stops using a server after a few refusals. A delayed request holds only a slot of its own client, so it
+   * cannot keep other clients out.
+   */
+  async admitPaced (request: RunningRequest): Promise<void> {
+    this.#takeClientSlot(request)
+    const bucket = this.#bucketOf(request)
+    const delay = bucket?.spend(1) ?? 0
+    // Return the token of a request that will be refused, so that it does not delay later requests.
+    if (delay > maxPacingDelay) bucket?.spend(-1)
+    if (delay > 0) await this.#clock.sleep(Math.min(delay, maxPacingDelay), { signal: request.ended })
+    if (delay > maxPacingDelay) throw tooFast()
+    this.#takeGlobalSlot(request)
   }
 
   /** Like `admitRequest`, for a request that may read any number of files. */
   admitWalk (request: RunningRequest): void {
     this.#walks.take(request.client, request, monotonicTime(this.#clock) - ownStallTime)
+  }
+
+  /** Returns undefined if the rate is unlimited. */
+  #bucketOf ({ client }: RunningRequest): TokenBucket | undefined {
+    if (this.#rate === 0) return undefined
+    const bucket = this.#buckets.get(client)
+      ?? new TokenBucket({ perSecond: this.#rate, burst: 10 * this.#rate }, this.#clock.now)
+    this.#buckets.set(client, bucket)
+    return bucket
+  }
+
+  #takeClientSlot (request: RunningRequest): void {
+    this.#requests.take(request.client, request, monotonicTime(this.#clock) - ownStallTime)
+  }
+
+  #takeGlobalSlot (request: RunningRequest): void {
+    this.#total.take('', request, monotonicTime(this.#clock) - stallTime)
   }
 }
