@@ -21,6 +21,7 @@ import { benchServers } from './servers/rounds.ts'
 const usage = `Usage: npm run bench -- [options]
 
 Measures pinswarm, and also Go IPFS Cluster if GO_CLUSTER_BIN names the folder with its programs.
+With --only gateway, it needs only kubo on the PATH for the comparison.
 
 Rows:
   --only NAMES            a comma-separated selection of ${rowNames.join(', ')}
@@ -35,13 +36,17 @@ Load:
   --add MIB               size of the upload with the mock kubo (256)
   --content MIB           size of the file in the content rows (512)
   --small N               number of small files (20000)
+  --site-files N          number of small files in the gateway row (2000)
+  --video MIB             size of the large file in the gateway row (256)
+  --span MS               duration of each measurement in the gateway row (1500)
   --newcomer-pins N       pins that a new peer syncs (20000)
   --newcomer-limit SECS   time limit for that sync (150)
 
 Servers:
   --built                 run pinswarm from dist/ instead of the sources
   --program FILE          run another build of ipfs-cluster-service
-  --no-go                 leave out Go
+  --baseline FILE         add a column for a second build; with --no-go, the ratios compare the two builds
+  --no-go                 leave out Go and kubo
   --url NAME=URL          include a running server; --pid NAME=PID adds its CPU time and memory
   --only-urls             measure only these servers
 
@@ -78,8 +83,12 @@ const { values } = parseArgs({
     content: { type: 'string' },
     targets: { type: 'boolean', default: false },
     program: { type: 'string' },
+    baseline: { type: 'string' },
     'no-go': { type: 'boolean', default: false },
     small: { type: 'string' },
+    'site-files': { type: 'string' },
+    video: { type: 'string' },
+    span: { type: 'string' },
     only: { type: 'string', default: '' },
     url: { type: 'string', multiple: true, default: [] },
     pid: { type: 'string', multiple: true, default: [] },
@@ -136,6 +145,7 @@ async function servers (raw: RawOptions): Promise<void> {
       settings.importedPins.toLocaleString('en')
     } imported pins`,
     `${settings.addMebibytes} MiB added with the mock, ${settings.contentMebibytes} MiB of content`,
+    `a site of ${settings.site.files.toLocaleString('en')} files and a video of ${settings.site.videoMebibytes} MiB`,
     'a ratio above 1 is better'
   ].join('; ')
   const table = tableOf(figures, results)

@@ -88,12 +88,18 @@ export async function addAll (base: string, query: string, files: Iterable<Itera
 export const add = async (...args: Parameters<typeof addAll>): Promise<string[]> =>
   (await addAll(...args)).filter(({ name }) => name !== '').map(({ cid }) => cid)
 
-/** Downloads a file, and returns its CRC-32. Node's HTTP client would need more CPU time than the server. */
-export async function download (url: string): Promise<number> {
+/**
+ * Passes the body of a response to `onData` until that returns false. Each line of `headers` ends with CR LF. Node's
+ * HTTP client would need more CPU time than the server.
+ */
+export async function receive (
+  url: string,
+  { status = 200, headers = '' },
+  onData: (bytes: Buffer) => boolean
+): Promise<void> {
   const { hostname: host, port, pathname } = new URL(url)
-  let sum = 0
   let head: string | undefined = ''
-  const buffer = Buffer.alloc(mebibyte)
+  const buffer = Buffer.allocUnsafe(mebibyte)
   const callback = (length: number): boolean => {
     let start = 0
     if (head !== undefined) {
@@ -101,16 +107,25 @@ export async function download (url: string): Promise<number> {
       head += buffer.toString('latin1', 0, length)
       const end = head.indexOf('\r\n\r\n')
       if (end < 0) return true
-      if (!/^HTTP\/1\.. 200/.test(head)) socket.destroy(new Error(`GET ${url} returned ${head.slice(0, end)}`))
+      if (Number(head.slice(9, 12)) !== status) socket.destroy(new Error(`GET ${url} returned ${head.slice(0, end)}`))
       start = end + 4 - before
       head = undefined
     }
-    sum = crc32(buffer.subarray(start, length), sum)
+    if (start < length && !onData(buffer.subarray(start, length))) socket.destroy()
     return true
   }
   const socket = connect({ host, port: Number(port), onread: { buffer, callback } })
-  socket.write(`GET ${pathname} HTTP/1.1\r\nHost: ${host}:${port}\r\nConnection: close\r\n\r\n`)
+  socket.write(`GET ${pathname} HTTP/1.1\r\nHost: ${host}:${port}\r\n${headers}Connection: close\r\n\r\n`)
   await once(socket.resume(), 'close')
+}
+
+/** Downloads a file, and returns its CRC-32. */
+export async function download (url: string): Promise<number> {
+  let sum = 0
+  await receive(url, {}, (bytes) => {
+    sum = crc32(bytes, sum)
+    return true
+  })
   return sum
 }
 

@@ -1,4 +1,5 @@
 /** The figures of the content rows. */
+import { gatewayFigures } from '../gateway/figures.ts'
 import type { Figure } from '../report/table.ts'
 
 export const contentFigures = {
@@ -21,7 +22,8 @@ export const contentFigures = {
   folderLocalCpu: { title: '`add --local` of small files: CPU time of the stack, s', better: 'lower' },
   folderLocalClient: { title: '`add --local` of small files: CPU time of the client, s', better: 'lower' },
   downloadCpu: { title: 'download: CPU time of the stack, s', better: 'lower' },
-  downloadClient: { title: 'download: CPU time of the client, s', better: 'lower' }
+  downloadClient: { title: 'download: CPU time of the client, s', better: 'lower' },
+  ...gatewayFigures
 } as const satisfies Record<string, Figure>
 
 export type ContentFigure = keyof typeof contentFigures

@@ -3,12 +3,20 @@
  *
  * node main.ts ROW SETTINGS_AS_JSON
  */
+import { gateway } from '../gateway/gateway.ts'
 import type { ContentSettings, ScenarioName } from './peers.ts'
 import { Peers } from './peers.ts'
 import { largeFile, smallPins, threeHolders } from './slow-link.ts'
 import { folder, threePeers } from './three-peers.ts'
 
-const scenarios = { content: threePeers, folder, link: largeFile, 'link-pins': smallPins, holders: threeHolders }
+const scenarios = {
+  content: threePeers,
+  folder,
+  link: largeFile,
+  'link-pins': smallPins,
+  holders: threeHolders,
+  gateway
+}
 
 const [name, json = ''] = process.argv.slice(2)
 const settings = JSON.parse(json) as ContentSettings

@@ -1,19 +1,27 @@
 /** Starts the peers of the content rows. */
-import type { DaemonProcess } from '../../interop/programs.ts'
+import type { DaemonProcess, Kubo } from '../../interop/programs.ts'
 import { createGoPeer, createKubo, newSecret } from '../../interop/programs.ts'
 import { freePort } from '../../ports.ts'
 import type { PeerProcess } from '../../processes.ts'
 import { createPeerProcess } from '../../processes.ts'
+import type { SiteSize } from '../gateway/site.ts'
 import { addressOf, peerEnv } from '../servers/kinds.ts'
 import type { ContentFigure } from './figures.ts'
 
-export type ScenarioName = 'content' | 'folder' | 'link' | 'link-pins' | 'holders'
+export type ScenarioName = 'content' | 'folder' | 'link' | 'link-pins' | 'holders' | 'gateway'
 
 export interface ContentSettings {
   readonly isPinswarm: boolean
   /** The pinswarm daemon. @default that of this checkout */
   readonly program?: string | undefined
   readonly mebibytes: number
+  readonly site: SiteSize
+  /** The number of connections to the gateway. */
+  readonly clients: number
+  /** The duration of each measurement of the gateway, in ms. */
+  readonly span: number
+  /** The output folder for CPU profiles of pinswarm's gateway. */
+  readonly profile?: string | undefined
   /** A folder for data that later rounds reuse. */
   readonly cache: string
 }
@@ -51,6 +59,14 @@ export class Peers {
     return peer
   }
 
+  /** Creates a kubo, without starting it. Also returns the URL of its gateway. */
+  async kubo (): Promise<{ readonly kubo: Kubo, readonly gateway: string }> {
+    const port = await freePort()
+    const kubo = await createKubo({ config: [['Addresses.Gateway', `/ip4/127.0.0.1/tcp/${port}`]] })
+    this.#daemons.push(kubo)
+    return { kubo, gateway: `http://127.0.0.1:${port}` }
+  }
+
   /** Starts three peers. Returns their REST URLs, and the URL from which the first one serves `/ipfs/`. */
   async startThree (): Promise<{ readonly bases: readonly string[], readonly gateway: string }> {
     const bases: string[] = []
@@ -77,9 +93,7 @@ export class Peers {
 
   /** Starts a Go peer and its kubo. Connects that kubo to the addresses in `kubos`, and appends its own. */
   async #startGo (env: NodeJS.ProcessEnv, kubos: string[]): Promise<{ base: string, gateway: string }> {
-    const port = await freePort()
-    const kubo = await createKubo({ config: [['Addresses.Gateway', `/ip4/127.0.0.1/tcp/${port}`]] })
-    this.#daemons.push(kubo)
+    const { kubo, gateway } = await this.kubo()
     await kubo.start()
     for (const address of kubos) await kubo.call(`swarm/connect?arg=${address}`)
     const { Addresses } = JSON.parse(await kubo.call('id')) as { Addresses: readonly string[] }
@@ -92,7 +106,7 @@ export class Peers {
     })
     this.#daemons.push(peer)
     await peer.start()
-    return { base: peer.base, gateway: `http://127.0.0.1:${port}` }
+    return { base: peer.base, gateway }
   }
 
   async close (): Promise<void> {

@@ -22,12 +22,16 @@ function cacheFolder (): string {
   return cache = folder
 }
 
-async function run (name: ScenarioName, { kind, settings, record }: RowContext): Promise<void> {
+async function run (name: ScenarioName, { kind, clients, settings, record }: RowContext): Promise<void> {
   if (!hasNamespaces) throw new Error('this row needs Linux network namespaces')
   const options: ContentSettings = {
     isPinswarm: kind.isPinswarm,
     program: kind.program,
     mebibytes: settings.contentMebibytes,
+    site: settings.site,
+    clients,
+    span: settings.span,
+    profile: kind.isPinswarm ? settings.profile : undefined,
     cache: cacheFolder()
   }
   const main = join(import.meta.dirname, 'main.ts')
@@ -52,5 +56,6 @@ export const contentRows: readonly OwnRow[] = [
   row('folder', { withGo: true }),
   row('link'),
   row('link-pins'),
-  row('holders')
+  row('holders'),
+  row('gateway', { withGo: true })
 ]

@@ -8,6 +8,8 @@ import { connect } from 'node:net'
 
 export interface SmallResponse {
   readonly status: number
+  /** The status line and the headers. */
+  readonly head: string
   /** The raw body, including chunk framing if the response was chunked. */
   readonly text: string
   /** Milliseconds from the first byte sent to the last byte received. */
@@ -28,7 +30,7 @@ export class Connection {
 
   private constructor (base: string) {
     const { hostname, port, host } = new URL(base)
-    const buffer = Buffer.alloc(16_384)
+    const buffer = Buffer.alloc(65_536)
     const callback = (length: number): boolean => {
       this.#text += buffer.toString('latin1', 0, length)
       this.#parseResponse()
@@ -50,8 +52,12 @@ export class Connection {
     return connection
   }
 
-  /** Sends a request. The response must be small. */
-  async request (method: string, path: string): Promise<SmallResponse> {
+  /** Sends a request. The response must be small. Each line of `headers` ends with CR LF. */
+  async request (
+    method: string,
+    path: string,
+    { host = this.#host, headers = '' }: { readonly host?: string | undefined, readonly headers?: string } = {}
+  ): Promise<SmallResponse> {
     return await new Promise((resolve, reject) => {
       if (this.#waiting !== undefined || this.#socket.destroyed) {
         reject(new Error('the connection is busy or closed'))
@@ -59,7 +65,9 @@ export class Connection {
       }
       this.#waiting = { start: performance.now(), resolve, reject }
       this.#socket.write(
-        `${method} ${path} HTTP/1.1\r\nHost: ${this.#host}\r\n${method === 'GET' ? '' : 'Content-Length: 0\r\n'}\r\n`
+        `${method} ${path} HTTP/1.1\r\nHost: ${host}\r\n${headers}${
+          method === 'GET' ? '' : 'Content-Length: 0\r\n'
+        }\r\n`
       )
     })
   }
@@ -69,17 +77,18 @@ export class Connection {
   }
 
   #parseResponse (): void {
-    const head = this.#text.indexOf('\r\n\r\n')
-    if (head < 0 || this.#waiting === undefined) return
-    const headers = this.#text.slice(0, head).toLowerCase()
-    const body = this.#text.slice(head + 4)
+    const end = this.#text.indexOf('\r\n\r\n')
+    if (end < 0 || this.#waiting === undefined) return
+    const head = this.#text.slice(0, end)
+    const headers = head.toLowerCase()
+    const body = this.#text.slice(end + 4)
     const length = /\r\ncontent-length: *(\d+)/.exec(headers)?.[1]
     const chunked = headers.includes('\r\ntransfer-encoding: chunked')
     if (chunked ? !body.endsWith('0\r\n\r\n') : body.length < Number(length ?? 0)) return
     const { start, resolve } = this.#waiting
     this.#waiting = undefined
     this.#text = ''
-    resolve({ status: Number(headers.slice(9, 12)), text: body, total: performance.now() - start })
+    resolve({ status: Number(headers.slice(9, 12)), head, text: body, total: performance.now() - start })
   }
 
   #fail (error: Error): void {

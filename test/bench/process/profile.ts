@@ -50,6 +50,8 @@ const byFile: ReadonlyArray<readonly [RegExp, string]> = [
   [/-json\.ts|status-text|\/json\//, 'JSON'],
   [/@noble\/(curves|hashes)|@libp2p\/crypto|internal\/crypto/, 'signatures and hashes'],
   [/@noble\/ciphers|libp2p-noise|transport\/psk|protector/, 'connection encryption'],
+  [/@ipld\/|ipfs-unixfs|src\/content\/ipfs\/dag\//, 'UnixFS and IPLD'],
+  [/src\/content\/ipfs\/embedded\/|node\/ipfs\/(packs|store)/, 'embedded store'],
   [/src\/content\/ipfs\/|node\/ipfs\/|undici|node:_http_(client|agent)/, 'kubo client'],
   [
     /node:(_http|net|internal\/(http|stream|net))|llhttp|node:stream|node:events|node:internal\/streams/,
@@ -57,6 +59,7 @@ const byFile: ReadonlyArray<readonly [RegExp, string]> = [
   ],
   [/multiformats|uint8arrays/, 'CIDs and base encodings'],
   [/gossipsub|libp2p|yamux|src\/network\/(transport|exchange|rpc)/, 'libp2p and exchange'],
+  [/src\/api\/gateway|node:zlib|http\/compression/, 'gateway'],
   [/hono|src\/api|node\/http/, 'REST API'],
   [/src\/pinset\/(consensus|crdt)/, 'consensus'],
   [/src\/cluster\/tracker/, 'tracker'],

@@ -2,6 +2,7 @@
  * Types for the individual benchmarks, which are called "rows" after the rows of the results table. Each one exercises
  * a server and produces one or more measurements.
  */
+import type { SiteSize } from '../gateway/site.ts'
 import type { FigureName } from '../report/figures.ts'
 import type { OpenOptions, Server, ServerKind } from '../servers/server.ts'
 
@@ -25,6 +26,10 @@ export interface RowSettings {
   readonly addMebibytes: number
   /** The size of the file in the content benchmarks. */
   readonly contentMebibytes: number
+  /** The website of the gateway benchmark. */
+  readonly site: SiteSize
+  /** The duration of each measurement of the gateway, in ms. */
+  readonly span: number
   /** Number of files in the small-files upload. */
   readonly smallFiles: number
   /** Number of pins on the peer that a new peer syncs from. */

@@ -20,6 +20,9 @@ export interface RawOptions {
   readonly add: string
   readonly content?: string | undefined
   readonly small?: string | undefined
+  readonly 'site-files'?: string | undefined
+  readonly video?: string | undefined
+  readonly span?: string | undefined
   readonly only: string
   readonly url: readonly string[]
   readonly pid: readonly string[]
@@ -31,6 +34,7 @@ export interface RawOptions {
   readonly targets: boolean
   readonly built: boolean
   readonly program?: string | undefined
+  readonly baseline?: string | undefined
   readonly 'no-go'?: boolean
   readonly profile?: string | undefined
 }
@@ -67,23 +71,31 @@ function rowsOf ({ only, million, targets }: RawOptions): ReadonlySet<string> {
   return new Set(known.length === 0 ? defaults : known)
 }
 
-/**
- * Returns the servers to measure: pinswarm, then the Go peer if it is installed and enabled, then the `--url` servers.
- */
-function kindsOf (options: RawOptions): readonly ServerKind[] {
+/** Returns the Go implementation if it is installed and enabled. The gateway row needs only kubo. */
+function referenceOf (options: RawOptions, rows: ReadonlySet<string>): readonly ServerKind[] {
+  // The Go peer takes hours for a million pins, so --million includes it only if --go is given.
+  if (options['no-go'] === true || (options.million && !options.go)) return []
+  if (rows.size === 1 && rows.has('gateway')) return has('kubo') ? [{ ...go, name: 'kubo' }] : []
+  return has('go') ? [go] : []
+}
+
+/** Returns the servers to measure: pinswarm, the Go implementation, the `--baseline` build, and the `--url` servers. */
+function kindsOf (options: RawOptions, rows: ReadonlySet<string>): readonly ServerKind[] {
   const pids = new Map(options.pid.map(pair))
   const others = options.url.map(pair).map(([name, base]) =>
     externalKind(name, base, pids.has(name) ? count('pid', pids.get(name) ?? '') : undefined)
   )
   if (options['only-urls']) return others
   const program = options.program ?? (options.built || options.targets ? builtProgram : undefined)
-  if (program !== undefined && !existsSync(program)) {
-    throw new Error(`--program: ${program} does not exist`)
+  const { baseline, profile } = options
+  for (const [name, path] of Object.entries({ program, baseline })) {
+    if (path !== undefined && !existsSync(path)) throw new Error(`--${name}: ${path} does not exist`)
   }
-  // The Go peer takes hours for a million pins, so --million includes it only if --go is given.
+  if (baseline !== undefined && profile !== undefined) throw new Error('--profile takes one build. Omit --baseline')
   return [
     pinswarmKind(program),
-    ...has('go') && options['no-go'] !== true && (!options.million || options.go) ? [go] : [],
+    ...referenceOf(options, rows),
+    ...baseline === undefined ? [] : [{ ...pinswarmKind(baseline), name: 'baseline' }],
     ...others
   ]
 }
@@ -91,19 +103,25 @@ function kindsOf (options: RawOptions): readonly ServerKind[] {
 /** Validates the options. Throws an error that names the invalid option. */
 export function serverBenchOptions (options: RawOptions): ServerBenchOptions {
   const pins = count('pins', options.pins ?? (options.million ? '1000000' : '20000'))
-  const kinds = kindsOf(options)
+  const rows = rowsOf(options)
+  const kinds = kindsOf(options, rows)
   if (kinds.length === 0) throw new Error('--only-urls requires at least one --url')
   return {
     kinds,
     pins,
     clients: count('clients', options.clients),
     rounds: count('rounds', options.rounds ?? (options.million ? '1' : '3')),
-    rows: rowsOf(options),
+    rows,
     rowTimeout: options.targets ? 180_000 : 86_400_000,
     settings: {
       onlyTargets: options.targets,
       importedPins: options.imported === undefined ? options.targets ? 80_000 : 0 : count('imported', options.imported),
       contentMebibytes: count('content', options.content ?? '512'),
+      site: {
+        files: count('site-files', options['site-files'] ?? '2000'),
+        videoMebibytes: count('video', options.video ?? '256')
+      },
+      span: count('span', options.span ?? '1500'),
       addMebibytes: count('add', options.add),
       smallFiles: count('small', options.small ?? '20000'),
       newcomerPins: count(

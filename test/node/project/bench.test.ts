@@ -1,7 +1,13 @@
 /**
  * Tests the benchmark tool: its results table, its report, and a small end-to-end run.
  */
-import { describe, expect, test, vi } from 'vitest'
+import { once } from 'node:events'
+import { createServer, type RequestListener } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { gzipSync } from 'node:zlib'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { gatewayFigures } from '../../bench/gateway/figures.ts'
+import { Visitors } from '../../bench/gateway/visitors.ts'
 import { portionsOf } from '../../bench/process/profile.ts'
 import { type FigureName, figures } from '../../bench/report/figures.ts'
 import { reportHtml } from '../../bench/report/report.ts'
@@ -11,6 +17,7 @@ import type { RawOptions } from '../../bench/servers/options.ts'
 import { serverBenchOptions } from '../../bench/servers/options.ts'
 import { benchServers } from '../../bench/servers/rounds.ts'
 import type { ServerKind } from '../../bench/servers/server.ts'
+import { hasNamespaces } from '../../namespace.ts'
 
 const raw = (more: Partial<RawOptions> = {}): RawOptions => ({
   clients: '8',
@@ -114,6 +121,7 @@ test('names the invalid option in the error', () => {
   expect(() => serverBenchOptions(raw({ only: 'accept,lists' }))).toThrow('--only')
   expect(() => serverBenchOptions(raw({ url: ['http://host'] }))).toThrow('name=value')
   expect(() => serverBenchOptions(raw({ 'only-urls': true }))).toThrow('--url')
+  expect(() => serverBenchOptions(raw({ baseline: 'missing.js' }))).toThrow('--baseline')
 })
 
 test('sums a CPU profile by area of the code, and counts time in built-in functions toward their caller', () => {
@@ -193,4 +201,37 @@ test('a short benchmark of pinswarm produces all the selected measurements', asy
     'small',
     'api'
   ])
+})
+
+test.skipIf(!hasNamespaces)('a short benchmark of the gateway produces all its measurements', async () => {
+  const options = serverBenchOptions(
+    raw({ rounds: '1', only: 'gateway', 'site-files': '30', video: '2', span: '50', built: true })
+  )
+  const { results, failures } = await benchServers(options)
+  expect(failures).toEqual([])
+  for (const { name } of options.kinds) {
+    expect(Object.fromEntries(results.get(name) ?? []), name).toEqual(
+      Object.fromEntries(Object.keys(gatewayFigures).map((figure) => [figure, [expect.any(Number)]]))
+    )
+  }
+})
+
+test.each<[string, RequestListener, string]>([
+  ['a wrong body', (_, response) => response.end('other'), 'differs'],
+  [
+    'a wrong compressed body',
+    (_, response) => response.writeHead(200, { 'Content-Encoding': 'gzip' }).end(gzipSync('other')),
+    'differs'
+  ],
+  ['a refusal', (_, response) => response.writeHead(429).end('right'), '429'],
+  ['a full response to a revalidation', (_, response) => response.setHeader('ETag', '"1"').end('right'), '200']
+])('the visitors of the gateway benchmark reject %s', async (_, listener, message) => {
+  const server = createServer(listener).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const visitors = new Visitors(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, {
+    files: [{ path: 'page.html', content: 'right' }],
+    revalidates: true
+  })
+  await expect(visitors.browse(1, 0).then(async () => await visitors.browse(1, 0))).rejects.toThrow(message)
 })
