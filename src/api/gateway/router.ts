@@ -24,6 +24,11 @@ import { unservedSites } from './unserved-sites.ts'
 export interface RouterComponents extends IpnsComponents {
   /** Opens the private links that the gateway serves. @default private links are not served */
   readonly links?: LinkSource | undefined
+  /**
+   * Returns true while IPFS nodes should use libp2p instead of this gateway. kubo does so if its probe fails.
+   * @default the probe succeeds
+   */
+  readonly refusesProbe?: (() => boolean) | undefined
   readonly content: Pick<PublicContent, 'access' | 'named' | 'renewed'>
 }
 
@@ -117,10 +122,10 @@ export class Router {
   }
 
   #cidMount (root: CID, { serve, ...place }: Place, { signal }: Visit): Mount {
-    const { content } = this.#components
+    const { content, refusesProbe } = this.#components
     let granted: Access | undefined
     const access: Mount['access'] = async () => {
-      if (root.equals(probeCid)) return { pin: pinWith(root), followsLinks: false }
+      if (root.equals(probeCid) && refusesProbe?.() !== true) return { pin: pinWith(root), followsLinks: false }
       // If access was already granted, try to renew it first. A running download of a published name can then finish
       // even if a newer version is published in the meantime.
       const renewed = granted && await content.renewed(granted, { signal })
