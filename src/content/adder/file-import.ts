@@ -46,11 +46,14 @@ async function store (
   return { cid, size: BigInt(bytes.length), ...unixfs === undefined ? {} : { unixfs } }
 }
 
-/** Stores one chunk of a file. Unlike Helia's importer, it copies the chunk at most once. */
+/**
+ * Stores one chunk of a file, which it copies once. The chunk may be a view of the caller's buffer, and could otherwise
+ * change after it has been hashed.
+ */
 export async function storeLeaf (chunk: Uint8Array, options: FileImport): Promise<Node> {
   const { rawLeaves, leafType: type } = options
   return await (rawLeaves
-    ? store(raw.code, chunk, undefined, options)
+    ? store(raw.code, new Uint8Array(chunk), undefined, options)
     : store(dagPb.code, encodeFile(chunk, type), new UnixFS({ type, data: chunk }), options))
 }
 

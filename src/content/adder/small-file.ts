@@ -27,11 +27,12 @@ export async function bufferUpTo (
   })()
 }
 
+/** Returns the block for a file. Its bytes are a copy, so the caller's buffer can change after they have been hashed. */
 export const smallBlock = (
   content: Uint8Array,
   rawLeaves: boolean
 ): { readonly code: typeof dagPb.code | typeof raw.code, readonly bytes: Uint8Array } =>
-  rawLeaves ? { code: raw.code, bytes: content } : { code: dagPb.code, bytes: encodeFile(content) }
+  rawLeaves ? { code: raw.code, bytes: new Uint8Array(content) } : { code: dagPb.code, bytes: encodeFile(content) }
 
 export async function importSmall (
   content: Uint8Array,

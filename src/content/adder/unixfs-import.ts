@@ -5,7 +5,6 @@
 import { unixfs } from '@helia/unixfs'
 import type { ImporterOptions, ImportResult } from 'ipfs-unixfs-importer'
 import type { CID } from 'multiformats/cid'
-import * as raw from 'multiformats/codecs/raw'
 import { DecodeError } from '../../base/errors.ts'
 import type { AddEntry, AddOptions } from './adder.ts'
 import { encodeAttributes, storesAttributes } from './attributes.ts'
@@ -100,8 +99,7 @@ export class UnixFsImport {
     this.#cidOf = cidMaker(options)
     this.#layout = layoutOptions(options)
     this.#smallSize = options.layout === 'trickle' ? undefined : chunkSizeOf(options.chunker ?? '')
-    // A raw block may be a view of the caller's buffer, which could change before the block is stored.
-    this.#put = ({ cid, bytes }, size) => put({ cid, bytes, isVerified: cid.code !== raw.code }, size)
+    this.#put = ({ cid, bytes }, size) => put({ cid, bytes, isVerified: true }, size)
     this.#mfs = options.shard === true ? new MfsBlocks({ put, cidOf: this.#cidOf }, options) : undefined
     this.#emit = emit
   }

@@ -4,6 +4,8 @@ import { silentLogger } from '../../../../src/base/component.ts'
 import { FewerCopiesError } from '../../../../src/base/errors.ts'
 import type { AddEntry, AddOptions } from '../../../../src/content/adder/adder.ts'
 import { createAdder } from '../../../../src/content/adder/unixfs.ts'
+import { matchesCid } from '../../../../src/model/blocks/block.ts'
+import type { Block } from '../../../../src/model/blocks/connector.ts'
 import { defaultPinOptions } from '../../../../src/model/pin/pin.ts'
 import { each } from '../../../contract/ipfs-connector.ts'
 import { collect } from '../../../contract/values.ts'
@@ -11,6 +13,7 @@ import { sleep } from '../../../contract/waiting.ts'
 import { MemoryConnector } from '../../../doubles/memory-connector.ts'
 import rest from '../../../vectors/rest/rest-api.json' with { type: 'json' }
 import { alpha, beta, bigFile, FakeCluster, file, folder, gamma, recorded, summarize, utf8 } from './fake-cluster.ts'
+import { localAdder } from './local-adder.ts'
 
 const hello = (): AddEntry => file('hello.txt', 'hello world\n')
 
@@ -386,4 +389,22 @@ it.each([
   ['rabin-16-32', 'incorrect format']
 ])('rejects the chunker %s', async (chunker, text) => {
   await expect(collect(new FakeCluster().add([hello()], { chunker }))).rejects.toThrow(text)
+})
+
+it.each([
+  ['a file in memory', 100, { wrapWithDirectory: true }],
+  ['a small file', 100, {}],
+  ['a large file', 3000, {}],
+  ['a large file with another hash function', 3000, { hash: 'sha2-512' }]
+])('hashes the raw leaves of %s once, and keeps them apart from the buffer of the caller', async (_, size, options) => {
+  const whole = new Uint8Array(size).fill(1)
+  const blocks: Block[] = []
+  const adder = localAdder(alpha, async (added) => blocks.push(...await collect(added)))
+  const entries = each<AddEntry>([{ kind: 'file', path: 'f', content: each([whole]), whole }])
+  await collect(adder.add(entries, { pin: defaultPinOptions, cidVersion: 1, chunker: 'size-1000', ...options }))
+  whole.fill(2)
+  expect(blocks).not.toEqual([])
+  for (const { cid, bytes, isVerified } of blocks) {
+    expect([isVerified, await matchesCid(cid, bytes)]).toEqual([true, true])
+  }
 })
