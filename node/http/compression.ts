@@ -6,12 +6,14 @@
  */
 import { promisify } from 'node:util'
 import { brotliCompress, constants, createGzip, gzip } from 'node:zlib'
+import type { Compress } from '../../src/api/http/content-encoding.ts'
+import { accepts, encodedHeaders, isCompressibleFile, minCompressedSize } from '../../src/api/http/content-encoding.ts'
 import type { ApiRequest, HeaderList } from '../../src/api/http/response.ts'
 import { ApiResponse, isStream } from '../../src/api/http/response.ts'
+import { Semaphore } from '../../src/base/async/semaphore.ts'
 import { drained } from './request.ts'
 
 const compressible = /^(?:application\/(?:json|x-ndjson)|text\/(?:html|css|javascript)|image\/svg\+xml)\b/
-const compressibleFile = /^(?:text\/|application\/(?:json|xml|wasm)$|[^;]+\+(?:json|xml)$)/
 /**
  * The maximum size of a file to compress. Larger files are sent uncompressed, so that their downloads show progress and
  * can resume.
@@ -19,19 +21,11 @@ const compressibleFile = /^(?:text\/|application\/(?:json|xml|wasm)$|[^;]+\+(?:j
 const maxFileSize = 16 * 1024 * 1024
 /** The maximum number of streams compressed at once. Each needs about 400 kB. Further streams are sent uncompressed. */
 const maxStreams = 32
-/** Bodies below this many bytes fit in one packet anyway. */
-const minSize = 1024
 /** A stream is compressed in batches of this many bytes, or of whatever arrives within `batchDelay` ms. */
 const batchSize = 65_536
 const batchDelay = 20
 
 let runningStreams = 0
-
-const offers = ({ headers }: ApiRequest, encoding: string): boolean =>
-  (headers.get('accept-encoding') ?? '').split(',').some((item) => {
-    const [name, quality = '1'] = item.replaceAll(' ', '').toLowerCase().split(';q=')
-    return name === encoding && Number(quality) > 0
-  })
 
 const variesByEncoding = ([name, value]: HeaderList[number]): boolean => name === 'Vary' && value === 'Accept-Encoding'
 
@@ -40,8 +34,8 @@ function isCompressible (request: ApiRequest, { status, headers }: ApiResponse):
   const type = valueOf('Content-Type') ?? ''
   if (status !== 200 || valueOf('Content-Encoding') !== undefined) return false
   if (headers.some(variesByEncoding)) {
-    const size = Number(valueOf('Content-Length') ?? minSize)
-    return compressibleFile.test(type) && size >= minSize && size <= maxFileSize
+    const size = Number(valueOf('Content-Length') ?? minCompressedSize)
+    return isCompressibleFile(type) && size >= minCompressedSize && size <= maxFileSize
   }
   return request.headers.get('user-agent')?.startsWith('Mozilla/') === true && compressible.test(type)
     // Pinned files declare their length, which ranges and progress bars rely on.
@@ -84,24 +78,33 @@ async function* gzipped (body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
   }
 }
 
+const [brotliWhole, gzipWhole] = [promisify(brotliCompress), promisify(gzip)]
+/** Limits the bodies that are compressed at once. Brotli needs about 3 MB for each, which the allocator then keeps. */
+const compressions = new Semaphore(2)
+
+export const compress: Compress = async (bytes, encoding) => {
+  // The higher qualities of Brotli are too slow for a client that waits.
+  const params = { [constants.BROTLI_PARAM_QUALITY]: 5, [constants.BROTLI_PARAM_SIZE_HINT]: bytes.length }
+  await compressions.acquire()
+  try {
+    return await (encoding === 'br' ? brotliWhole(bytes, { params }) : gzipWhole(bytes))
+  } finally {
+    compressions.release()
+  }
+}
+
 /** Returns the response with a compressed body if that is worthwhile, and otherwise unchanged. */
 export async function compressed (request: ApiRequest, response: ApiResponse): Promise<ApiResponse> {
   const { status, body, trailers } = response
-  if (request.method !== 'GET' || body === undefined || !offers(request, 'gzip')) return response
+  if (request.method !== 'GET' || body === undefined || !accepts(request.headers, 'gzip')) return response
   if (!isCompressible(request, response)) return response
-  if (isStream(body) ? runningStreams >= maxStreams : body.length < minSize) return response
-  // Browsers offer Brotli only over HTTPS and on localhost. Its highest qualities are too slow to run for each request.
-  const isBrotli = !isStream(body) && offers(request, 'br')
-  const kept = response.headers.filter((header) => header[0] !== 'Content-Length' && !variesByEncoding(header))
+  if (isStream(body) ? runningStreams >= maxStreams : body.length < minCompressedSize) return response
+  const encoding = !isStream(body) && accepts(request.headers, 'br') ? 'br' : 'gzip'
   const headers: HeaderList = [
-    // A strong ETag would promise the same bytes as the uncompressed response.
-    ...kept.map(([name, value]) => [name, /^etag$/i.test(name) ? value.replace(/^"/, 'W/"') : value] as const),
-    ['Content-Encoding', isBrotli ? 'br' : 'gzip'],
+    ...encodedHeaders(response.headers.filter((header) => !variesByEncoding(header)), encoding),
     ['Vary', 'Accept-Encoding']
   ]
   if (isStream(body)) return new ApiResponse({ status, headers, trailers, body: gzipped(body) })
-  const bytes = isBrotli
-    ? promisify(brotliCompress)(body, { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } })
-    : promisify(gzip)(body)
-  return new ApiResponse({ status, headers, body: await bytes })
+  const bytes = typeof body === 'string' ? Buffer.from(body) : body
+  return new ApiResponse({ status, headers, body: await compress(bytes, encoding) })
 }

@@ -3,6 +3,7 @@ import type { GatewayComponents } from '../../../src/api/gateway/gateway.ts'
 import { Gateway, gatewayProblem } from '../../../src/api/gateway/gateway.ts'
 import type { ComponentLogger } from '../../../src/base/component.ts'
 import type { GatewayConfig } from '../../../src/config/sections/gateway.ts'
+import { compress } from '../../http/compression.ts'
 import { createHttpServer } from '../../http/server.ts'
 import { bufferCollector } from '../../system/collect-buffers.ts'
 import type { GatewayServer } from './gateway-listener.ts'
@@ -12,7 +13,7 @@ export function gatewayServer (
   config: () => GatewayConfig
 ): GatewayServer {
   const { log, logger } = components
-  const api = new Gateway({ ...components, onBlockDropped: bufferCollector() }, config)
+  const api = new Gateway({ ...components, compress, onBlockDropped: bufferCollector() }, config)
   const server = createHttpServer(
     { api, logger },
     {

@@ -1,6 +1,9 @@
 /** Determines the content type of a file from its name and its first bytes. */
 import mime from 'mime'
 import { contentTypeOf } from '../http/media-types.ts'
+import type { File } from './outline.ts'
+import { startOf } from './outline.ts'
+import type { Read } from './target.ts'
 
 /** Patterns for the first bytes, one character per byte. The first match applies. */
 const signatures: ReadonlyArray<readonly [RegExp, string]> = [
@@ -65,8 +68,11 @@ function isUtf8 (type: string, start: Uint8Array): boolean {
 }
 
 /** Returns the Content-Type header. Text that is not UTF-8 gets no `charset`, so that the browser determines it. */
-export async function fileType (name: string, readStart: (length: number) => Promise<Uint8Array>): Promise<string> {
+export async function fileType (name: string, file: File, read: Read): Promise<string> {
   const named = typeByName(name)
-  const type = named === unknownType ? sniffType(await readStart(sniffLength)) : named
-  return type.startsWith('text/') && isUtf8(type, await readStart(textLength)) ? `${type}; charset=utf-8` : type
+  if (named !== unknownType && !named.startsWith('text/')) return named
+  return await read.cached<string>({ name: `type ${named}`, sizeOf: ({ length }) => length }, file.cid, async () => {
+    const type = named === unknownType ? sniffType(await startOf(file, sniffLength)) : named
+    return type.startsWith('text/') && isUtf8(type, await startOf(file, textLength)) ? `${type}; charset=utf-8` : type
+  })
 }

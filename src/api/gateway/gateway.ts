@@ -4,17 +4,21 @@
  */
 import { setMaxListeners } from '@libp2p/interface'
 import { abortWith } from '../../base/async/signals.ts'
+import { toArray } from '../../base/async/to-array.ts'
 import type { AbortOptions, Logger } from '../../base/component.ts'
 import { errorText, monotonicTime } from '../../base/component.ts'
+import { concat } from '../../base/encoding/bytes.ts'
 import { limitedLog } from '../../base/observations/rate-limited-log.ts'
 import type { GatewayConfig } from '../../config/sections/gateway.ts'
 import type { Throttle } from '../../network/bandwidth/throttle.ts'
 import { statusOf } from '../errors.ts'
+import type { Compress } from '../http/content-encoding.ts'
 import type { Problem } from '../http/problem.ts'
 import { followedBy, started } from '../http/representation.ts'
 import type { ApiRequest, HeaderList } from '../http/response.ts'
 import { ApiResponse, isStream } from '../http/response.ts'
 import type { Api } from '../service.ts'
+import { ContentCache } from './content-cache.ts'
 import { asksForBlocks } from './formats.ts'
 import type { RunningRequest } from './limits.ts'
 import { clientOf, Limits } from './limits.ts'
@@ -26,6 +30,7 @@ import { RequestBlocks, SharedMemory } from './request-blocks.ts'
 import type { RouterComponents } from './router.ts'
 import { Router } from './router.ts'
 import { serveMount } from './serve-mount.ts'
+import { SiteCompression } from './site-compression.ts'
 import { ZipArchives } from './zip-archive.ts'
 
 export interface GatewayComponents extends RouterComponents, ReaderComponents {
@@ -33,12 +38,17 @@ export interface GatewayComponents extends RouterComponents, ReaderComponents {
   readonly isSyncing: () => boolean
   /** Limits the bandwidth of responses. @default no limit */
   readonly upload?: Throttle | undefined
+  /** Compresses the small files of websites. @default the HTTP server compresses them for each request */
+  readonly compress?: Compress | undefined
   /** Called when a block has been dropped for lack of memory, so that the platform can reclaim its memory soon. */
   readonly onBlockDropped?: (() => void) | undefined
 }
 
 /** The number of bytes that are read before the status is sent, so that it can report an early failure. */
 const leadingBytes = 16_384
+
+/** The abort reason of all requests. Reusing one error avoids capturing a stack trace for each. */
+const responseEnded = new Error('the response has ended')
 
 const methods = 'GET, HEAD, OPTIONS'
 const commonHeaders: HeaderList = [
@@ -73,6 +83,8 @@ export class Gateway implements Api {
   readonly #router: Router
   readonly #limits: Limits
   readonly #memory: SharedMemory
+  readonly #cache = new ContentCache()
+  readonly #compression: SiteCompression | undefined
   readonly #archives = new ZipArchives()
   readonly #log: Logger
 
@@ -82,11 +94,17 @@ export class Gateway implements Api {
     this.#router = new Router(components, config)
     this.#limits = new Limits(components.clock, config())
     this.#memory = new SharedMemory(components.clock, components.onBlockDropped)
+    this.#compression = components.compress && new SiteCompression(components.compress)
     this.#log = limitedLog(components.log, components.clock.now)
   }
 
   close (): void {
     this.#router.close()
+  }
+
+  /** Removes all content from the cache. */
+  clearCache (): void {
+    this.#cache.clear()
   }
 
   /** Returns the text of an alert if a configured website is not served. */
@@ -104,7 +122,7 @@ export class Gateway implements Api {
     const unlink = abortWith(ended, request.signal)
     const end = (): void => {
       unlink()
-      ended.abort(new Error('the response has ended'))
+      ended.abort(responseEnded)
     }
     const running: RunningRequest = {
       client: clientOf(request),
@@ -118,12 +136,14 @@ export class Gateway implements Api {
     }
     try {
       const { status, headers, body } = (await this.#respond(request, running)).with(commonHeaders)
-      if (request.method === 'GET' && isStream(body)) {
-        const paced = this.#paced(await started(body, leadingBytes), running)
+      const wanted = request.method === 'GET' ? body : undefined
+      if (isStream(wanted) && !this.#isSentAtOnce(headers)) {
+        const paced = this.#paced(await started(wanted, leadingBytes), running)
         return new ApiResponse({ status, headers, body: followedBy(paced, end) })
       }
+      const whole = isStream(wanted) ? concat(await toArray(wanted)) : wanted
       end()
-      return new ApiResponse({ status, headers, body: request.method === 'GET' ? body : undefined })
+      return new ApiResponse({ status, headers, body: whole })
     } catch (error) {
       const isExpected = ended.signal.aborted || (error instanceof Error && /^(?:Api|Decode)Error$/.test(error.name))
       end()
@@ -136,6 +156,12 @@ export class Gateway implements Api {
         ? errorPage(status, message, [...retryHeader(status), ...commonHeaders])
         : gatewayProblem(status, message, commonHeaders)
     }
+  }
+
+  /** Returns true for a body that fits in the first chunk, and need not wait for the upload limit. */
+  #isSentAtOnce (headers: HeaderList): boolean {
+    const length = Number(headers.find(([name]) => name === 'Content-Length')?.[1])
+    return length <= leadingBytes && (this.#components.upload?.rate ?? 0) === 0
   }
 
   /**
@@ -157,6 +183,7 @@ export class Gateway implements Api {
 
   async #respond (request: ApiRequest, running: RunningRequest): Promise<ApiResponse> {
     const signal = running.ended
+    const cache = this.#cache.view()
     const visit = visitOf(request, signal)
     if (asksForBlocks(visit.query, visit.headers.get('accept'))) await this.#limits.admitPaced(running)
     else this.#limits.admitRequest(running)
@@ -166,13 +193,14 @@ export class Gateway implements Api {
       { ...this.#components, log: this.#log },
       mount,
       visit,
-      (origins) => new RequestBlocks(this.#memory, origins, running, signal)
+      { cache, buffer: (origins) => new RequestBlocks(this.#memory, origins, running, signal) }
     )
     return await serveMount({
       ...visit,
       mount,
       read,
       archives: this.#archives,
+      compression: request.method === 'GET' && mount.prefixLength === 0 ? this.#compression : undefined,
       admitWalk: () => this.#limits.admitWalk(running)
     })
   }

@@ -8,6 +8,8 @@ import type { MemberBlocks } from '../../model/blocks/block-sources.ts'
 import { inlineBlock } from '../../model/blocks/block.ts'
 import type { IpfsConnector } from '../../model/blocks/connector.ts'
 import { ApiError } from '../errors.ts'
+import type { CacheView, ValueKind } from './content-cache.ts'
+import { noCache } from './content-cache.ts'
 import type { Mount, Visit } from './mount.ts'
 import { notFound } from './mount.ts'
 import type { BlockOrigins, RequestBlocks } from './request-blocks.ts'
@@ -25,6 +27,10 @@ export interface ReaderComponents {
 const blockTimeout = 30_000
 /** How often a running download checks that its content is still public, in ms. */
 const recheckInterval = 1000
+/** The size of the largest block that is cached, in bytes. The chunks of large files are larger. */
+const maxCachedBlock = 65_536
+
+const smallBlocks: ValueKind<Uint8Array> = { name: 'block', sizeOf: ({ length }) => length }
 
 const notCached = (): ApiError => new ApiError(412, 'this content is not stored on the gateway')
 
@@ -34,7 +40,7 @@ async function localBlock (
   cid: CID,
   options: AbortOptions & { readonly root: CID }
 ): Promise<Uint8Array | undefined> {
-  return await connector.blockGetLocal(cid, options).catch((error: unknown) => {
+  return await connector.blockGetLocal(cid, { ...options, isServed: true }).catch((error: unknown) => {
     options.signal?.throwIfAborted()
     log.warn(`failed to read block ${cid}:`, errorText(error))
     return undefined
@@ -49,10 +55,12 @@ export async function authorize (
   components: ReaderComponents,
   { root, access }: Mount,
   { headers, signal }: Visit,
-  buffer: (origins: BlockOrigins) => RequestBlocks
+  memory: { readonly cache: CacheView, readonly buffer: (origins: BlockOrigins) => RequestBlocks }
 ): Promise<Read> {
   const { members, clock } = components
   const isCacheOnly = /\bonly-if-cached\b/.test(headers.get('cache-control') ?? '')
+  // `only-if-cached` asks whether this peer stores the content. The cache also has blocks of other peers.
+  const cache = isCacheOnly ? noCache : memory.cache
   const check = async (): Promise<Access> => {
     const granted = await access()
     if (granted === undefined) throw isCacheOnly ? notCached() : notFound()
@@ -71,7 +79,7 @@ export async function authorize (
     await withTimeout(clock, blockTimeout, { signal }, read).catch((error: unknown) => {
       throw error instanceof TimeoutError ? new ApiError(504, 'reading this content took too long') : error
     })
-  const blocks = buffer({
+  const blocks = memory.buffer({
     local: async (cid) => {
       await allow(cid)
       const bytes = inlineBlock(cid)
@@ -87,8 +95,26 @@ export async function authorize (
   const map: Read['map'] = async (cid, derive) => {
     // Check access on every read, because a block can still be in memory after its content has become private.
     await allow(cid)
-    return await blocks.map(cid, derive)
+    const known = cache.get(smallBlocks, cid)
+    if (known !== undefined) return derive(known)
+    return await blocks.map(cid, (bytes) => {
+      // Skip the later blocks of a response, so that an archive does not evict everything. Copy the bytes, because they
+      // may be a view of a larger buffer.
+      if (bytes.length <= maxCachedBlock && !blocks.hasStarted) cache.set(smallBlocks, cid, new Uint8Array(bytes))
+      return derive(bytes)
+    })
+  }
+  const prefetch: Read['prefetch'] = (cid) => {
+    if (cache.get(smallBlocks, cid) === undefined) blocks.prefetch(cid)
+  }
+  const cached: Read['cached'] = async (kind, cid, compute) => {
+    await allow(cid)
+    const known = cache.get(kind, cid)
+    if (known !== undefined) return known
+    const value = await compute()
+    if (value !== undefined) cache.set(kind, cid, value)
+    return value
   }
   const read = async (cid: CID): Promise<Uint8Array> => await map(cid, (bytes) => bytes)
-  return Object.assign(read, { map, prefetch: blocks.prefetch.bind(blocks), chunk: blocks.chunk.bind(blocks) })
+  return Object.assign(read, { map, prefetch, allow, cached, chunk: blocks.chunk.bind(blocks) })
 }

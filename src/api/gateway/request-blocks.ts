@@ -71,6 +71,11 @@ export class RequestBlocks {
     })
   }
 
+  /** True once the client has accepted the first chunk of the body. */
+  get hasStarted (): boolean {
+    return this.#progress.hasStarted
+  }
+
   /** Reads a block, and returns the result of calling `derive` on it. Throws ApiError if no origin has the block. */
   async map<T> (cid: CID, derive: (block: Uint8Array) => T): Promise<T> {
     const key = cid.toString()

@@ -1,23 +1,24 @@
 /** Builds the response for content whose request has been authorized and whose path has been resolved. */
-import { concat } from '../../base/encoding/bytes.ts'
+import type { CID } from 'multiformats/cid'
 import { bytesOfName } from '../../base/encoding/file-names.ts'
 import { blockChunks } from '../../content/ipfs/dag/block-source.ts'
-import type { ContentNode } from '../../content/ipfs/dag/content-reader.ts'
-import { readContent } from '../../content/ipfs/dag/content-reader.ts'
 import { withQuery } from '../../content/sites/redirects.ts'
 import { disposition } from '../http/disposition.ts'
 import { symlinkType } from '../http/media-types.ts'
 import type { Representation, Seekable } from '../http/representation.ts'
-import { respondWith, seekable } from '../http/representation.ts'
-import type { ApiResponse } from '../http/response.ts'
+import { hasCopyOf, respondWith, seekable } from '../http/representation.ts'
+import { ApiResponse } from '../http/response.ts'
 import { carFile, carRequest } from './car.ts'
 import { fileType } from './content-type.ts'
 import { formatFor, formatTypes } from './formats.ts'
 import type { Mount, Visit } from './mount.ts'
 import { redirect } from './mount.ts'
+import type { File } from './outline.ts'
+import { fileAt, readOutline } from './outline.ts'
 import { blockPage } from './pages/block-page.ts'
 import { folderName, folderPage } from './pages/folder-page.ts'
 import { htmlType, pagesVersion } from './pages/layout.ts'
+import type { SiteCompression } from './site-compression.ts'
 import { tarFile } from './tar.ts'
 import type { Read, Target } from './target.ts'
 import { findTarget, urlPath } from './target.ts'
@@ -29,6 +30,8 @@ export interface Exchange extends Visit {
   /** Throws if the client has too many archives and listings in progress. */
   readonly admitWalk: () => void
   readonly archives: ZipArchives
+  /** Undefined if files are sent as they are. */
+  readonly compression: SiteCompression | undefined
 }
 
 interface Content extends Representation {
@@ -36,32 +39,37 @@ interface Content extends Representation {
   readonly isGenerated?: boolean
 }
 
+function cacheControlOf ({ cacheControl }: Mount, isGenerated = false): string {
+  if (cacheControl !== 'immutable') return cacheControl
+  return isGenerated ? 'public, max-age=604800, stale-while-revalidate=2678400' : 'public, max-age=29030400, immutable'
+}
+
 /** Serves content with the gateway's caching rules. */
 function serve (content: Content, { headers, mount }: Exchange): ApiResponse {
-  const lifetime = content.isGenerated === true
-    ? 'max-age=604800, stale-while-revalidate=2678400'
-    : 'max-age=29030400, immutable'
-  const cacheControl = mount.cacheControl === 'immutable' ? `public, ${lifetime}` : mount.cacheControl
+  const cacheControl = cacheControlOf(mount, content.isGenerated)
   // Of several ranges, only the first is served.
   return respondWith({ ...content, cacheControl }, headers, headers.get('range')?.split(',')[0])
 }
 
-/** Reads the first `limit` bytes of a file. */
-export async function startOf (file: Seekable, limit: number): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = []
-  for await (const chunk of file.content({ offset: 0n, length: BigInt(limit) })) chunks.push(chunk)
-  return concat(chunks)
+/**
+ * Returns true if the client has a current copy of the file or the index page with this CID. That follows from the
+ * entity tag alone, so a revalidation reads no content.
+ */
+export const isRevalidated = (cid: CID, { headers, query }: Visit): boolean =>
+  hasCopyOf(headers, `"${cid}"`) && formatFor(cid, query, headers.get('accept')).name === 'unixfs'
+
+async function fileResponse (
+  file: File,
+  { name, ...content }: Pick<Content, 'etag' | 'saveAs'> & { readonly name: string },
+  exchange: Exchange
+): Promise<ApiResponse> {
+  const type = await fileType(name, file, exchange.read)
+  const response = serve({ ...content, type, body: file }, exchange)
+  return await exchange.compression?.apply(response, { ...file, type }, exchange) ?? response
 }
 
-const typeOf = async (name: string, file: Seekable): Promise<string> =>
-  await fileType(name, async (length) => await startOf(file, length))
-
-/** Returns the UnixFS node of a target. */
-export const nodeOf = async ({ cid }: Target, read: Read): Promise<ContentNode> =>
-  await readContent(cid.toString(), read)
-
 /** Returns a response body that streams a block without keeping the block in memory. */
-const blockBody = ({ cid, size }: Target, read: Read): Seekable => ({
+const blockBody = (cid: CID, size: number, read: Read): Seekable => ({
   size: BigInt(size),
   content: (range) =>
     blockChunks(
@@ -93,22 +101,24 @@ async function* pageBody ({ cid }: Target, exchange: Exchange): AsyncGenerator<U
 
 async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiResponse> {
   const { query, segments, read } = exchange
-  const node = await nodeOf(target, read)
+  const node = await readOutline(target.cid, read)
   const etag = `"${target.cid}"`
   if (node.kind === 'symlink') {
     return serve({ type: symlinkType, etag, body: seekable(bytesOfName(node.target)) }, exchange)
   }
   if (node.kind === 'file') {
     const isNamed = query.has('filename') || query.get('download') === 'true'
-    const saveAs = isNamed ? saveAsFor(exchange, 'inline', target.name || node.name) : undefined
-    const type = await typeOf(query.get('filename') ?? target.name, node)
-    return serve({ type, etag, saveAs, body: node }, exchange)
+    const saveAs = isNamed ? saveAsFor(exchange, 'inline', target.name || target.cid.toString()) : undefined
+    const name = query.get('filename') ?? target.name
+    return await fileResponse(fileAt(target.cid, node, read), { name, etag, saveAs }, exchange)
   }
   // Relative links need the slash.
   if (!exchange.path.endsWith('/')) return redirect(301, withQuery(urlPath([...segments, '']), query))
   const index = await findTarget(target.cid, ['index.html'], read)
-  const page = index && await nodeOf(index, read)
-  if (page?.kind === 'file') return serve({ type: await typeOf('index.html', page), etag, body: page }, exchange)
+  const page = index && await readOutline(index.cid, read)
+  if (index !== undefined && page?.kind === 'file') {
+    return await fileResponse(fileAt(index.cid, page, read), { name: 'index.html', etag }, exchange)
+  }
   // `format=zip` applies only to folders without `index.html`, because websites may use that parameter themselves.
   if (query.get('format') === 'zip') return await zipResponse(target, exchange)
   return serve({
@@ -125,7 +135,14 @@ async function unixFsResponse (target: Target, exchange: Exchange): Promise<ApiR
 /** Serves a target in the requested format. */
 export async function contentResponse (target: Target, exchange: Exchange): Promise<ApiResponse> {
   const { cid } = target
+  if (isRevalidated(cid, exchange)) {
+    const headers = [['Etag', `"${cid}"`], ['Cache-Control', cacheControlOf(exchange.mount)]] as const
+    return new ApiResponse({ status: 304, headers })
+  }
   const { name, parameters } = formatFor(cid, exchange.query, exchange.headers.get('accept'))
+  if (name === 'unixfs') return await unixFsResponse(target, exchange)
+  // Read the first block even for a HEAD request, so that the status reports unavailable content.
+  const size = await exchange.read.map(cid, ({ length }) => length)
   const archive = (type: string, tag: string, body: AsyncIterable<Uint8Array>): ApiResponse =>
     serve({
       type,
@@ -137,8 +154,6 @@ export async function contentResponse (target: Target, exchange: Exchange): Prom
       }
     }, exchange)
   switch (name) {
-    case 'unixfs':
-      return await unixFsResponse(target, exchange)
     case 'preview': {
       const block = { cid, bytes: await exchange.read(cid) }
       const etag = `"DagIndex-${pagesVersion}_CID-${cid}"`
@@ -157,7 +172,7 @@ export async function contentResponse (target: Target, exchange: Exchange): Prom
       const extension = name === 'raw' ? 'bin' : name.replace('dag-', '')
       const saveAs = saveAsFor(exchange, extension === 'json' ? 'inline' : 'attachment', `${cid}.${extension}`)
       const etag = `"${cid}.${name}"`
-      return serve({ type: formatTypes[name], etag, saveAs, body: blockBody(target, exchange.read) }, exchange)
+      return serve({ type: formatTypes[name], etag, saveAs, body: blockBody(cid, size, exchange.read) }, exchange)
     }
   }
 }

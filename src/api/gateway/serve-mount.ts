@@ -7,17 +7,19 @@ import { contentResponse } from './responses.ts'
 import { requestedPage, siteResponse } from './site.ts'
 import { findTarget, joinTargets } from './target.ts'
 
+const sandbox =
+  'sandbox allow-scripts allow-forms allow-modals allow-popups allow-popups-to-escape-sandbox allow-downloads'
+
 /**
  * The headers of content on the host that all CIDs share. Without `allow-same-origin`, each page has an origin of its
  * own, and no cookies, storage or service workers. The URL is the only secret of a share link, so it is not passed on.
  */
-const sharedHostHeaders = ({ headers }: ApiResponse): HeaderList => [
-  ['Referrer-Policy', 'no-referrer'],
-  ...sandboxHeader(
-    headers.find(([name]) => name === 'Content-Type')?.[1],
-    'sandbox allow-scripts allow-forms allow-modals allow-popups allow-popups-to-escape-sandbox allow-downloads'
-  )
-]
+function sharedHostHeaders ({ status, headers }: ApiResponse): HeaderList {
+  const type = headers.find(([name]) => name === 'Content-Type')?.[1]
+  // The policy depends on the type. If a 304 has neither header, the client keeps both from its cached response.
+  const keepsPolicy = status === 304 && type === undefined
+  return [['Referrer-Policy', 'no-referrer'], ...keepsPolicy ? [] : sandboxHeader(type, sandbox)]
+}
 
 /** The headers added to website responses. `Vary: Accept-Encoding` also lets the HTTP server compress text files. */
 const siteHeaders: HeaderList = [['Vary', 'Accept-Encoding']]

@@ -1,9 +1,7 @@
 /** Serves a website, with support for symbolic links, URLs that omit `.html`, `_redirects` rules and `404.html`. */
 import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
-import { LruMap } from '../../base/collections/bounded-map.ts'
 import { DecodeError } from '../../base/errors.ts'
-import { unixFsNode } from '../../content/ipfs/dag/unixfs-node.ts'
 import { headersFile } from '../../content/sites/headers.ts'
 import type { Redirect, RedirectRule } from '../../content/sites/redirects.ts'
 import {
@@ -16,10 +14,13 @@ import {
 } from '../../content/sites/redirects.ts'
 import { followLinks, type SiteEntry } from '../../content/sites/symlinks.ts'
 import { ApiResponse } from '../http/response.ts'
+import type { ValueKind } from './content-cache.ts'
 import { asksForBlocks } from './formats.ts'
 import { redirect } from './mount.ts'
+import type { Outline } from './outline.ts'
+import { fileAt, readOutline, startOf } from './outline.ts'
 import type { Exchange } from './responses.ts'
-import { contentResponse, nodeOf, startOf } from './responses.ts'
+import { contentResponse, isRevalidated } from './responses.ts'
 import type { Read, Target } from './target.ts'
 import { findTarget, urlPath } from './target.ts'
 
@@ -30,24 +31,39 @@ export interface Page {
   readonly location?: string
 }
 
-/** Caches parsed `_redirects` files by CID, because every request needs the rules of its site. */
-const knownRules = new LruMap<string, readonly RedirectRule[] | DecodeError>(16)
+/** The parsed rules, or the reason why they are invalid. */
+interface RedirectsFile {
+  readonly rules: readonly RedirectRule[] | DecodeError
+  /** The size of the file, in bytes. */
+  readonly size: number
+}
 
-const kindOf = async ({ cid }: Target, read: Read): Promise<string> =>
-  cid.code === dagPb.code ? await read.map(cid, (bytes) => unixFsNode(cid, bytes).kind) : 'other'
+/** Every request needs the rules of its site. Parsed rules take up to about 30 times the memory of their text. */
+const redirectsFiles: ValueKind<RedirectsFile> = { name: 'redirects', sizeOf: ({ size }) => 30 * size }
 
-async function entryIn (folder: CID, name: string, read: Read): Promise<SiteEntry<CID> | undefined> {
-  const target = folder.code === dagPb.code ? await findTarget(folder, [name], read) : undefined
-  const node = target?.cid.code === dagPb.code ? await nodeOf(target, read) : undefined
+/**
+ * Returns the outline of a folder or a symbolic link, and undefined for anything else. Content that the client has
+ * already counts as a file, and is not read.
+ */
+async function unlessFile (cid: CID, exchange: Exchange): Promise<Outline | undefined> {
+  if (cid.code !== dagPb.code || isRevalidated(cid, exchange)) return undefined
+  const outline = await readOutline(cid, exchange.read)
+  return outline.kind === 'file' ? undefined : outline
+}
+
+async function entryIn (folder: CID, name: string, exchange: Exchange): Promise<SiteEntry<CID> | undefined> {
+  const target = folder.code === dagPb.code ? await findTarget(folder, [name], exchange.read) : undefined
+  const node = target && await unlessFile(target.cid, exchange)
   return target && { node: target.cid, link: node?.kind === 'symlink' ? node.target : undefined }
 }
 
 /** Like `findTarget`, but follows symbolic links within the site, and never returns the site's `_headers` file. */
-async function findInSite (root: CID, path: readonly string[], read: Read): Promise<Target | undefined> {
+async function findInSite (root: CID, path: readonly string[], exchange: Exchange): Promise<Target | undefined> {
+  const { read } = exchange
   if (path.join('/') === headersFile) return undefined
   const direct = await findTarget(root, path, read)
-  if (direct !== undefined && await kindOf(direct, read) !== 'symlink') return direct
-  const real = await followLinks(root, path, async (folder, name) => await entryIn(folder, name, read))
+  if (direct !== undefined && (await unlessFile(direct.cid, exchange))?.kind !== 'symlink') return direct
+  const real = await followLinks(root, path, async (folder, name) => await entryIn(folder, name, exchange))
   return real === undefined || real.join('/') === headersFile ? undefined : await findTarget(root, real, read)
 }
 
@@ -55,17 +71,23 @@ async function findInSite (root: CID, path: readonly string[], read: Read): Prom
  * Finds the page for a URL path. `/about` also matches `about.html`. If there is also a directory `about` without an
  * `index.html`, the file wins, because site generators create such a directory for the pages below `/about`.
  */
-async function findPage (root: CID, path: readonly string[], hasSlash: boolean, read: Read): Promise<Page | undefined> {
-  const exact = await findInSite(root, path, read)
+async function findPage (
+  root: CID,
+  path: readonly string[],
+  hasSlash: boolean,
+  exchange: Exchange
+): Promise<Page | undefined> {
+  const { read } = exchange
+  const exact = await findInSite(root, path, exchange)
   if (exact !== undefined) {
-    if (!['directory', 'shard'].includes(await kindOf(exact, read))) return { target: exact }
-    const index = await findInSite(root, [...path, 'index.html'], read)
+    if ((await unlessFile(exact.cid, exchange))?.kind !== 'folder') return { target: exact }
+    const index = await findInSite(root, [...path, 'index.html'], exchange)
     // If `index.html` is a symbolic link, the linked file can change while the directory's CID stays the same. Serve
     // the linked file instead of the directory in that case, so that the ETag is the file's CID.
     const isLinked = index !== undefined && !index.cid.equals((await findTarget(exact.cid, ['index.html'], read))?.cid)
     if (index !== undefined) return { target: isLinked && hasSlash ? index : exact }
   }
-  const page = path.length === 0 ? undefined : await findInSite(root, path.with(-1, `${path.at(-1)}.html`), read)
+  const page = path.length === 0 ? undefined : await findInSite(root, path.with(-1, `${path.at(-1)}.html`), exchange)
   return page === undefined ? exact && { target: exact } : { target: page, ...hasSlash && { location: urlPath(path) } }
 }
 
@@ -77,34 +99,37 @@ export async function requestedPage (root: CID, exchange: Exchange): Promise<Pag
   const { path, segments, query, headers, read } = exchange
   const isExact = asksForBlocks(query, headers.get('accept')) && segments.join('/') !== headersFile
   const target = isExact ? await findTarget(root, segments, read) : undefined
-  return target === undefined ? await findPage(root, segments, path.endsWith('/'), read) : { target }
+  return target === undefined ? await findPage(root, segments, path.endsWith('/'), exchange) : { target }
+}
+
+async function readRedirects (cid: CID, read: Read): Promise<RedirectsFile> {
+  const outline = await readOutline(cid, read)
+  if (outline.kind !== 'file') return { rules: [], size: 0 }
+  try {
+    const bytes = await startOf(fileAt(cid, outline, read), maxRedirectsSize + 1)
+    return { rules: parseRedirects(bytes), size: bytes.length }
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error
+    return { rules: error, size: 0 }
+  }
 }
 
 async function rulesOf (root: CID, read: Read): Promise<readonly RedirectRule[] | DecodeError> {
   const found = await findTarget(root, ['_redirects'], read)
   if (found === undefined) return []
-  let rules = knownRules.get(found.cid.toString())
-  if (rules !== undefined) return rules
-  const file = await nodeOf(found, read)
-  try {
-    rules = file.kind === 'file' ? parseRedirects(await startOf(file, maxRedirectsSize + 1)) : []
-  } catch (error) {
-    if (!(error instanceof DecodeError)) throw error
-    rules = error
-  }
-  knownRules.set(found.cid.toString(), rules)
+  const { rules } = await read.cached(redirectsFiles, found.cid, async () => await readRedirects(found.cid, read))
   return rules
 }
 
 /** Serves the page at `to` in place of the requested one. Returns undefined if it does not exist. */
 async function rewrite (root: CID, { to, status }: Redirect, exchange: Exchange): Promise<ApiResponse | undefined> {
   const segments = segmentsOf(to.replace(/[?#].*/, ''))
-  const target = segments && (await findPage(root, segments, true, exchange.read))?.target
-  if (segments === undefined || target === undefined) return undefined
-  const rewritten = { ...exchange, segments, path: urlPath([...segments, '']) }
-  if (status === 200) return await contentResponse(target, rewritten)
-  // The request's headers and query are dropped, so that an error page is always sent in full, and as a page.
-  const page = await contentResponse(target, { ...rewritten, headers: new Headers(), query: new URLSearchParams() })
+  if (segments === undefined) return undefined
+  // Drop the request's headers and query for an error page, so that it is always sent in full, and as a page.
+  const request = status === 200 ? exchange : { ...exchange, headers: new Headers(), query: new URLSearchParams() }
+  const target = (await findPage(root, segments, true, request))?.target
+  const page = target && await contentResponse(target, { ...request, segments, path: urlPath([...segments, '']) })
+  if (page === undefined || status === 200) return page
   return new ApiResponse({ status, headers: page.headers, body: page.body })
 }
 

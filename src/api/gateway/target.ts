@@ -5,18 +5,24 @@ import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import { percentEncode } from '../../base/encoding/file-names.ts'
 import type { BlockSource } from '../../content/ipfs/dag/block-source.ts'
-import { followLink } from '../../content/ipfs/dag/resolve.ts'
+import type { Folder } from '../../content/ipfs/dag/resolve.ts'
+import { findEntry } from '../../content/ipfs/dag/resolve.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import { ApiError } from '../errors.ts'
+import type { ValueKind } from './content-cache.ts'
+import { readOutline } from './outline.ts'
 
 /** Returns a block of public content. It is bound to one request, and rejects once that request has ended. */
-export type Read = BlockSource
+export interface Read extends BlockSource {
+  /** Throws ApiError if the request may not read this block. Does not read it. */
+  readonly allow: (cid: CID) => Promise<unknown>
+  /** Like `allow`, and then returns a cached value. Otherwise, calls `compute`, and caches any result but undefined. */
+  readonly cached: <T>(kind: ValueKind<T>, cid: CID, compute: () => Promise<T>) => Promise<T>
+}
 
 /** The block at the end of a path. */
 export interface Target {
   readonly cid: CID
-  /** The length of the block. */
-  readonly size: number
   /** The last segment of the path, or an empty string. */
   readonly name: string
   /** The root, and the CID that each link on the path points to. */
@@ -32,8 +38,14 @@ export const urlPath = (segments: readonly string[]): string => `/${segments.map
 export const decodeIpld = ({ cid, bytes }: Block): unknown =>
   [dagCbor, dagJson].find(({ code }) => code === cid.code)?.decode(bytes)
 
+/** The target of a link, and the segments that remain to be followed from there. */
+interface Step {
+  readonly cid: CID
+  readonly remainder: readonly string[]
+}
+
 /** Follows `segments` inside a dag-cbor or dag-json block until they reach a link. */
-function followValue (block: Block, segments: readonly string[]): Awaited<ReturnType<typeof followLink>> {
+function followValue (block: Block, segments: readonly string[]): Step | undefined {
   let value = decodeIpld(block)
   for (const [at, segment] of segments.entries()) {
     if (typeof value !== 'object' || value === null || !Object.hasOwn(value, segment)) return undefined
@@ -44,24 +56,32 @@ function followValue (block: Block, segments: readonly string[]): Awaited<Return
   throw new ApiError(501, 'the path ends inside a block. Request the whole block instead')
 }
 
-/** Returns the block at the end of a path, or undefined if the path does not exist. */
+/** Returns the end of a path, or undefined if the path does not exist. Does not read the last block. */
 export async function findTarget (root: CID, path: readonly string[], read: Read): Promise<Target | undefined> {
   const roots = [root]
   const onPath: CID[] = []
-  const record = async (cid: CID): Promise<Uint8Array> => {
+  const folderAt = async (cid: CID): Promise<Folder | undefined> => {
     onPath.push(cid)
-    return await read(cid)
+    const outline = await readOutline(cid, read)
+    return outline.kind === 'folder' ? outline.folder : undefined
+  }
+  const follow = async (cid: CID, segments: readonly string[]): Promise<Step | undefined> => {
+    if (cid.code !== dagPb.code) {
+      onPath.push(cid)
+      return followValue({ cid, bytes: await read(cid) }, segments)
+    }
+    const found = await findEntry(cid, segments[0] ?? '', folderAt)
+    return found && { cid: found, remainder: segments.slice(1) }
   }
   let cid = root
   for (let segments = path; segments.length > 0;) {
-    const next = cid.code === dagPb.code
-      ? await followLink(cid, segments, record, {})
-      : followValue({ cid, bytes: await record(cid) }, segments)
+    const next = await follow(cid, segments)
     if (next === undefined) return undefined
     ;({ cid, remainder: segments } = next)
     roots.push(cid)
   }
-  return { cid, size: await read.map(cid, ({ length }) => length), name: path.at(-1) ?? '', roots, onPath }
+  await read.allow(cid)
+  return { cid, name: path.at(-1) ?? '', roots, onPath }
 }
 
 /** Joins the results of two path lookups. `second` must have been resolved from the block at which `first` ends. */

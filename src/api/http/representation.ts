@@ -47,6 +47,10 @@ export const sandboxHeader = (type: string | undefined, policy: string): HeaderL
 
 const opaqueTag = (etag: string): string => etag.trim().replace(/^W\//, '')
 
+/** Returns true if the request's If-None-Match header names this entity tag. */
+export const hasCopyOf = (request: ApiRequest['headers'], etag: string): boolean =>
+  request.get('if-none-match')?.split(',').some((tag) => opaqueTag(tag) === opaqueTag(etag)) === true
+
 /** Responds with 200, 206, 304 or 416. `wanted` takes the place of the request's Range header. */
 export function respondWith (
   { type, etag, cacheControl, saveAs, body }: Representation,
@@ -61,8 +65,7 @@ export function respondWith (
     ...optionalHeader('Cache-Control', cacheControl),
     ...optionalHeader('Content-Disposition', saveAs)
   ]
-  const current = ['*', etag && opaqueTag(etag)]
-  if (request.get('if-none-match')?.split(',').some((tag) => current.includes(opaqueTag(tag))) === true) {
+  if (hasCopyOf(request, '*') || (etag !== undefined && hasCopyOf(request, etag))) {
     return new ApiResponse({ status: 304, headers })
   }
   if (typeof body === 'function') return new ApiResponse({ status: 200, ...body() }).with(headers)

@@ -23,6 +23,9 @@ interface Step extends FilePart {
   readonly at: bigint
 }
 
+/** The abort reason of all streams. Reusing one error avoids capturing a stack trace for each file. */
+const streamClosed = new Error('the file stream was closed')
+
 export async function* fileContent (
   root: FilePart,
   span: ByteSpan,
@@ -47,7 +50,7 @@ export async function* fileContent (
     }
   } finally {
     detach()
-    abort.abort(new Error('the file stream was closed'))
+    abort.abort(streamClosed)
   }
 }
 

@@ -42,34 +42,50 @@ export function parsePath (path: string): { readonly root: CID, readonly segment
 /** Sharded directories use the first 64 bits of a name's hash. */
 const hashBits = 64
 
+/** A node of a plain or sharded directory. */
+export interface Folder {
+  /** The number of buckets of a shard. Undefined for a plain directory. */
+  readonly fanout?: bigint | undefined
+  /** Returns the target of the first link with exactly this name. */
+  readonly find: (name: string) => CID | undefined
+}
+
 /**
  * Finds an entry in a plain or sharded directory by comparing the exact bytes of its name. `walkPath` from
- * ipfs-unixfs-exporter is not used, because it cannot compare names this way.
+ * ipfs-unixfs-exporter is not used, because it cannot compare names this way. `folderAt` returns undefined for a block
+ * that is not a directory.
  */
-async function findEntry (
-  directory: UnixFsNode,
+export async function findEntry (
+  directory: CID,
   name: string,
-  blockGet: BlockGet,
-  options: AbortOptions
+  folderAt: (cid: CID) => Promise<Folder | undefined>
 ): Promise<CID | undefined> {
-  if (directory.kind === 'directory') return directory.links.find((link) => link.name === name)?.cid
+  let node = await folderAt(directory)
+  if (node?.fanout === undefined) return node?.find(name)
   const digest = await murmur3128.encode(bytesOfName(name))
   const hash = new DataView(digest.buffer, digest.byteOffset).getBigUint64(0)
-  for (let node: UnixFsNode = directory, unused = hashBits; node.kind === 'shard' && node.fanout > 1n;) {
+  for (let unused = hashBits; node?.fanout !== undefined && node.fanout > 1n;) {
     unused -= (node.fanout - 1n).toString(2).length
     if (unused < 0) break
-    const prefix = ((hash >> BigInt(unused)) % node.fanout).toString(16).toUpperCase().padStart(node.prefixLength, '0')
-    const link = node.links.find((each) => each.name === prefix || each.name === prefix + name)
-    if (link?.name !== prefix) return link?.cid
-    node = unixFsNode(link.cid, await blockGet(link.cid, options))
+    const bucket = (hash >> BigInt(unused)) % node.fanout
+    const prefix = bucket.toString(16).toUpperCase().padStart((node.fanout - 1n).toString(16).length, '0')
+    const child: CID | undefined = node.find(prefix)
+    if (child === undefined) return node.find(prefix + name)
+    node = await folderAt(child)
   }
   return undefined
+}
+
+function folderOf (node: UnixFsNode): Folder | undefined {
+  if (node.kind !== 'directory' && node.kind !== 'shard') return undefined
+  const fanout = node.kind === 'shard' ? node.fanout : undefined
+  return { fanout, find: (name) => node.links.find((link) => link.name === name)?.cid }
 }
 
 /**
  * Follows `segments` inside the block until they reach a link. Returns the link's target and the remaining segments.
  */
-export async function followLink (
+async function followLink (
   cid: CID,
   segments: readonly string[],
   blockGet: BlockGet,
@@ -77,7 +93,7 @@ export async function followLink (
 ): Promise<{ readonly cid: CID, readonly remainder: readonly string[] } | undefined> {
   if (cid.code === dagPb.code) {
     const [name = '', ...remainder] = segments
-    const found = await findEntry(unixFsNode(cid, await blockGet(cid, options)), name, blockGet, options)
+    const found = await findEntry(cid, name, async (each) => folderOf(unixFsNode(each, await blockGet(each, options))))
     return found === undefined ? undefined : { cid: found, remainder }
   }
   return await followIpldLink(cid, segments, blockGet, options)

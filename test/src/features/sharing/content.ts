@@ -6,6 +6,7 @@ import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { expect, onTestFinished, vi } from 'vitest'
 import { Gateway, type GatewayComponents } from '../../../../src/api/gateway/gateway.ts'
+import type { Compress } from '../../../../src/api/http/content-encoding.ts'
 import { silentLogger } from '../../../../src/base/component.ts'
 import { MemoryStore } from '../../../../src/base/store/memory.ts'
 import { defaultsOf } from '../../../../src/config/schema/schema.ts'
@@ -40,6 +41,10 @@ export class TestContent {
   readonly local = new Map<string, Uint8Array>()
   readonly remote = new Map<string, Uint8Array>()
   readonly resolveName = vi.fn<GatewayComponents['resolveName']>()
+  /** A mock that keeps half of the bytes for gzip, and a quarter for Brotli. */
+  readonly compress = vi.fn<Compress>(async (bytes, encoding) =>
+    bytes.subarray(0, bytes.length / (encoding === 'br' ? 4 : 2))
+  )
   readonly connector = {
     blockGetLocal: async (cid: CID) => {
       this.reads++
@@ -55,7 +60,7 @@ export class TestContent {
 
   constructor (config: Partial<GatewayConfig> = {}) {
     this.config = { ...defaultsOf(gatewaySchema), ...config }
-    const { clock, store, connector, pins, upload, resolveName } = this
+    const { clock, store, connector, pins, upload, resolveName, compress } = this
     const log = silentLogger.forComponent('gateway')
     const pinset = {
       get: async (cid: CID) => pins.get(cid.toString()),
@@ -65,8 +70,9 @@ export class TestContent {
     }
     this.content = new PublicContent({ self: testPeer(1), pinset, connector, store, clock, log }, this.config.serve)
     const members = { fetchNow: async (cid: CID) => this.remote.get(blockKey(cid)) }
+    const isSyncing = (): boolean => this.isSyncing
     this.gateway = new Gateway(
-      { content: this.content, connector, members, upload, resolveName, isSyncing: () => this.isSyncing, clock, log },
+      { content: this.content, connector, members, upload, resolveName, compress, isSyncing, clock, log },
       () => this.config
     )
     void this.content.start()

@@ -94,6 +94,7 @@ it('relays a shared pin of other peers by its root only', async () => {
   expect(await peer.text(`/ipfs/${leaf}`)).toBe(missing)
   expect((await peer.get(`/ipfs/${root}/leaf`, { headers: { 'cache-control': 'only-if-cached' } })).status).toBe(412)
   peer.remote.delete(blockKey(leaf))
+  peer.gateway.clearCache()
   expect((await peer.get(`/ipfs/${root}/leaf`)).status).toBe(502)
 })
 
