@@ -1,7 +1,8 @@
 /** Measures how one server's gateway serves a website: its small files, a large video, and the memory for both. */
 import { createReadStream, existsSync } from 'node:fs'
-import { open, readFile, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
 import { crc32 } from 'node:zlib'
 import { download, mebibyte } from '../content/client.ts'
 import type { ContentSettings, Peers, RecordFigure } from '../content/peers.ts'
@@ -69,7 +70,6 @@ async function smallFiles (run: Run, files: readonly SiteFile[]): Promise<void> 
 
 async function seeks (run: Run, url: string, path: string): Promise<void> {
   const { server, record, settings: { site, span } } = run
-  const file = await open(path)
   const times: number[] = []
   const { seconds } = await timed(server, async () => {
     const end = performance.now() + span / 2
@@ -78,10 +78,12 @@ async function seeks (run: Run, url: string, path: string): Promise<void> {
       const start = performance.now()
       const bytes = await seek(url, offset)
       times.push(performance.now() - start)
-      const { buffer } = await file.read({ buffer: Buffer.alloc(bytes.length), position: offset })
-      if (bytes.length === 0 || !bytes.equals(buffer)) throw new Error(`the range at ${offset} differs from the file`)
+      const expected = await buffer(createReadStream(path, { start: offset, end: offset + bytes.length }))
+      if (bytes.length === 0 || !bytes.equals(expected.subarray(0, bytes.length))) {
+        throw new Error(`the range at ${offset} differs from the file`)
+      }
     } while (performance.now() < end)
-  }).finally(async () => await file.close())
+  })
   record('siteSeek', median(times))
   record('siteSeekCpu', costOf(seconds, times.length, 'server'))
   await finishProfile(run, 'siteSeek')
