@@ -7,13 +7,14 @@ import { percentDecode, percentEncode } from '../../../base/encoding/file-names.
 import { formatBytes, formatCount } from '../../../base/encoding/format-number.ts'
 import { escapeHtml } from '../../../base/encoding/html.ts'
 import { type DirectoryEntry, directoryLinks, entryOf } from '../../../content/ipfs/dag/content-reader.ts'
-import { unixFsNode } from '../../../content/ipfs/dag/unixfs-node.ts'
+import { type FolderLink, unixFsNode } from '../../../content/ipfs/dag/unixfs-node.ts'
+import { headersFile } from '../../../content/sites/headers.ts'
 import type { Mount, Visit } from '../mount.ts'
 import { type Read, urlPath } from '../target.ts'
 import { type FolderSlice, type PreviewKind, previewKindOf, sliceOf } from './folder-slice.ts'
 import { link, page } from './layout.ts'
 
-interface Request extends Pick<Visit, 'segments' | 'query' | 'signal'> {
+interface Request extends Pick<Visit, 'host' | 'segments' | 'query' | 'signal'> {
   readonly mount: Pick<Mount, 'prefixLength' | 'title' | 'expiresAt'>
   readonly read: Read
 }
@@ -31,14 +32,15 @@ export function folderName ({ segments, mount: { prefixLength, title } }: Reques
 }
 
 /** Returns the links to the folders above this one. A private link shows its title in place of its token. */
-function trail ({ segments, mount: { prefixLength, title } }: Request): string {
+function trail ({ host, segments, mount: { prefixLength, title } }: Request): string {
   if (segments.length <= prefixLength && (title !== undefined || prefixLength === 0)) return ''
   const links = segments.map((name, at) =>
     at + 1 < prefixLength
       ? escapeHtml(name)
-      : link(urlPath(segments.slice(0, at + 1)), at + 1 === prefixLength ? title ?? name : name)
+      : link(urlPath([...segments.slice(0, at + 1), '']), at + 1 === prefixLength ? title ?? name : name)
   )
-  const path = title === undefined ? `Index of /${links.join('/')}` : links.slice(prefixLength - 1).join(' / ')
+  const top = prefixLength === 0 ? link('/', host) : ''
+  const path = title === undefined ? `Index of ${top}/${links.join('/')}` : links.slice(prefixLength - 1).join(' / ')
   return `<nav class="trail" aria-label="Path">${path}</nav>\n`
 }
 
@@ -98,6 +100,12 @@ function pageLinks ({ links, offset, total }: FolderSlice): string {
 ${end < total ? step('next', 'after', last.name, 'Next') : ''}</nav>`
 }
 
+/** Omits the `_headers` file of a website, which the gateway does not serve. */
+async function* served (links: AsyncIterable<FolderLink>, { segments }: Request): AsyncGenerator<FolderLink> {
+  const isTopOfSite = segments.length === 0
+  for await (const each of links) if (!isTopOfSite || each.name !== headersFile) yield each
+}
+
 /** Returns the HTML of the page that the parameters `after` and `before` select. */
 export async function folderPage (cid: CID, request: Request): Promise<string> {
   const { query, read } = request
@@ -106,7 +114,7 @@ export async function folderPage (cid: CID, request: Request): Promise<string> {
   const [after, before] = ['after', 'before'].map((name) => query.get(name) ?? undefined).map((text) =>
     text && percentDecode(text)
   )
-  const slice = await sliceOf(directoryLinks(node, read, {}), { after, before })
+  const slice = await sliceOf(served(directoryLinks(node, read, {}), request), { after, before })
   const entries = await toArray(
     mapInOrder(slice.links, async (each) => await entryOf(each, read, { signal: request.signal }))
   )
