@@ -9,8 +9,9 @@ import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { ComponentLogger } from '../../src/base/component.ts'
-import type { BlockStorage } from '../../src/content/ipfs/embedded/block-storage.ts'
+import { type BlockStorage, storedBlock } from '../../src/content/ipfs/embedded/block-storage.ts'
 import { SourceNetwork } from '../../src/content/ipfs/embedded/fetch/source-network.ts'
+import type { LocalBlocks } from '../../src/model/blocks/block-exchange.ts'
 import type { ContentNetwork } from '../../src/model/blocks/block-sources.ts'
 import type { ContentLink } from '../../src/model/blocks/block-sources.ts'
 import { type BitswapLinkComponents, openBitswapLink } from '../../src/network/exchange/bitswap-link.ts'
@@ -65,10 +66,11 @@ export function contentNode (
   { sources }: ContentNodeOptions = {}
 ): ContentNetwork {
   const id = peerIdFromPrivateKey(key)
+  const blocks: LocalBlocks = { get: async (cid, options) => await storedBlock(storage, cid, options) }
   const open = async (serves: (peer: PeerId) => boolean): Promise<ContentLink> => {
     const transports = [tcp(), webSockets()]
     const link = await openBitswapLink(
-      { key, logger, transports, blocks: storage, serves, wrapStream },
+      { key, logger, transports, blocks, serves, wrapStream },
       { maxConnections }
     )
     logger.forComponent('ipfs-network').info('content node %s started (private network)', id)

@@ -306,16 +306,19 @@ export class ClusterPeer<Replication extends ReplicationService = ReplicationSer
     options?: Pick<ResolveOptions, 'signal' | 'onBytes' | 'failsOffline'>
   ): Promise<ContentNode> {
     const { root } = parsePath(path)
-    return await readContent(path, async (cid, abort) => await this.block(cid, { ...options, ...abort, root }), options)
+    const reading = { ...options, root, isServed: true }
+    return await readContent(path, async (cid, abort) => await this.block(cid, { ...reading, ...abort }), options)
   }
 
   async block (
     cid: CID,
-    { signal, onBytes, failsOffline, root = cid }: Omit<ResolveOptions, 'external'> = {}
+    { signal, onBytes, failsOffline, isServed, root = cid }: Omit<ResolveOptions, 'external'> = {}
   ): Promise<Uint8Array> {
     const { connector, isExternal } = this.context
-    if (isExternal === undefined) return await connector.blockGet(cid, { signal, onBytes, failsOffline, root })
-    return await connector.blockGetLocal(cid, { signal })
+    if (isExternal === undefined) {
+      return await connector.blockGet(cid, { signal, onBytes, failsOffline, isServed, root })
+    }
+    return await connector.blockGetLocal(cid, { signal, isServed })
       ?? await connector.blockGet(cid, { signal, onBytes, root, external: await isExternal(root, 'read', { signal }) })
   }
 

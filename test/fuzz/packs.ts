@@ -11,6 +11,7 @@ const pack = { indexed: 163, live: 100, used: 137, marked: 0 }
 
 const indexValues = [
   ['entry', values.putEntry('at/key', entry), values.decodeEntry],
+  ['entry-with-checksum', values.putEntry('at/key', { ...entry, checksum: new Uint8Array(16) }), values.decodeEntry],
   ['mark', values.putMark(entry), values.decodeMark],
   ['sums', values.putPack(entry.pack, pack), values.decodePack]
 ] as const

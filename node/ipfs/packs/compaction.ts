@@ -16,7 +16,7 @@ export const toOpenPack = ({ disks, writer }: CompactionContext): Destination =>
   if (disk === undefined) throw Object.assign(new Error('no disk has space to compact a pack'), { code: 'ENOSPC' })
   if (disk.free < length) await disk.releaseReserve()
   const copies = records.map(({ key, cid, bytes, entry }) =>
-    writer.append({ key, cid, bytes, disk, growth: 0, source: entry, isLeaf: entry.isLeaf })
+    writer.append({ key, cid, bytes, disk, growth: 0, source: entry, isLeaf: entry.isLeaf, checksum: entry.checksum })
   )
   await Promise.allSettled(copies)
   await writer.commit()

@@ -12,6 +12,8 @@ export interface PackContext {
   /** The list of damaged blocks. The `place` of each block is the ID of its pack. */
   readonly damaged: DamagedBlocks
   readonly newer: NewerPacks
+  /** The size in bytes of the smallest block that gets a checksum. */
+  readonly minChecksumSize: number
   readonly log: Logger
   /** Returns a monotonic time in ms. */
   readonly now: () => number

@@ -1,6 +1,7 @@
 /** The keys and values of the index. Each value ends with a CRC-32, because LevelDB's reads verify no checksums. */
 import { crc32 } from 'node:zlib'
 import type { StoreOperation } from '../../../src/base/store/store.ts'
+import { checksumLength } from './checksum.ts'
 import type { Usage } from './pack.ts'
 
 export const entryPrefix = 'at/'
@@ -19,6 +20,8 @@ export interface Entry extends Location {
   readonly size: number
   /** True if the block is a DAG-PB node without links. */
   readonly isLeaf: boolean
+  /** The checksum of the verified block. Small blocks have none, nor do the entries of releases up to 0.5.0. */
+  readonly checksum?: Uint8Array | undefined
 }
 
 export interface PackValue extends Usage {
@@ -31,39 +34,42 @@ export const isSameLocation = (one: Location | undefined, other: Location): bool
 export const markKey = ({ pack, offset }: Location): string => `${markPrefix}${pack}/${offset}`
 
 const lengths = { entry: 21, mark: 3, pack: 24 } as const
-/** The checksum also covers the key, so that a value under a damaged key is ignored. */
-const checksum = (key: string, value: Buffer, length: number): number => crc32(value.subarray(0, length), crc32(key))
+/** The CRC also covers the key, so that a value under a damaged key is ignored. */
+const crcOf = (key: string, value: Buffer, length: number): number => crc32(value.subarray(0, length), crc32(key))
 
 function put (key: string, length: number, write: (value: Buffer) => void): StoreOperation {
   const value = Buffer.allocUnsafe(length + 4)
   write(value)
-  value.writeUInt32BE(checksum(key, value, length), length)
+  value.writeUInt32BE(crcOf(key, value, length), length)
   return { type: 'put', key, value }
 }
 
 function verified (key: string, bytes: Uint8Array | undefined, length: number): Buffer | undefined {
   if (bytes?.length !== length + 4) return undefined
   const value = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes)
-  return value.readUInt32BE(length) === checksum(key, value, length) ? value : undefined
+  return value.readUInt32BE(length) === crcOf(key, value, length) ? value : undefined
 }
 
-export const putEntry = (key: string, { pack, offset, length, size, isLeaf }: Entry): StoreOperation =>
-  put(key, lengths.entry, (value) => {
+export const putEntry = (key: string, { pack, offset, length, size, isLeaf, checksum }: Entry): StoreOperation =>
+  put(key, lengths.entry + (checksum?.length ?? 0), (value) => {
     value.write(pack, 'hex')
     value.writeUIntBE(offset, 8, 6)
     value.writeUIntBE(length, 14, 3)
     value.writeUIntBE(size, 17, 3)
     value[20] = Number(isLeaf)
+    if (checksum !== undefined) value.set(checksum, lengths.entry)
   })
 
 export function decodeEntry (key: string, bytes: Uint8Array | undefined): Entry | undefined {
-  const value = verified(key, bytes, lengths.entry)
+  const withChecksum = verified(key, bytes, lengths.entry + checksumLength)
+  const value = withChecksum ?? verified(key, bytes, lengths.entry)
   return value && {
     pack: value.toString('hex', 0, 8),
     offset: value.readUIntBE(8, 6),
     length: value.readUIntBE(14, 3),
     size: value.readUIntBE(17, 3),
-    isLeaf: value[20] === 1
+    isLeaf: value[20] === 1,
+    checksum: withChecksum?.subarray(lengths.entry, lengths.entry + checksumLength)
   }
 }
 

@@ -19,6 +19,7 @@ import { DamagedBlocks } from '../disks/damaged-blocks.ts'
 import { type FileSystem, nodeFileSystem } from '../disks/file-system.ts'
 import { Admission } from './admission.ts'
 import type { ScanProgress } from './audit.ts'
+import { defaultMinChecksumSize } from './checksum.ts'
 import type { DiskSettings } from './disk.ts'
 import { Disks, type ReserveOptions } from './disks.ts'
 import { type CompactOptions, deadBy, Maintenance, yieldsSpace } from './maintenance.ts'
@@ -51,6 +52,8 @@ export interface PackOptions extends AbortOptions, ReserveOptions {
   readonly storageMax: bigint
   /** Whether `sync` waits until the blocks would survive a power loss. @default true */
   readonly sync?: boolean | undefined
+  /** The size in bytes of the smallest block that gets a checksum. @default 4096 */
+  readonly minChecksumSize?: number | undefined
   /** Reports the progress of the scans in `open`. */
   readonly onProgress?: ScanProgress | undefined
 }
@@ -92,7 +95,8 @@ export class PackBlocks implements BlockStorage {
   #isDeleting = false
   #reportedLoss: PackWriter['lastLoss']
 
-  private constructor (components: PackComponents, { storageMax, sync = true, ...reserves }: PackOptions) {
+  private constructor (components: PackComponents, options: PackOptions) {
+    const { storageMax, sync = true, minChecksumSize = defaultMinChecksumSize, ...reserves } = options
     const { records, log, fs = nodeFileSystem, clock = systemClock, newPackId: newId } = components
     this.storageMax = storageMax
     this.#waitsForSync = sync
@@ -118,7 +122,7 @@ export class PackBlocks implements BlockStorage {
     const damaged = new DamagedBlocks({ records, now, onCount })
     const onFound = (): void => void this.finds++
     const { signal } = this.#tasks
-    const shared = { index, disks, damaged, newer, log, now, signal, onDamage, onFound, requestAudit }
+    const shared = { index, disks, damaged, newer, minChecksumSize, log, now, signal, onDamage, onFound, requestAudit }
     const writer: PackWriter = new PackWriter(shared, () => Number(this.storageMax) / 64, newId)
     this.#context = { ...shared, writer, reader: new PackReader(shared) }
     this.#maintenance = new Maintenance(this.#context)
@@ -186,6 +190,10 @@ export class PackBlocks implements BlockStorage {
 
   async get (cid: CID): Promise<Uint8Array | undefined> {
     return await this.#blocks.get(cid)
+  }
+
+  async getServed (cid: CID): Promise<Uint8Array | undefined> {
+    return await this.#blocks.get(cid, { isServed: true })
   }
 
   async put (block: Block): Promise<void> {

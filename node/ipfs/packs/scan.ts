@@ -7,6 +7,7 @@ import { blockKey, isPbLeaf, matchesCid } from '../../../src/model/blocks/block.
 import type { Block } from '../../../src/model/blocks/connector.ts'
 import { rereadDelay } from '../disks/damaged-blocks.ts'
 import { type OpenFile, withFile, writeAll } from '../disks/file-system.ts'
+import { checksumOf } from './checksum.ts'
 import type { PackContext } from './context.ts'
 import { type Entry, isSameLocation, type Location } from './index-values.ts'
 import type { Keyed } from './pack-index.ts'
@@ -101,7 +102,7 @@ async function rewrite (file: OpenFile, records: readonly Found[]): Promise<void
 }
 
 async function adopt (context: ScanContext, records: readonly Found[], hooks: ScanHooks): Promise<void> {
-  const { index, damaged, newer, onFound } = context
+  const { index, damaged, newer, minChecksumSize, onFound } = context
   await newer.record(records)
   const entries = await index.getMany(records.map(({ key }) => key))
   const live: Found[] = []
@@ -109,7 +110,11 @@ async function adopt (context: ScanContext, records: readonly Found[], hooks: Sc
     const known = entries.get(record.key)
     const isElsewhere = known !== undefined && !isSameLocation(known, record.entry)
     if (isElsewhere && await isIntact(context, known, record)) hooks.onDuplicate?.(record, known)
-    else live.push(record)
+    else {
+      // Only a block without an entry gets a new checksum, so that compaction copies those of all others.
+      const checksum = known === undefined ? checksumOf(record.bytes, minChecksumSize) : known.checksum
+      live.push({ ...record, entry: { ...record.entry, checksum } })
+    }
   }
   const unknown = live.filter(({ key, entry }) => !isSameLocation(entries.get(key), entry))
   if (unknown.length > 0) await index.adopt(unknown)

@@ -9,9 +9,11 @@ import type { Block } from '../../../src/model/blocks/connector.ts'
 import { lacksDescriptors } from '../../system/files.ts'
 import { isDiskFull } from '../disk-full.ts'
 import type { Admission } from './admission.ts'
+import { checksumOf, matchesChecksum } from './checksum.ts'
 import { type Entry, isSameLocation } from './index-values.ts'
 import type { CompactionContext } from './mover.ts'
 import { fitsInRecord } from './records.ts'
+import type { Append } from './writer.ts'
 
 export class StoredBlocks {
   readonly #context: CompactionContext
@@ -56,21 +58,28 @@ export class StoredBlocks {
     return await reader.isValid(entry) ? entry : await this.#locate(key, entry)
   }
 
-  async get (cid: CID): Promise<Uint8Array | undefined> {
-    const key = blockKey(cid)
+  /**
+   * Returns a block that matches its CID or, with `isServed`, its checksum. Only the hash decides whether a block is
+   * damaged, and whether a damaged one is intact again.
+   */
+  async get (cid: CID, { isServed = false } = {}): Promise<Uint8Array | undefined> {
+    const [key, { damaged }] = [blockKey(cid), this.#context]
     let failed: Entry | undefined
     for (;;) {
       const entry = this.#halfDeleted.has(key) ? undefined : await this.#locate(key)
       if (entry === undefined) return undefined
-      const result = await this.#read(cid, entry)
+      const result = await this.#read(entry)
       if (result instanceof Uint8Array) {
-        if (this.#context.damaged.has(key)) await this.#clearDamage(key)
-        return result
+        if (isServed && !damaged.has(key) && matchesChecksum(result, entry.checksum)) return result
+        if (await matchesCidInBackground(cid, result)) {
+          if (damaged.has(key)) await this.#clearDamage(key)
+          return result
+        }
       }
       // Report damage only after two failures at the same location. A single failure can mean that compaction has moved
       // the block, or that its disk was remounted.
       if (isSameLocation(failed, entry)) {
-        await this.#reportDamage(cid, entry, result)
+        await this.#reportDamage(cid, entry, typeof result === 'string' ? result : 'the bytes do not match the CID')
         return undefined
       }
       failed = entry
@@ -87,11 +96,10 @@ export class StoredBlocks {
     }
   }
 
-  /** Returns the bytes, or the reason why they could not be read. */
-  async #read (cid: CID, entry: Entry): Promise<Uint8Array | string> {
+  /** Returns the unverified bytes, or the reason why they could not be read. */
+  async #read (entry: Entry): Promise<Uint8Array | string> {
     try {
-      const bytes = await this.#context.reader.read(entry)
-      return await matchesCidInBackground(cid, bytes) ? bytes : 'the bytes do not match the CID'
+      return await this.#context.reader.read(entry)
     } catch (error) {
       if (lacksDescriptors(error) || this.#context.signal.aborted) throw error
       return errorText(error)
@@ -121,12 +129,15 @@ export class StoredBlocks {
     onFound()
   }
 
+  /** Stores a block that the caller has verified against its CID. */
   async put (block: Block): Promise<void> {
     if (inlineBlock(block.cid) !== undefined) return
     if (!fitsInRecord(block)) throw new RangeError(`block ${block.cid} is too large, or has an unknown hash function`)
     const key = blockKey(block.cid)
+    // Compute the checksum before any wait. If the bytes change in memory meanwhile, they then fail to match it.
+    const checksum = checksumOf(block.bytes, this.#context.minChecksumSize)
     for (const failures = { count: 0 };;) {
-      const growth = await this.#locks.run(key, () => this.#store(key, block, failures))
+      const growth = await this.#locks.run(key, () => this.#store({ ...block, key, checksum }, failures))
       if (growth === undefined) return
       await this.#admission.waitForRoom(block.bytes.length, growth)
     }
@@ -136,7 +147,10 @@ export class StoredBlocks {
    * Tries to store a block, and returns undefined on success. If the caller must wait for space and try again, returns
    * the number of bytes that the block would add to the store.
    */
-  async #store (key: string, { cid, bytes }: Block, failures: { count: number }): Promise<number | undefined> {
+  async #store (
+    { key, cid, bytes, checksum }: Omit<Append, 'disk' | 'growth'>,
+    failures: { count: number }
+  ): Promise<number | undefined> {
     const { damaged, disks, reader, writer } = this.#context
     const entry = await this.#locate(key)
     const stored = entry && !this.#halfDeleted.has(key) ? await reader.read(entry).catch(() => undefined) : undefined
@@ -145,7 +159,7 @@ export class StoredBlocks {
       const disk = this.#admission.diskFor(bytes.length, growth)
       if (disk === undefined) return growth
       try {
-        await writer.append({ key, cid, bytes, disk, growth, replaces: damaged.has(key) ? entry : undefined })
+        await writer.append({ key, cid, bytes, checksum, disk, growth, replaces: damaged.has(key) ? entry : undefined })
       } catch (error) {
         // If this disk has failed, let the caller retry on another disk. If the failure also lost earlier blocks, the
         // `sync` for those blocks reports it.

@@ -33,6 +33,8 @@ export interface Append extends Block {
    * bytes are damaged.
    */
   readonly isLeaf?: boolean | undefined
+  /** The checksum of the verified block. The writer does not compute it, because it also copies damaged blocks. */
+  readonly checksum?: Uint8Array | undefined
 }
 
 interface Queued {
@@ -160,8 +162,8 @@ export class PackWriter {
     let offset = pack.state.size
     await writeAll(file, encodeRecords(group.map(({ append }) => append)), offset)
     if (open.failure !== undefined) throw open.failure.error
-    for (const { append: { key, bytes, growth, source, replaces, isLeaf }, length, done } of group) {
-      const entry = { pack: pack.id, offset, length, size: bytes.length, isLeaf: isLeaf ?? isPbLeaf(bytes) }
+    for (const { append: { key, bytes, growth, source, replaces, isLeaf, checksum }, length, done } of group) {
+      const entry = { pack: pack.id, offset, length, size: bytes.length, isLeaf: isLeaf ?? isPbLeaf(bytes), checksum }
       records.push({ key, entry, growth, source, replaces })
       if (source === undefined) this.pending.set(key, entry)
       offset += length

@@ -7,7 +7,7 @@ import { TaskGroup } from '../../../src/base/async/task-group.ts'
 import type { AbortOptions, Logger } from '../../../src/base/component.ts'
 import { errorText } from '../../../src/base/component.ts'
 import type { Store } from '../../../src/base/store/store.ts'
-import type { BlockStorage, DamageHandler } from '../../../src/content/ipfs/embedded/block-storage.ts'
+import { type BlockStorage, type DamageHandler, storedBlock } from '../../../src/content/ipfs/embedded/block-storage.ts'
 import type { ScanProgress } from '../packs/audit.ts'
 import { IndexDamagedError } from '../packs/pack-index.ts'
 import type { StoreFolders, StoreFormat } from './layout.ts'
@@ -76,6 +76,7 @@ export class StoreDisk {
     {
       storageMax: 0n,
       get: async (cid) => await this.#readable.blocks.get(cid),
+      getServed: async (cid) => await storedBlock(this.#readable.blocks, cid, { isServed: true }),
       has: async (cid) => await this.#readable.blocks.has(cid),
       peek: async (cid) => await this.#readable.blocks.peek(cid),
       peekDamaged: async (cid) => await this.#readable.blocks.peekDamaged(cid),

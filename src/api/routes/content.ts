@@ -79,7 +79,7 @@ async function blockResponse (
   const block = context.cluster.block?.bind(context.cluster)
   if (block === undefined) throw new ApiError(406, `this machine cannot serve the format ${format.name}`)
   const { root } = parsePath(path)
-  const blockGet: BlockGet = async (cid, options) => await block(cid, { ...options, ...reading, root })
+  const blockGet: BlockGet = async (cid, options) => await block(cid, { ...options, ...reading, root, isServed: true })
   const saveAs = (name: string): string => disposition('attachment', context.query.get('filename') ?? name)
   if (format.name === 'car') {
     const { cid, body } = await carOf(path, format, blockGet, { signal })

@@ -8,6 +8,7 @@ import type { AbortOptions, Startable } from '../../base/component.ts'
 
 /** Blocks that this peer can serve; reads never touch the network. */
 export interface LocalBlocks {
+  /** A source that wraps another one should pass on the whole `options` object. */
   get: (cid: CID, options?: AbortOptions) => Promise<Uint8Array | undefined>
 }
 

@@ -234,7 +234,10 @@ export interface IpfsConnector extends Startable {
   feed?: ((nodes: readonly IpfsId[]) => void) | undefined
   /** Resolves an /ipfs/, /ipns/ or /ipld/ path to a CID. */
   resolve: (path: string, options?: ResolveOptions) => Promise<CID>
-  /** Stores blocks as they come, with backpressure; yields each CID once it is stored. */
+  /**
+   * Stores blocks as they come, with backpressure; yields each CID once it is stored. A block's bytes must not change
+   * until then.
+   */
   blockPutStream: (blocks: AsyncIterable<Block>, options?: BlockPutOptions) => AsyncIterable<CID>
   /**
    * Overwrites corrupt blocks with the given intact copies. May delete other corrupt blocks. This method is optional: a

@@ -5,6 +5,7 @@ import { TimeoutError, withTimeout } from '../../base/async/signals.ts'
 import type { AbortOptions, Clock, Logger } from '../../base/component.ts'
 import { errorText, timeSince } from '../../base/component.ts'
 import type { LocalBlocks } from '../../model/blocks/block-exchange.ts'
+import type { ResolveOptions } from '../../model/blocks/connector.ts'
 import type { ByteStream, Transport } from '../transport/transport.ts'
 import { frameMessage } from './bitswap-frames.ts'
 import type { BitswapMessage, BitswapProtocol, BlockEntry, WantEntry } from './bitswap-message.ts'
@@ -229,7 +230,8 @@ export class BitswapPeer {
       if (size >= messageSize || haves.length + dontHaves.length >= maxWants) break
       this.#due.delete(key)
       const wanted = this.#ledger.get(key)
-      const data = wanted && await this.#components.blocks.get(wanted.cid, { signal: this.#components.signal })
+      const options: ResolveOptions = { signal: this.#components.signal, isServed: wanted?.want === 'block' }
+      const data = wanted && await this.#components.blocks.get(wanted.cid, options)
       // Read the want again, because the peer may have changed it from `have` to `block` during the blockstore lookup.
       // The response must match the new want, because kubo does not resend a want that has been answered.
       const entry = this.#ledger.get(key)

@@ -10,6 +10,7 @@ import { framesOf } from '../../base/encoding/frames.ts'
 import { DecodeError } from '../../base/errors.ts'
 import type { LocalBlocks } from '../../model/blocks/block-exchange.ts'
 import { maxBlockSize } from '../../model/blocks/block.ts'
+import type { ResolveOptions } from '../../model/blocks/connector.ts'
 import { BatchWriter } from '../rpc/batch-writer.ts'
 import type { ByteStream } from '../transport/transport.ts'
 import type { ContentRequest, ContentResponse, Want } from './content-frames.ts'
@@ -175,7 +176,9 @@ async function read (
   const absent: PendingResponse = { response: { here: false }, leave: leave ?? (() => {}) }
   if (leave === undefined) return absent
   try {
-    const bytes = await blocks.get(cid, { signal })
+    // The requester hashes a block that it receives, but has to trust the response to `have`.
+    const options: ResolveOptions = { signal, isServed: want === 'block' }
+    const bytes = await blocks.get(cid, options)
     if (bytes === undefined || bytes.length > maxBlockSize) return absent
     return { response: want === 'have' ? { here: true } : { here: true, bytes }, leave }
   } catch (error) {

@@ -8,7 +8,7 @@ import * as raw from 'multiformats/codecs/raw'
 import { replacing } from '../../../base/collections/override-methods.ts'
 import type { AbortOptions } from '../../../base/component.ts'
 import { blockKey, inlineBlock } from '../../../model/blocks/block.ts'
-import type { Block } from '../../../model/blocks/connector.ts'
+import type { Block, ResolveOptions } from '../../../model/blocks/connector.ts'
 import { StorageFullError } from '../../../model/blocks/errors.ts'
 import type { BlockReader } from '../dag/check-dag.ts'
 
@@ -43,11 +43,16 @@ export interface ErasedBlock {
 export interface BlockStorage {
   /** Returns the block's bytes, verified against the CID, or undefined if the block is missing or corrupt. */
   get: (cid: CID) => Promise<Uint8Array | undefined>
+  /**
+   * Like `get`, but may compare a checksum of the verified bytes instead of hashing them. Use it only to send a block.
+   * @internal
+   */
+  readonly getServed?: ((cid: CID) => Promise<Uint8Array | undefined>) | undefined
   /** Returns true if the block appears to be stored. Only `get` verifies it. */
   has: (cid: CID) => Promise<boolean>
   /**
-   * Stores a block. After the promise resolves, the block is kept even if the process is killed. Throws
-   * StorageFullError if a new block would exceed the storage limit.
+   * Stores a block that the caller has verified against its CID. After the promise resolves, the block is kept even if
+   * the process is killed. Throws StorageFullError if a new block would exceed the storage limit.
    */
   put: (block: Block) => Promise<void>
   /**
@@ -170,6 +175,13 @@ export class MemoryBlockStorage implements BlockStorage {
 /** Starts a series of writes. Returns a function that syncs them to disk. */
 export const beginWrites = (storage: BlockStorage): () => Promise<void> =>
   storage.beginWrites?.() ?? (async () => await storage.sync?.())
+
+/** Reads a block, with the storage's faster check if the block is only sent. @internal */
+export const storedBlock = async (
+  storage: Pick<BlockStorage, 'get' | 'getServed'>,
+  cid: CID,
+  { isServed = false }: ResolveOptions = {}
+): Promise<Uint8Array | undefined> => await ((isServed ? storage.getServed?.(cid) : undefined) ?? storage.get(cid))
 
 /** Returns a block from the storage, or from the CID itself if it is an identity CID. */
 export const localBlock = async (storage: Pick<BlockStorage, 'get'>, cid: CID): Promise<Uint8Array | undefined> =>

@@ -32,7 +32,7 @@ import { resolvePath } from '../dag/resolve.ts'
 import { withinDisk } from '../disk-space.ts'
 import { AppRecords } from './app-records.ts'
 import type { HeliaBackend } from './backend.ts'
-import { beginWrites, type BlockStorage, existenceReader, linksOnly, localBlock } from './block-storage.ts'
+import { beginWrites, type BlockStorage, existenceReader, linksOnly, storedBlock } from './block-storage.ts'
 import { evictUnpinned } from './evict.ts'
 import { BlockFetcher } from './fetch/block-fetcher.ts'
 import { fetchRemote } from './fetch/remote-blocks.ts'
@@ -180,7 +180,8 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
       fetcher: this.fetcher,
       write: async (blocks) => {
         const sync = beginWrites(storage)
-        await this.storeBlocks(blocks)
+        // Copy the application's buffers, so that they cannot change after they were verified.
+        await this.storeBlocks(blocks.map(({ cid, bytes }) => ({ cid, bytes: new Uint8Array(bytes) })))
         await sync()
       },
       freeSpace: () => this.freeSpace(),
@@ -423,16 +424,16 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
     })
   }
 
-  async blockGetLocal (cid: CID, { root = cid }: ResolveOptions = {}): Promise<Uint8Array | undefined> {
-    return await this.#read(cid, root)
+  async blockGetLocal (cid: CID, { root, isServed }: ResolveOptions = {}): Promise<Uint8Array | undefined> {
+    return await this.#read(cid, { root, isServed })
   }
 
   /**
    * Reads a block of the DAG of `root`. If the block is missing although a pin of `root` needs it, marks that pin as
    * incomplete.
    */
-  async #read (cid: CID, root: CID): Promise<Uint8Array | undefined> {
-    const bytes = await localBlock(this.#storage, cid)
+  async #read (cid: CID, { root = cid, isServed }: ResolveOptions): Promise<Uint8Array | undefined> {
+    const bytes = inlineBlock(cid) ?? await storedBlock(this.#storage, cid, { isServed })
     if (bytes !== undefined || !this.#pins.mayHave(root)) return bytes
     const { maxDepth } = await this.#pins.get(root)
     const isNeeded = maxDepth !== undefined && (maxDepth < 0 || cid.equals(root))
@@ -444,7 +445,7 @@ export class HeliaConnector implements IpfsConnector, IncompletePinSource {
 
   async blockGet (cid: CID, options: ResolveOptions = {}): Promise<Uint8Array> {
     options.signal?.throwIfAborted()
-    return await this.#read(cid, options.root ?? cid)
+    return await this.#read(cid, options)
       ?? await this.fetcher.read(this.#options.requestTimeout ?? defaultRequestTimeout, cid, options)
   }
 }

@@ -1,9 +1,13 @@
 /** A real daemon with the only copy of its files, and one wrong bit in a block or in a pin record. */
+import { CID } from 'multiformats/cid'
 import { hash, randomBytes } from 'node:crypto'
 import { cp, type FileHandle, open, readdir, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, type TestContext } from 'vitest'
+import { checksumOf } from '../../../../node/ipfs/packs/checksum.ts'
+import { decodeEntry, entryPrefix, putEntry } from '../../../../node/ipfs/packs/index-values.ts'
 import { openLevelStore } from '../../../../node/store/level-store.ts'
+import { blockKey } from '../../../../src/model/blocks/block.ts'
 import { temporaryFolder } from '../../../node/temporary-folder.ts'
 import { createServers, eventually, problems, request, type Server } from '../../support/servers.ts'
 import { addFile, addFiles, ctl, lostFiles, packPaths, removeFile, settled, whileStopped } from './store.ts'
@@ -96,6 +100,61 @@ describe.for(['packs', 'files'])('with %s', (format) => {
     expect(await lostFiles(server, [victim])).toEqual([])
   })
 })
+
+/** Returns a response's body, or undefined if the request fails. */
+async function download ({ base }: Server, path: string): Promise<Buffer | undefined> {
+  const response = await fetch(base + path)
+  return response.ok ? Buffer.from(await response.bytes()) : undefined
+}
+
+/** Adds a file of one block, and returns that block. */
+async function addBlock (server: Server): Promise<{ readonly cid: string, readonly bytes: Buffer }> {
+  const { cid } = await addFile(server, 100_000)
+  await settled(server)
+  return { cid, bytes: await download(server, `/ipfs/${cid}?format=raw`) ?? expect.unreachable() }
+}
+
+it('serves no flipped bit, and reports the block', { timeout }, async (test) => {
+  const server = await start(test, 'packs')
+  const { cid, bytes } = await addBlock(server)
+  await flipBit(server, bytes.subarray(500, 532))
+  expect(await download(server, `/ipfs/${cid}?timeout=1s`)).toBeUndefined()
+  await eventually(async () => expect(await problems(server)).toContain('1 block in'))
+})
+
+it(
+  'checks only the checksum for a download, and the hash for a backup and a verification',
+  { timeout },
+  async (test) => {
+    const server = await start(test, 'packs')
+    const [backedUp, verified] = [await addBlock(server), await addBlock(server)]
+    // Only a wrong block with a matching checksum shows which check a reader makes.
+    await whileStopped(server, async () => {
+      const index = await openLevelStore(join(server.folder, 'helia/index'))
+      for (const { cid, bytes } of [backedUp, verified]) {
+        await flipBit(server, bytes.subarray(500, 532))
+        bytes.writeUInt8(bytes.readUInt8(500) ^ 1, 500)
+        const key = entryPrefix + blockKey(CID.parse(cid))
+        const entry = decodeEntry(key, await index.get(key)) ?? expect.unreachable()
+        expect(entry.checksum).toBeDefined()
+        await index.batch([putEntry(key, { ...entry, checksum: checksumOf(bytes, 0) })])
+      }
+      await index.close()
+    })
+    for (const { cid, bytes } of [backedUp, verified]) {
+      expect((await download(server, `/ipfs/${cid}?format=raw`))?.equals(bytes)).toBe(true)
+      expect((await download(server, `/ipfs/${cid}`))?.includes(bytes.subarray(500, 532))).toBe(true)
+    }
+
+    expect(await download(server, `/pinset/blocks/${backedUp.cid}?root=${backedUp.cid}&timeout=1000`)).toBeUndefined()
+    await eventually(async () => expect(await problems(server)).toContain('1 block in'))
+    expect((await server.ctl('ipfs', 'verify', '--full')).code).toBe(4)
+    await eventually(async () => expect(await problems(server)).toContain('2 blocks in'))
+    for (const { cid } of [backedUp, verified]) {
+      expect(await download(server, `/ipfs/${cid}?timeout=1s`)).toBeUndefined()
+    }
+  }
+)
 
 it('names the path below a lost block, and keeps the rest once that loss is accepted', { timeout }, async (test) => {
   const server = await start(test, 'packs')

@@ -11,9 +11,12 @@ it.for(Object.entries(sweeps))('survives every fault at every system call of %s'
   expect(await sweep(script)).toBeGreaterThan(50)
 })
 
-it.for([false, true])('loses at most one block to a flipped bit (index deleted: %s)', async (losesIndex) => {
-  await flipEveryBit(losesIndex)
-})
+it.for([false, true])(
+  'never serves a flipped bit, and loses at most one block to it (index deleted: %s)',
+  async (losesIndex) => {
+    await flipEveryBit(losesIndex)
+  }
+)
 
 it.for(seeds)('keeps its promises under random operations and faults (seed %i)', async (seed) => {
   await runSeed(seed)

@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { silentLogger, systemClock } from '../../../../src/base/component.ts'
+import type { ResolveOptions } from '../../../../src/model/blocks/connector.ts'
 import { BitswapPeer } from '../../../../src/network/exchange/bitswap-peer.ts'
 import { testCid, testPeer } from '../../../contract/values.ts'
 
@@ -28,4 +29,19 @@ it('sends the block if a peer changes its request from want-have to want-block d
   peer.receive([{ cid, want: 'have' }], false)
   await peer.idle()
   expect(sent).toBeGreaterThan(5000)
+})
+
+it('lets the store check a checksum for want-block, but not for want-have', async () => {
+  const reads: Array<boolean | undefined> = []
+  const peer = new BitswapPeer(testPeer(1), {
+    transport: { openStream: async () => expect.unreachable() },
+    blocks: { get: async (_, options?: ResolveOptions) => void reads.push(options?.isServed) },
+    log: silentLogger.forComponent(''),
+    clock: systemClock,
+    signal: new AbortController().signal
+  })
+  onTestFinished(() => peer.close())
+  peer.receive([{ cid: testCid(1), want: 'have' }, { cid: testCid(2), want: 'block' }], false)
+  await peer.idle()
+  expect(reads).toEqual([false, true])
 })

@@ -5,11 +5,12 @@ import * as Digest from 'multiformats/hashes/digest'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { Clock } from '../../../../src/base/component.ts'
 import { silentLogger } from '../../../../src/base/component.ts'
-import type { Block } from '../../../../src/model/blocks/connector.ts'
+import type { Block, ResolveOptions } from '../../../../src/model/blocks/connector.ts'
 import { contentProtocol, encodeRequest } from '../../../../src/network/exchange/content-frames.ts'
 import { SendSlots, serveContent } from '../../../../src/network/exchange/content-server.ts'
 import type { ContentOptions } from '../../../../src/network/exchange/content.ts'
 import { ContentExchange } from '../../../../src/network/exchange/content.ts'
+import { ServedBlocks } from '../../../../src/network/exchange/served-blocks.ts'
 import type { ByteStream, Transport } from '../../../../src/network/transport/transport.ts'
 import { each, rawBlock } from '../../../contract/ipfs-connector.ts'
 import { ManualClock, testCid, testPeer } from '../../../contract/values.ts'
@@ -66,6 +67,24 @@ it('fetches a block from the peer that has it, even if other peers do not suppor
   const block = await rawBlock('with the last one')
   at(all, 3).ipfs.addBlock(block)
   expect(await at(all, 0).content.fetchNow(block.cid)).toEqual(block.bytes)
+})
+
+it('lets the store check a checksum for a block that it sends, but not for a `have` request', async () => {
+  const { members: all, plain } = await members(1)
+  const { cid, bytes } = await rawBlock('served')
+  const reads: Array<boolean | undefined> = []
+  const blocks = new ServedBlocks()
+  blocks.add({
+    get: async (_, options?: ResolveOptions) => {
+      reads.push(options?.isServed)
+      return bytes
+    }
+  })
+  const content = new ContentExchange({ transport: plain, blocks, logger: silentLogger })
+  await content.start()
+  onTestFinished(() => content.stop())
+  expect(await at(all, 0).content.fetchNow(cid)).toEqual(bytes)
+  expect(reads).toEqual([false, true])
 })
 
 it('retries a peer that was still starting, once that peer supports the content protocol', async () => {

@@ -53,6 +53,8 @@ export class Machine {
   /** The disks of the next start. */
   disks: readonly DiskSettings[]
   storageMax: number
+  /** Applies from the next start. With Infinity, the store writes entries as 0.5.0 does. */
+  minChecksumSize = 0
   /** Runs before each system call, and chooses its fault. */
   inject: (call: Call) => Injection | undefined = () => undefined
   /** Returns the time in ms that passes before, and again after, the effect of a call. */
@@ -159,7 +161,7 @@ export class Machine {
         newPackId: seededPackIds(this.dice.number),
         onDamage
       },
-      { storageMax: BigInt(this.storageMax) }
+      { storageMax: BigInt(this.storageMax), minChecksumSize: this.minChecksumSize }
     )
   }
 

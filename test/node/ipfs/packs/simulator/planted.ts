@@ -17,6 +17,9 @@ const unlinks = 'closes a pack before it unlinks it, and unlinks it durably'
 const onlyIndexed = 'moves a block that only the index can find'
 const badSector = 'keeps a pack with a bad sector, moves its other blocks, and raises an alert'
 const newerDisk = 'records the blocks of a disk that is newer than the records, and of no other'
+const flippedBit = 'serves no flipped bit, with or without a checksum'
+const overruled = 'lets the hash overrule a matching checksum'
+const copiesChecksums = 'copies checksums in a compaction, and computes them in a rebuild'
 const openDuplicate = 'keeps a duplicate whose other copy was deleted while it was open'
 
 export const removedSyncs: readonly PlantedBug[] = [
@@ -37,7 +40,7 @@ export const removedChecks: readonly PlantedBug[] = [
   ['scan', 'await matchesCid(cid, bytes)', 'true', 'keeps a duplicate whose other copy is corrupt'],
   ['scan', 'if (isTruncated)', 'if (false)', 'indexes a pack again that was overwritten with its salvaged copy'],
   ['scan', 'await reader.isValid(entry)', 'true', openDuplicate],
-  ['scan', 'else live.push(record)', 'else if (known) live.push(record)', 'moves a block that only a scan can find'],
+  ['scan', 'else {', 'else if (known) {', 'moves a block that only a scan can find'],
   [
     'records',
     'await matchesCid(cid, bytes)',
@@ -81,7 +84,31 @@ export const removedChecks: readonly PlantedBug[] = [
     'records the blocks of a newer disk that the first scan has read wrongly'
   ],
   ['audit', 'await newer.recordIndexed(index, signal)', '', newerDisk],
-  ['pack-blocks', ", disks.count('advanceIfDue')", '', newerDisk]
+  ['pack-blocks', ", disks.count('advanceIfDue')", '', newerDisk],
+  ['checksum', 'tagOf(bytes).equals(checksum)', 'true', flippedBit],
+  ['checksum', 'checksum !== undefined &&', 'checksum === undefined ||', flippedBit],
+  ['stored-blocks', 'isServed && ', '', overruled],
+  ['stored-blocks', '!damaged.has(key) && ', '', overruled],
+  [
+    'stored-blocks',
+    'await matchesCidInBackground',
+    '!(isServed && entry.checksum) && await matchesCidInBackground',
+    'serves an intact block whose checksum is wrong'
+  ],
+  [
+    'stored-blocks',
+    'bytes, checksum, disk',
+    'bytes, checksum: checksumOf(bytes, 0), disk',
+    'serves no bytes that changed while their put waited'
+  ],
+  ['scan', 'known === undefined ?', 'true ?', copiesChecksums],
+  ['compaction', 'entry.checksum', 'undefined', copiesChecksums],
+  [
+    'compaction',
+    'entry.checksum',
+    "require('./checksum.ts').checksumOf(bytes, 0)",
+    'serves no damaged block that an erasure has copied'
+  ]
 ]
 
 const entry = `

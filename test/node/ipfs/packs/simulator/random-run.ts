@@ -14,7 +14,8 @@ function operationsOf (world: World, blocks: readonly TestBlock[]): readonly Ste
   const { dice, clock } = world.machine
   const few = () => [...new Set([dice.of(blocks), dice.of(blocks), dice.of(blocks)])].slice(dice.below(2))
   const add: Step = () => world.add(few().map((block) => dice.of(aliasesOf(block))), { sync: dice.chance(0.7) })
-  const read: Step = () => Promise.all(few().map((block) => world.read(dice.of(aliasesOf(block)))))
+  const read: Step = () =>
+    Promise.all(few().map((block) => world.read(dice.of(aliasesOf(block)), dice.of(['get', 'getServed']))))
   const remove: Step = () => world.delete(few(), { erase: dice.chance(0.2) })
   const maintain: Step = () => world.run(dice.of(['audit', 'compact', 'compact', 'maintain', 'maintain', 'diskFree']))
   const wait: Step = () => clock.sleep(dice.below(1200))
@@ -107,6 +108,8 @@ export async function runSeed (seed: number): Promise<readonly string[]> {
       for (let step = 0; step < 8; step++) await dice.of(events.length > 0 && dice.chance(0.1) ? events : operations)()
     }
     for (let round = 0; round < 4; round++) {
+      // Each seed mixes entries with and without a checksum: by the size of the block, or by the start that wrote them.
+      machine.minChecksumSize = round === 0 ? 100 : dice.of([0, 100, Infinity])
       if (interludes.length > 0) await dice.of(interludes)()
       const rate = used.includes('errors') ? dice.of([0.005, 0.02, 0.1]) : 0
       machine.inject = (call) => dice.chance(rate) ? dice.of(faultsOf(call)) : undefined

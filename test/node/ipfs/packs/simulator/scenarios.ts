@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { basename, join } from 'node:path'
 import { reserveName } from '../../../../../node/ipfs/packs/disk.ts'
-import { putPack } from '../../../../../node/ipfs/packs/index-values.ts'
+import { decodeEntry, type Entry, entryPrefix, putEntry, putPack } from '../../../../../node/ipfs/packs/index-values.ts'
 import { packHeader } from '../../../../../node/ipfs/packs/records.ts'
 import { unclaimedPrefix } from '../../../../../src/content/ipfs/space/unclaimed-records.ts'
 import { blockKey } from '../../../../../src/model/blocks/block.ts'
@@ -37,6 +37,25 @@ const available = async ({ machine }: World, blocks: readonly TestBlock[]): Prom
     const found = await Promise.all(blocks.map(({ cid }) => store.get(cid)))
     return blocks.filter((_, at) => found[at] !== undefined)
   })
+
+const served = async ({ machine }: World, { cid }: TestBlock): Promise<Uint8Array | undefined> =>
+  await machine.use((store) => store.getServed(cid))
+
+function entryOf ({ machine }: World, { cid, name }: TestBlock): Entry {
+  const key = entryPrefix + blockKey(cid)
+  return decodeEntry(key, machine.index.peek(key)) ?? assert.fail(`${name} has no entry`)
+}
+
+const withChecksums = (world: World, blocks: readonly TestBlock[]): readonly TestBlock[] =>
+  blocks.filter((block) => entryOf(world, block).checksum !== undefined)
+
+/** Adds blocks as 0.5.0 does, and stops the store. */
+async function addWithoutChecksums (world: World, blocks: readonly TestBlock[]): Promise<void> {
+  world.machine.minChecksumSize = Infinity
+  await world.add(blocks)
+  await world.machine.stop()
+  world.machine.minChecksumSize = 0
+}
 
 const problems = async ({ machine }: World): Promise<string> => await machine.use((store) => store.problems().join())
 const hasReserve = ({ machine }: World): boolean =>
@@ -127,6 +146,74 @@ export const scenarios = {
     assert.deepEqual(await available(world, [c, d]), [c, d])
     await world.run('purge')
     assert.deepEqual(await available(world, [a, c, d]), [c, d])
+  }),
+  'serves no flipped bit, with or without a checksum': scenario({}, async (world) => {
+    await addWithoutChecksums(world, [a])
+    await world.add([b])
+    assert.deepEqual(withChecksums(world, [a, b]), [b])
+    for (const block of [a, b]) {
+      assert(await served(world, block))
+      world.damage(`corrupt ${block.name}`, () => locate(world, block).file.flipBit(800))
+      assert.equal(await served(world, block), undefined)
+      assert(await world.machine.use((store) => store.peekDamaged(block.cid)))
+    }
+  }),
+  'serves no other block that has taken the place of a record': scenario({}, async (world) => {
+    await world.add([a, b])
+    const { file } = locate(world, a)
+    world.damage('swap a and b', () => file.bytes = file.durable = Buffer.concat([packHeader, ...[b, a].map(recordOf)]))
+    assert.deepEqual([await served(world, a), await served(world, b)], [undefined, undefined])
+  }),
+  'serves an intact block whose checksum is wrong': scenario({}, async (world) => {
+    await world.add([a, b])
+    await world.machine.stop()
+    const [{ index }, { checksum }] = [world.machine, entryOf(world, b)]
+    index.restore([...index.backUp(), [putEntry(entryPrefix + blockKey(a.cid), { ...entryOf(world, a), checksum })]])
+    assert(await served(world, a))
+    assert.equal(await problems(world), '')
+  }),
+  'lets the hash overrule a matching checksum': scenario({}, async (world) => {
+    await world.add([b])
+    world.disturb()
+    // A fault in memory has changed the bytes between their verification and the `put`.
+    await world.machine.use((store) => store.put({ cid: a.cid, bytes: c.bytes }))
+    assert(await served(world, a), 'serving should check only the checksum')
+    assert.deepEqual(await available(world, [a]), [])
+    await world.machine.stop()
+    assert.equal(await served(world, a), undefined)
+    await world.add([a])
+  }),
+  'serves no bytes that changed while their put waited': scenario({}, async (world) => {
+    await world.add([b])
+    world.disturb()
+    const bytes = Buffer.from(a.bytes)
+    await world.machine.use(async (store) => {
+      const put = store.put({ cid: a.cid, bytes })
+      bytes.fill(0)
+      await put
+    })
+    assert.equal(await served(world, a), undefined)
+    await world.add([a])
+  }),
+  'copies checksums in a compaction, and computes them in a rebuild': scenario({}, async (world) => {
+    await addWithoutChecksums(world, [a, c])
+    await world.add([b, d])
+    const before = [a, b].map((block) => entryOf(world, block))
+    assert(await world.delete([c, d], { erase: true }))
+    for (const [at, block] of [a, b].entries()) assert.notEqual(entryOf(world, block).pack, before[at]?.pack)
+    assert.deepEqual([a, b].map((block) => entryOf(world, block).checksum), [undefined, before[1]?.checksum])
+    await world.replaceIndex()
+    await world.verify()
+    assert.deepEqual(withChecksums(world, [a, b]), [a, b])
+    assert.deepEqual(entryOf(world, b).checksum, before[1]?.checksum)
+  }),
+  'serves no damaged block that an erasure has copied': scenario({ hasRecords: false }, async (world) => {
+    await world.add([a, b])
+    world.damage('corrupt a', () => locate(world, a).file.flipBit(800))
+    assert(await world.delete([b], { erase: true }))
+    // Without a pin database, this loses the list of damaged blocks.
+    await world.machine.stop()
+    assert.equal(await served(world, a), undefined)
   }),
   'replaces a corrupt block that is added again': scenario({}, async (world) => {
     await world.add([a, b])
@@ -630,14 +717,17 @@ export const scenarios = {
 
 /** Flips each bit of a pack in turn. The model excuses only the block whose record has the bit. */
 export async function flipEveryBit (losesIndex: boolean): Promise<void> {
-  const blocks = await Promise.all([testBlock('first', 10), packAsBlock('p'), testBlock('last', 10)])
+  const blocks = await Promise.all([testBlock('first', 10), packAsBlock('p'), testBlock('last', 11)])
   const bits = 8 * Buffer.concat([packHeader, ...blocks.map(recordOf)]).length
   for (let bit = 0; bit < bits; bit++) {
     await scenario({ storageMax: 1e9 }, async (world) => {
+      // Only the first block has no checksum.
+      world.machine.minChecksumSize = 11
       await world.add([...blocks, a])
       await world.delete([a])
       world.damage(`flip bit ${bit}`, () => locate(world, a).file.flipBit(bit))
       if (losesIndex) await world.replaceIndex()
+      for (const block of blocks) await world.read(block, 'getServed')
       assert(await world.run('purge'))
     })()
   }

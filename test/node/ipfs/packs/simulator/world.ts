@@ -133,12 +133,12 @@ export class World {
     return await Overlaps.during(watched.map(({ of }) => of.puts), async () => await this.attempt(text, work))
   }
 
-  async read (block: TestBlock): Promise<void> {
+  async read (block: TestBlock, method: 'get' | 'getServed' = 'get'): Promise<void> {
     const of = this.#of(block)
     const [isKept, isNotAdded] = [of.deletes.watch(), of.puts.watch()]
     const [mustExist, { isDeleted }] = [(of.isWritten || of.isAcknowledged) && !of.isDamaged, of]
-    await this.attempt(`read ${block.name}`, async (store) => {
-      const [has, bytes] = await Promise.all([store.has(block.cid), store.get(block.cid)])
+    await this.attempt(`${method} ${block.name}`, async (store) => {
+      const [has, bytes] = await Promise.all([store.has(block.cid), store[method](block.cid)])
       assert(bytes === undefined || block.bytes.equals(bytes), `${block.name} has wrong bytes`)
       if (mustExist && isKept() && !this.isDisturbed) assert(has && bytes !== undefined, `${block.name} is missing`)
       if (isDeleted && isNotAdded() && !this.#hadFault) assert(!has && bytes === undefined, `${block.name} is back`)
@@ -218,7 +218,13 @@ export class World {
       await store.audit()
       await store.diskFree()
       const missing: Promised[] = []
-      for (const of of this.#blocks.values()) if (await store.get(of.block.cid) === undefined) missing.push(of)
+      for (const of of this.#blocks.values()) {
+        const { cid, bytes, name } = of.block
+        const [served, hashed] = [await store.getServed(cid), await store.get(cid)]
+        assert(served === undefined || bytes.equals(served), `${name} was served with wrong bytes`)
+        assert(served !== undefined || hashed === undefined, `${name} is intact, but was not served`)
+        if (hashed === undefined) missing.push(of)
+      }
       await this.checkPins()
       for (const { block: { name }, isWritten, isAcknowledged, isDamaged, isPinned } of missing) {
         assert(isDamaged || !(isWritten || isAcknowledged), `${name} is lost`)
@@ -228,7 +234,8 @@ export class World {
       let size = 0
       for await (const cid of store.all()) {
         listed.add(blockKey(cid))
-        size += (await store.peek(cid))?.size ?? this.#blocks.get(blockKey(cid))?.block.bytes.length ?? NaN
+        size += (await store.peek(cid) ?? await store.peekDamaged(cid))?.size
+          ?? this.#blocks.get(blockKey(cid))?.block.bytes.length ?? NaN
       }
       for (const [key, of] of this.#blocks) assert(listed.has(key) || missing.includes(of), 'a block is not listed')
       assert.equal(Number(await store.size()), size, `the size is ${await store.size()} instead of ${size}`)

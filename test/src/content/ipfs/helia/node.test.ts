@@ -172,6 +172,20 @@ it('rejects a block that is too large to replicate', async () => {
   await expect((await open()).helia.blockstore.put(cid, bytes)).rejects.toThrow('split it into smaller blocks')
 })
 
+it('stores the verified bytes, even if the application changes its buffer during the put', async () => {
+  const { cid, bytes } = await rawBlock('verified')
+  const buffer = bytes.slice()
+  class Storage extends MemoryBlockStorage {
+    override async put (block: Block): Promise<void> {
+      buffer.fill(0)
+      await super.put(block)
+    }
+  }
+  const { helia, storage } = await open({ storage: new Storage() })
+  await helia.blockstore.put(cid, buffer)
+  expect(await storage.get(cid)).toEqual(bytes)
+})
+
 it('reads and pins content that only a cluster peer has, with any hash function', async () => {
   const bytes = new TextEncoder().encode('blake3')
   const digest = create(0x1e, await hashNamed('blake3')?.digest(bytes, 64) as Uint8Array)
