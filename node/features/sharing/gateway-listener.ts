@@ -15,6 +15,8 @@ export interface GatewayListenerComponents {
   /** Returns the current settings, or undefined if no gateway should run. */
   readonly wanted: () => GatewayConfig | undefined
   readonly createServer: (settings: GatewayConfig) => Promise<GatewayServer>
+  /** Called after each `update` while the listener is started, even if the update failed or changed nothing. */
+  readonly onUpdated: () => void
   readonly log: Logger
 }
 
@@ -58,7 +60,7 @@ export class GatewayListener implements Startable {
 
   /** Starts, moves or stops the listener to match the configuration. */
   async update (): Promise<void> {
-    const { wanted, createServer, log } = this.#components
+    const { wanted, createServer, onUpdated, log } = this.#components
     await this.#changing.run(async () => {
       const settings = this.#isStarted ? wanted() : undefined
       const listen = settings?.listenMultiaddress.join() ?? ''
@@ -77,6 +79,8 @@ export class GatewayListener implements Startable {
       this.#running = { server, api, listen }
       log.info(`gateway (serve: ${settings.serve}): ${server.addresses().join(', ')}`)
       log.info('while the gateway is enabled, the APIs ignore wildcards in cors_allowed_origins')
+    }).finally(() => {
+      if (this.#isStarted) onUpdated()
     })
   }
 }

@@ -6,6 +6,7 @@ import type { Store } from '../../../src/base/store/store.ts'
 import type { ClusterEvents } from '../../../src/cluster/cluster.ts'
 import type { ClusterPeer } from '../../../src/cluster/peer.ts'
 import type { Config } from '../../../src/config/config.ts'
+import type { GatewayConfig } from '../../../src/config/sections/gateway.ts'
 import { Exposure } from '../../../src/features/sharing/exposure.ts'
 import { PrivateLinks } from '../../../src/features/sharing/private-links/private-links.ts'
 import { publicBlocks } from '../../../src/features/sharing/public-blocks.ts'
@@ -16,6 +17,7 @@ import type { Throttle } from '../../../src/network/bandwidth/throttle.ts'
 import type { PublicNode } from '../../ipfs/public/public-node.ts'
 import type { ConfigFile } from '../../settings/config-file.ts'
 import type { Feature } from '../feature.ts'
+import type { Announcing } from './announcing.ts'
 import { GatewayListener } from './gateway-listener.ts'
 import { gatewayRoutes } from './gateway-routes.ts'
 import type { PublicListeners, SharingState } from './listeners.ts'
@@ -99,16 +101,19 @@ export async function openSharing (components: SharingComponents): Promise<Shari
       const resolveName = nameResolver(config().ipfsConnector, publicNode)
       await tracker.startIndexing()
       const isSyncing = (): boolean => freshness.isSyncing && freshness.contact !== 'dialing'
+      // DHT servers keep an omitted address for a day, so kubo must also learn from the gateway not to use it.
+      const refusesProbe = (): boolean => announcing?.gatewayAddress?.decide().omission !== undefined
       return gatewayServer(
-        { content, isSyncing, links, connector, members, upload, resolveName, clock, log, logger },
+        { content, isSyncing, refusesProbe, links, connector, members, upload, resolveName, clock, log, logger },
         () => config().gateway ?? initial
       )
     },
+    onUpdated: () => announcing?.gatewayAddress?.report(),
     log
   })
-  const gatewayUrl = (): string | undefined => gateway.addresses().length > 0 ? config().gateway?.url : undefined
-  const announcing = publicNode?.settings.announce === true
-    ? (await import('./announcing.ts')).openAnnouncing({ peer, content, publicNode, gatewayUrl, store, logger })
+  const running = (): GatewayConfig | undefined => gateway.addresses().length > 0 ? listeners().gateway : undefined
+  const announcing: Announcing | undefined = publicNode?.settings.announce === true
+    ? (await import('./announcing.ts')).openAnnouncing({ peer, content, publicNode, gateway: running, store, logger })
     : undefined
   const state: SharingState = {
     addresses: () => gateway.addresses(),

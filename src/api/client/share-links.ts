@@ -89,12 +89,13 @@ export const exposureNotes = ({ serves_all, kubo }: SharingInfo): readonly strin
 ]
 
 /** Returns the problems that keep other IPFS nodes from finding or fetching the pins of a peer that announces them. */
-const announceProblems = ({ reachability, advice, error }: AnnounceInfo): readonly string[] => [
+const announceProblems = ({ reachability, advice, error, gateway_omission }: AnnounceInfo): readonly string[] => [
   ...reachability === 'unreachable' ? [`Other IPFS nodes cannot connect to this machine. ${advice}`] : [],
   ...reachability === 'unknown'
     ? [`It is not known whether other IPFS nodes can connect to this machine. ${advice}`]
     : [],
-  ...error === '' ? [] : [`Announcing failed and will be retried: ${error}.`]
+  ...error === '' ? [] : [`Announcing failed and will be retried: ${error}.`],
+  ...gateway_omission === undefined ? [] : [gateway_omission]
 ]
 
 /** Returns the reasons why other IPFS nodes may not get a shared pin by its CID. */

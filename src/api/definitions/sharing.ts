@@ -13,7 +13,10 @@ const announce = object({
   entries: optional(object({ total: integer, announced: integer })).about(
     'the same two numbers for the files and folders inside those pins, if `announce_entries` is set'
   ),
-  error: text.about('the reason why the last attempt to announce failed; empty if it succeeded')
+  error: text.about('the reason why the last attempt to announce failed; empty if it succeeded'),
+  gateway_omission: optional(text).about(
+    'if `announce_gateway` is set but `addresses` omits the address of the gateway, the reason and the remedy'
+  )
 })
 export type AnnounceInfo = Infer<typeof announce>
 /** Whether other nodes can connect to the public IPFS node. */

@@ -80,7 +80,8 @@ export const heliaSchema = schema({
   announceEntries: flag(false, publicSetting),
   /**
    * With `announce`, whether to add the HTTPS address in `gateway.url` to the announcements, so that
-   * [browsers can fetch](../sharing.md#let-browsers-fetch-from-the-cluster) from this peer's gateway.
+   * [browsers can fetch](../sharing.md#let-browsers-fetch-from-the-cluster) from this peer's gateway. The address is
+   * omitted while the gateway serves less than the public IPFS node.
    */
   announceGateway: flag(false, publicSetting),
   /** The peers through which the node joins the public DHT. */
