@@ -1,5 +1,5 @@
 /** One folder of the pack store: whether its disk is present, its health, its free space, and its reserve. */
-import { randomBytes } from 'node:crypto'
+import { randomFillSync } from 'node:crypto'
 import { join } from 'node:path'
 import { Mutex } from '../../../src/base/async/mutex.ts'
 import { type Clock, monotonicTime } from '../../../src/base/component.ts'
@@ -259,11 +259,13 @@ export class Disk {
       // Check that the disk is present before writing, because the reserve also looks missing on an unmounted disk.
       await this.check()
       const size = this.#reserveSize
+      // Reuse one buffer. Otherwise, the process would grow by the size of the reserve before the next collection.
+      const buffer = Buffer.allocUnsafe(Math.min(1 << 20, size))
       try {
         await withFile(this.fs.open(this.#reservePath, 'create'), async (file) => {
-          for (let at = 0; at < size; at += 1 << 20) {
+          for (let at = 0; at < size; at += buffer.length) {
             signal.throwIfAborted()
-            await writeAll(file, [randomBytes(Math.min(1 << 20, size - at))], at)
+            await writeAll(file, [randomFillSync(buffer.subarray(0, size - at))], at)
           }
         })
       } catch (error) {
