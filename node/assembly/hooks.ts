@@ -23,6 +23,8 @@ export interface FeatureHooks {
   readonly publicBlocks: LocalBlocks
   /** Returns true if the version with this CID must not be pruned, because a private link may point to it. */
   readonly keepsVersion: (cid: string) => boolean
+  /** Empties the gateway's cache, which may have erased content. */
+  readonly onErased: () => void
   /** Returns the policy that decides which peers may receive allocations, or undefined if all peers may. */
   readonly admission: () => Admission | undefined
   /**

@@ -87,7 +87,7 @@ export async function createServerPeer (
       informers: [...configuredInformers(config), ...components.informers ?? []],
       allocator: components.allocator ?? balancedAllocator({ allocateBy: config.allocator.balanced.allocateBy }),
       adder: createAdder,
-      pinEditor: pinEditor({ keepsVersion: featureHooks.keepsVersion }),
+      pinEditor: pinEditor({ keepsVersion: featureHooks.keepsVersion, onErased: featureHooks.onErased }),
       admission: featureHooks.admission,
       isExternal: ipfs.publicNode && isOutside,
       bootstrap: new Bootstrap({ transport, logger }, { ...bootstrapOptions(config), knownAddresses }),

@@ -4,7 +4,7 @@ import type { Server } from '../../assembly/server.ts'
 import { openSharing, type Sharing } from './open-sharing.ts'
 
 export interface PreparedSharing {
-  readonly hooks: Pick<FeatureHooks, 'publicBlocks' | 'keepsVersion'>
+  readonly hooks: Pick<FeatureHooks, 'publicBlocks' | 'keepsVersion' | 'onErased'>
   readonly attach: (server: Server) => Promise<Sharing>
 }
 
@@ -18,7 +18,8 @@ export function prepareSharing (): PreparedSharing {
   return {
     hooks: {
       publicBlocks: { get: async (cid, abort) => await sharing?.publicBlocks?.get(cid, abort) },
-      keepsVersion: (cid) => sharing?.links.mayBeLinked(cid) ?? true
+      keepsVersion: (cid) => sharing?.links.mayBeLinked(cid) ?? true,
+      onErased: () => sharing?.gateway.clearCache()
     },
     attach: async (server) => {
       const { lanes, limits, ipfs: { publicNode } } = server

@@ -58,6 +58,10 @@ export class GatewayListener implements Startable {
     return await this.#running?.api.unservedSites(options)
   }
 
+  clearCache (): void {
+    this.#running?.api.clearCache()
+  }
+
   /** Starts, moves or stops the listener to match the configuration. */
   async update (): Promise<void> {
     const { wanted, createServer, onUpdated, log } = this.#components

@@ -1,6 +1,9 @@
-/** Tests private links, `unshare` and the gateway's live setting with real peers. */
+/** Tests private links, `unshare`, and the gateway's cache and live setting with real peers. */
 import { multiaddr } from '@multiformats/multiaddr'
+import { CID } from 'multiformats/cid'
 import { join } from 'node:path'
+import { brotliDecompressSync, gunzipSync } from 'node:zlib'
+import { request } from 'undici'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { runClient } from '../../../../node/commands/client.ts'
 import { folderAt } from '../../../../node/folder/folder.ts'
@@ -20,6 +23,7 @@ import { encodeConfig } from '../../../../src/config/encode.ts'
 import type { JsonObject } from '../../../../src/config/json.ts'
 import { defaultsOf } from '../../../../src/config/schema/schema.ts'
 import { raftSchema } from '../../../../src/config/sections/raft.ts'
+import { shareKey } from '../../../../src/model/pin/sharing.ts'
 import { collect } from '../../../contract/values.ts'
 import { file } from '../../../src/content/adder/fake-cluster.ts'
 import { runCtlAt } from '../../commands/ctl/peer.ts'
@@ -317,6 +321,41 @@ it('shows browsers the name of a linked folder, and one page for all invalid lin
   await ctl(peer, 'unshare', link)
   expect(await visit(link)).toEqual({ status: 404, html: expect.stringContaining('for a new link') })
   expect(await visit(`${link}x`)).toEqual(await visit(link))
+})
+
+it('an erasure empties the cache of the gateway', async () => {
+  const peer = await start(withGateway)
+  const [root] = await addPhotos(peer)
+  const url = `${await share(peer, root)}/z.txt`
+  expect(await textOf(url)).toBe('secret')
+  for (const command of ['rm', 'erase']) expect((await ctl(peer, 'pin', command, root)).code).toBe(0)
+  // Permit the request again. Only the cache could still have the content.
+  await peer.pin(CID.parse(root), { metadata: { [shareKey]: root } })
+  expect(await statusOf(url)).toBe(502)
+})
+
+it('serves a small file of a site with Brotli or gzip, and a larger one with gzip', async () => {
+  const peer = await start({ ...withGateway, CLUSTER_GATEWAY_SITEHOSTS: 'example.com' })
+  const texts = { 'small.css': 'a{}'.repeat(30_000), 'large.css': 'a{}'.repeat(100_000) }
+  const entries = Object.entries(texts).map(([path, text]) =>
+    ({ kind: 'file', path, content: Buffer.from(text) }) as const
+  )
+  const names = nameCalls(new JsonClient({ url: apiOf(peer) }))
+  await names.publish('site:example.com', { kind: 'folder', entries }, { share: true })
+  const encodingOf = async (path: keyof typeof texts, accepted: string): Promise<unknown> => {
+    const headers = { 'host': 'example.com', 'accept-encoding': accepted }
+    const response = await request(`${await gatewayOf(peer)}/${path}`, { headers })
+    const encoding = response.headers['content-encoding']
+    const decompress = encoding === 'br' ? brotliDecompressSync : gunzipSync
+    expect(decompress(await response.body.bytes()).toString()).toBe(texts[path])
+    expect(String(response.headers['vary'])).toContain('Accept-Encoding')
+    return encoding
+  }
+  for (let visit = 0; visit < 2; visit++) {
+    expect(await encodingOf('small.css', 'gzip, br')).toBe('br')
+    expect(await encodingOf('small.css', 'gzip')).toBe('gzip')
+    expect(await encodingOf('large.css', 'gzip, br')).toBe('gzip')
+  }
 })
 
 it('restores and erases by name, and warns on a terminal that a removal revokes links', async () => {
