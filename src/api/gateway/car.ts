@@ -11,7 +11,8 @@ import { inlineBlock, repeatedLinksOf } from '../../model/blocks/block.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import { badRequest } from '../errors.ts'
 import { choice } from '../routes/content-formats.ts'
-import type { Read, Target } from './target.ts'
+import type { Read } from './reader.ts'
+import type { Target } from './target.ts'
 
 export interface CarRequest {
   /**

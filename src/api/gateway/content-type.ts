@@ -3,7 +3,7 @@ import mime from 'mime'
 import { contentTypeOf } from '../http/media-types.ts'
 import type { File } from './outline.ts'
 import { startOf } from './outline.ts'
-import type { Read } from './target.ts'
+import type { Read } from './reader.ts'
 
 /** Patterns for the first bytes, one character per byte. The first match applies. */
 const signatures: ReadonlyArray<readonly [RegExp, string]> = [

@@ -7,7 +7,7 @@ import type { FolderLink, UnixFsNode } from '../../content/ipfs/dag/unixfs-node.
 import { unixFsNode } from '../../content/ipfs/dag/unixfs-node.ts'
 import type { Seekable } from '../http/representation.ts'
 import type { ValueKind } from './content-cache.ts'
-import type { Read } from './target.ts'
+import type { Read } from './reader.ts'
 
 export interface FileOutline {
   readonly kind: 'file'

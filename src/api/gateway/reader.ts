@@ -3,6 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { TimeoutError, withTimeout } from '../../base/async/signals.ts'
 import type { AbortOptions, Clock, Logger } from '../../base/component.ts'
 import { errorText, timeSince } from '../../base/component.ts'
+import type { BlockSource } from '../../content/ipfs/dag/block-source.ts'
 import type { Access } from '../../features/sharing/public-content.ts'
 import type { MemberBlocks } from '../../model/blocks/block-sources.ts'
 import { inlineBlock } from '../../model/blocks/block.ts'
@@ -13,7 +14,14 @@ import { noCache } from './content-cache.ts'
 import type { Mount, Visit } from './mount.ts'
 import { notFound } from './mount.ts'
 import type { BlockOrigins, RequestBlocks } from './request-blocks.ts'
-import type { Read } from './target.ts'
+
+/** Returns a block of public content. It is bound to one request, and rejects once that request has ended. */
+export interface Read extends BlockSource {
+  /** Throws ApiError if the request may not read this block. Does not read it. */
+  readonly allow: (cid: CID) => Promise<unknown>
+  /** Like `allow`, and then returns a cached value. Otherwise, calls `compute`, and caches any result but undefined. */
+  readonly cached: <T>(kind: ValueKind<T>, cid: CID, compute: () => Promise<T>) => Promise<T>
+}
 
 export interface ReaderComponents {
   readonly connector: Pick<IpfsConnector, 'blockGetLocal'>

@@ -10,7 +10,7 @@ import { ApiResponse } from '../http/response.ts'
 import type { ValueKind } from './content-cache.ts'
 import type { File } from './outline.ts'
 import { startOf } from './outline.ts'
-import type { Read } from './target.ts'
+import type { Read } from './reader.ts'
 
 /** The size of the largest file, in bytes. A paused download keeps its compressed file, even after an eviction. */
 const maxSize = 262_144

@@ -19,9 +19,10 @@ import { asksForBlocks } from './formats.ts'
 import { redirect } from './mount.ts'
 import type { Outline } from './outline.ts'
 import { fileAt, readOutline, startOf } from './outline.ts'
+import type { Read } from './reader.ts'
 import type { Exchange } from './responses.ts'
 import { contentResponse, isRevalidated } from './responses.ts'
-import type { Read, Target } from './target.ts'
+import type { Target } from './target.ts'
 import { findTarget, urlPath } from './target.ts'
 
 /** The content to serve for a path of a site. */

@@ -6,7 +6,7 @@ import type { ContentNode } from '../../content/ipfs/dag/content-reader.ts'
 import { readContent } from '../../content/ipfs/dag/content-reader.ts'
 import { isWindowsFolderMode } from '../../content/ipfs/dag/folder-mode.ts'
 import { ApiError } from '../errors.ts'
-import type { Read } from './target.ts'
+import type { Read } from './reader.ts'
 
 const recordSize = 512
 /** The largest number that fits the 11 octal digits of the size and time fields. */

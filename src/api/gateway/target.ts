@@ -4,21 +4,12 @@ import * as dagJson from '@ipld/dag-json'
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import { percentEncode } from '../../base/encoding/file-names.ts'
-import type { BlockSource } from '../../content/ipfs/dag/block-source.ts'
 import type { Folder } from '../../content/ipfs/dag/resolve.ts'
 import { findEntry } from '../../content/ipfs/dag/resolve.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import { ApiError } from '../errors.ts'
-import type { ValueKind } from './content-cache.ts'
 import { readOutline } from './outline.ts'
-
-/** Returns a block of public content. It is bound to one request, and rejects once that request has ended. */
-export interface Read extends BlockSource {
-  /** Throws ApiError if the request may not read this block. Does not read it. */
-  readonly allow: (cid: CID) => Promise<unknown>
-  /** Like `allow`, and then returns a cached value. Otherwise, calls `compute`, and caches any result but undefined. */
-  readonly cached: <T>(kind: ValueKind<T>, cid: CID, compute: () => Promise<T>) => Promise<T>
-}
+import type { Read } from './reader.ts'
 
 /** The block at the end of a path. */
 export interface Target {

@@ -8,7 +8,7 @@ import { readContent } from '../../content/ipfs/dag/content-reader.ts'
 import { ApiError } from '../errors.ts'
 import { contentSource, zipOf, type ZipSource } from '../zip.ts'
 import { busy } from './limits.ts'
-import type { Read } from './target.ts'
+import type { Read } from './reader.ts'
 
 /** The memory in bytes for the indexes of all archives together. One archive may take half of it. */
 const indexBudget = 32 << 20

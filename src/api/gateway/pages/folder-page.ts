@@ -10,7 +10,8 @@ import { type DirectoryEntry, directoryLinks, entryOf } from '../../../content/i
 import { type FolderLink, unixFsNode } from '../../../content/ipfs/dag/unixfs-node.ts'
 import { headersFile } from '../../../content/sites/headers.ts'
 import type { Mount, Visit } from '../mount.ts'
-import { type Read, urlPath } from '../target.ts'
+import type { Read } from '../reader.ts'
+import { urlPath } from '../target.ts'
 import { type FolderSlice, type PreviewKind, previewKindOf, sliceOf } from './folder-slice.ts'
 import { link, page } from './layout.ts'
 
