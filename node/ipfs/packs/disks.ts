@@ -34,6 +34,8 @@ const firstOfEachDevice = (disks: readonly Disk[]): readonly Disk[] =>
 
 export class Disks {
   all: readonly Disk[] = []
+  /** A counter that increases whenever a disk is attached, or returns. */
+  attachments = 0
   readonly #components: DisksComponents
   /** The disks of the databases. They hold no packs, only a reserve. */
   readonly #databases: readonly Disk[]
@@ -171,6 +173,7 @@ export class Disks {
     await disk.measure()
     await disk.findReserve()
     disk.failure = undefined
+    this.attachments++
     return true
   }
 

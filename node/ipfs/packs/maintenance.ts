@@ -173,11 +173,14 @@ export class Maintenance {
   /** Removes the dead bytes from the packs that may hold one of the `erased` blocks, or by default from all packs. */
   async purge (erased?: readonly ErasedBlock[]): Promise<void> {
     const { disks } = this.#context
+    const { attachments } = disks
     await this.audit()
     // The set of packs stays valid while they are compacted, because compaction never copies a deleted block into
     // another pack.
     const packs = erased && await this.#exclusive(async () => await packsWithCopies(this.#context, erased))
     await this.compactAll(packs === undefined ? deadBy(0) : (pack) => packs.has(pack), 'erase')
+    // Start again if a disk has returned meanwhile, because the steps above skip the packs of a missing disk.
+    if (disks.attachments !== attachments) return await this.purge(erased)
     disks.requireAll()
     if (this.#audit.strayCopies.length > 0) throw new Error(this.problems().join('; '))
     // Sync the folders to make all deletions durable. A killed process may have deleted a pack without syncing.

@@ -85,6 +85,12 @@ export const removedChecks: readonly PlantedBug[] = [
   ],
   ['audit', 'await newer.recordIndexed(index, signal)', '', newerDisk],
   ['pack-blocks', ", disks.count('advanceIfDue')", '', newerDisk],
+  [
+    'maintenance',
+    'disks.attachments !== attachments',
+    'false',
+    'reports no erasure that has skipped a disk which then returned'
+  ],
   ['checksum', 'tagOf(bytes).equals(checksum)', 'true', flippedBit],
   ['checksum', 'checksum !== undefined &&', 'checksum === undefined ||', flippedBit],
   ['stored-blocks', 'isServed && ', '', overruled],

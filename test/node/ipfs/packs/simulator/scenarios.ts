@@ -215,6 +215,32 @@ export const scenarios = {
     await world.machine.stop()
     assert.equal(await served(world, a), undefined)
   }),
+  'reports no erasure that has skipped a disk which then returned': async () => {
+    for (let returnAt = 1; returnAt <= 60; returnAt++) {
+      await scenario(two, async (world) => {
+        const { machine } = world
+        await useBothDisks(world)
+        await world.delete([a, b])
+        await machine.stop()
+        await world.run('audit')
+        machine.device(1).detach()
+        let [calls, audit] = [0, Promise.resolve(true)]
+        machine.inject = () => {
+          if (++calls !== returnAt) return undefined
+          machine.device(1).isAttached = true
+          audit = world.run('audit')
+          return undefined
+        }
+        await world.attempt('purge b', async (store) => {
+          await store.purgeOnly([{ cid: b.cid, size: b.bytes.length }])
+          assert.deepEqual(world.packs(b), [])
+        })
+        machine.inject = () => undefined
+        machine.device(1).isAttached = true
+        await audit
+      })()
+    }
+  },
   'replaces a corrupt block that is added again': scenario({}, async (world) => {
     await world.add([a, b])
     world.damage('corrupt a', () => locate(world, a).file.flipBit(800))
