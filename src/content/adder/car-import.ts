@@ -58,7 +58,7 @@ export class CarImport {
       if (!await matchesCid(block.cid, block.bytes)) throw new BlockMismatchError(block.cid)
       bytes += block.bytes.length
       if (block.cid.equals(root)) size = fileSize(block)
-      await this.#put(block)
+      await this.#put({ ...block, isVerified: true })
     }
     await this.#emit({ name: entry.path, cid: root, bytes, size })
   }

@@ -28,6 +28,7 @@ class ByteReader {
     return true
   }
 
+  /** Returns a copy, because the caller's buffer could change after a block has been verified. */
   async take (length: number): Promise<Uint8Array> {
     const parts: Uint8Array[] = []
     for (let missing = length; missing > 0;) {
@@ -37,7 +38,8 @@ class ByteReader {
       missing -= part.length
       parts.push(part)
     }
-    return concat(parts)
+    const bytes = concat(parts)
+    return parts.length === 1 ? new Uint8Array(bytes) : bytes
   }
 
   /** Reads a varint. Returns undefined if the stream ends before its first byte. */

@@ -58,7 +58,10 @@ export type IpfsPinStatus = 'recursive' | 'direct' | 'indirect' | 'unpinned'
 export interface Block {
   readonly cid: CID
   readonly bytes: Uint8Array
-  /** True if this process computed the CID from the bytes. This flag is never sent to other peers. @internal */
+  /**
+   * True if this process has hashed the bytes, and no caller can change them. This flag is never sent to other peers.
+   * @internal
+   */
   readonly isVerified?: boolean | undefined
   /** The expected size of the whole upload in bytes. Set only on the first block of an upload. @internal */
   readonly uploadSize?: number | undefined

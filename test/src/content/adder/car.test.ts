@@ -48,6 +48,16 @@ async function add (
   return { objects, blocks, pins }
 }
 
+it('hashes each block once, and keeps it apart from the buffer of the caller', async () => {
+  const { root, blocks } = await sampleDag('car')
+  const [car, sent] = [await carOf([root.cid], blocks), [] as Block[]]
+  const adder = localAdder(self, async (added) => sent.push(...await collect(added)))
+  const entries = each([{ kind: 'file', path: 'x.car', content: each([car]) }] as const)
+  await collect(adder.add(entries, { pin: defaultPinOptions, format: 'car' }))
+  car.fill(0)
+  expect(sent).toMatchObject(blocks.map(({ bytes }) => ({ bytes, isVerified: true })))
+})
+
 it('adds the blocks of a CAR and pins its root', async () => {
   const { root, blocks } = await sampleDag('car')
   const { objects, blocks: sent, pins } = await add(chunksOf(await carOf([root.cid], blocks), 13))
