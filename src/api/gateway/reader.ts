@@ -76,12 +76,12 @@ export async function authorize (
   }
   let [checked, checkedAt] = [check(), clock.now()]
   await checked
-  const allow = async (cid: CID): Promise<Access['pin']> => {
+  const allow = async (cid: CID): Promise<Access> => {
     if (timeSince(clock, checkedAt) >= recheckInterval) [checked, checkedAt] = [check(), clock.now()]
-    const { pin, followsLinks } = await checked
-    if (!followsLinks && !cid.equals(root)) throw notFound()
+    const granted = await checked
+    if (!granted.followsLinks && !cid.equals(root)) throw notFound()
     signal.throwIfAborted()
-    return pin
+    return granted
   }
   const timed = async <T>(read: (options: AbortOptions, onBytes: () => void) => Promise<T>): Promise<T> =>
     await withTimeout(clock, blockTimeout, { signal }, read).catch((error: unknown) => {
@@ -96,7 +96,7 @@ export async function authorize (
       return bytes
     },
     remote: async (cid) => {
-      const { allocations: from } = await allow(cid)
+      const { allocations: from } = (await allow(cid)).pin
       return await timed(async (options, onBytes) => await members.fetchNow(cid, { ...options, onBytes, from }))
     }
   })
@@ -116,8 +116,8 @@ export async function authorize (
     if (cache.get(smallBlocks, cid) === undefined) blocks.prefetch(cid)
   }
   const cached: Read['cached'] = async (kind, cid, compute) => {
-    await allow(cid)
-    const known = cache.get(kind, cid)
+    // A value can be derived from the blocks below `cid`, so the request must be allowed to read those too.
+    const known = (await allow(cid)).followsLinks ? cache.get(kind, cid) : undefined
     if (known !== undefined) return known
     const value = await compute()
     if (value !== undefined) cache.set(kind, cid, value)

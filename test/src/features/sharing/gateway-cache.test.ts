@@ -94,6 +94,16 @@ it('stops serving cached content as soon as it is unshared or replaced', async (
   }
 })
 
+it('serves no cached form of a file if only its root block is public', async () => {
+  const peer = new TestContent()
+  const root = await peer.share(await peer.file(['<html>'.padEnd(2000), 'secret']))
+  peer.config = { ...peer.config, sites: { [host]: root.toString() } }
+  const visit = onSite({ 'accept-encoding': 'gzip' })
+  expect((await peer.get('/', visit)).headers.get('content-encoding')).toBe('gzip')
+  peer.pin(root, { mode: 'direct', metadata: { [shareKey]: root.toString() } })
+  expect((await peer.get('/', visit)).status).toBe(404)
+})
+
 it('responds to only-if-cached from the store, not from the cache', async () => {
   const peer = new TestContent()
   const cid = await peer.share(await peer.block('moved'))
