@@ -4,9 +4,11 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { create } from 'multiformats/hashes/digest'
+import { LruMap } from '../../base/collections/bounded-map.ts'
 import type { Block } from '../../model/blocks/connector.ts'
 import type { Identifier } from '../../model/pin/pin.ts'
 import { isShared } from '../../model/pin/sharing.ts'
+import { maxVersions } from './history.ts'
 import type { NameVersion, VersionRecord } from './names.ts'
 import { isValidName, recordKey, versionPrefix } from './syntax.ts'
 
@@ -77,12 +79,35 @@ export function hasUnknownFormat (pin: VersionPin): boolean {
 }
 
 /**
+ * The records that have been validated, by the CID of their version. Each change of a name reads all of its versions,
+ * so this cache holds those of several full names. It takes about 1 kB for each.
+ */
+const validated = new LruMap<string, { readonly text: string, readonly record: VersionRecord }>(5 * maxVersions)
+/** The length of the longest record that is cached, in characters. This is enough for about 50 authors. */
+const maxCachedLength = 4096
+
+/**
  * Returns the version that a pin stores, or undefined for any other pin.
  *
  * A record in the metadata does not prove that the pin is a version, because `pin update` on a Go peer copies the
  * metadata to another CID. The pin's CID and name must therefore match the values computed from the record.
  */
 export function versionOf (pin: VersionPin): NameVersion | undefined {
+  const text = pin.metadata?.[recordKey]
+  if (text === undefined) return undefined
+  const cid = pin.cid.toString()
+  let known = validated.get(cid)
+  if (known?.text !== text || pin.name !== versionPrefix + known.record.name) {
+    const record = validRecord(pin, text)
+    if (record === undefined) return undefined
+    known = { text, record }
+    if (text.length <= maxCachedLength) validated.set(cid, known)
+  }
+  const { record } = known
+  return { cid, ...record, seen: { ...record.seen }, hidden: [...record.hidden], shared: isShared(pin) }
+}
+
+function validRecord (pin: VersionPin, text: string): VersionRecord | undefined {
   const fields = fieldsOf(pin)
   if (fields?.['format'] !== format) return undefined
   const { name, content, size, author, number, time, seen, request, keep, keepFor, hidden } = fields
@@ -96,8 +121,7 @@ export function versionOf (pin: VersionPin): NameVersion | undefined {
   if (!isValid) return undefined
   const record = { name, content, size, author, number, time, seen: { ...seen }, request, keep, keepFor, hidden }
   try {
-    const cid = versionBlocks(pin.metadata?.[recordKey] ?? '', record).root.cid.toString()
-    return cid === pin.cid.toString() ? { cid, ...record, shared: isShared(pin) } : undefined
+    return versionBlocks(text, record).root.cid.toString() === pin.cid.toString() ? record : undefined
   } catch {
     return undefined
   }

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { hasUnknownFormat, versionOf } from '../../../../src/content/versions/record.ts'
 import { parseName, recordKey } from '../../../../src/content/versions/syntax.ts'
 import { guardVersion } from '../../../../src/content/versions/version-guard.ts'
@@ -33,6 +33,18 @@ it.for<readonly [string, Pin]>([
   ['is too long', versionPin({}, (text) => text.padEnd(70_000))]
 ])('ignores a record that %s', ([, invalid]) => {
   expect([versionOf(invalid), hasUnknownFormat(invalid)]).toEqual([undefined, false])
+})
+
+it('validates a version once, and again if its record or name differs', () => {
+  const fresh = versionPin({ request: 'cached' })
+  const parse = vi.spyOn(JSON, 'parse')
+  const versions = [versionOf(fresh), versionOf({ ...fresh, metadata: { ...fresh.metadata } })]
+  expect(parse).toHaveBeenCalledOnce()
+  parse.mockRestore()
+  expect(versions).toMatchObject([{ request: 'cached' }, versions[0]])
+  expect(versionOf({ ...fresh, metadata: pin.metadata })).toBeUndefined()
+  expect(versionOf({ ...fresh, name: 'pinswarm/names/other' })).toBeUndefined()
+  expect(versionOf({ ...fresh, metadata: { ...fresh.metadata, [shareKey]: fresh.cid.toString() } })?.shared).toBe(true)
 })
 
 it('normalizes names, and rejects invalid ones', () => {
